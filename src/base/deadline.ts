@@ -1,6 +1,7 @@
 import { getMaxListeners, setMaxListeners } from 'node:events';
 import { TIMER_MS_MAX } from './clock.ts';
 import { Failure } from './failure.ts';
+import { startTimer, type Timer } from './timers.ts';
 
 /** Node 20 warns of more than ten listeners, newer versions do not. */
 const MAY_WARN = getMaxListeners(new AbortController().signal) !== 0;
@@ -25,18 +26,18 @@ export function startDeadline(timeoutMs: number, what: string, parent: AbortSign
   const onParentAbort = () => controller.abort(parent.reason);
   const onTimeout = () =>
     controller.abort(new Failure('DeadlineExceeded', `${what} took longer than ${formatSeconds(timeoutMs)}`));
-  const timer = setTimeout(onTimeout, Math.min(timeoutMs, TIMER_MS_MAX));
+  const timer = startTimer(Math.min(timeoutMs, TIMER_MS_MAX), onTimeout);
   if (parent.aborted) onParentAbort();
   else parent.addEventListener('abort', onParentAbort, { once: true });
   return {
     signal: controller.signal,
     cancel: (reason) => controller.abort(reason),
     extend: () => {
-      if (!over) timer.refresh();
+      if (!over) timer.restart();
     },
     [Symbol.dispose]: () => {
       over = true;
-      clearTimeout(timer);
+      timer.cancel();
       parent.removeEventListener('abort', onParentAbort);
     },
   };
@@ -45,16 +46,16 @@ export function startDeadline(timeoutMs: number, what: string, parent: AbortSign
 /** A signal that aborts `delayMs` after its parent, for the same reason. Dispose it when the work is done. */
 export function abortLater(parent: AbortSignal, delayMs: number): Disposable & { readonly signal: AbortSignal } {
   const controller = new AbortController();
-  let timer: NodeJS.Timeout | undefined;
+  let timer: Timer | undefined;
   const onParentAbort = () => {
-    timer = setTimeout(() => controller.abort(parent.reason), delayMs);
+    timer = startTimer(delayMs, () => controller.abort(parent.reason));
   };
   if (parent.aborted) onParentAbort();
   else parent.addEventListener('abort', onParentAbort, { once: true });
   return {
     signal: controller.signal,
     [Symbol.dispose]: () => {
-      clearTimeout(timer);
+      timer?.cancel();
       parent.removeEventListener('abort', onParentAbort);
     },
   };

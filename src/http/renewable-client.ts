@@ -1,11 +1,14 @@
 import { Failure } from '../base/failure.ts';
 import type { HttpClient, HttpClientOptions, HttpRequest, HttpResponse, HttpSender, HttpStream } from './client.ts';
 
-export type OpenHttp = (options: HttpClientOptions) => HttpClient;
+/** Connections that send requests until they are closed. */
+export type HttpConnections = HttpSender & Pick<HttpClient, 'close'> & AsyncDisposable;
+
+export type OpenHttp = (options: HttpClientOptions) => HttpConnections;
 
 /** A set of connections, and the number of calls that use it. */
 interface Pool {
-  readonly http: HttpClient;
+  readonly http: HttpConnections;
   calls: number;
   retired: boolean;
 }
@@ -56,7 +59,7 @@ export class RenewableHttpClient implements HttpSender, AsyncDisposable {
     await Promise.all([...this.pools].map(({ http }) => http[Symbol.asyncDispose]()));
   }
 
-  private async with<Result>(call: (http: HttpClient) => Promise<Result>): Promise<Result> {
+  private async with<Result>(call: (http: HttpSender) => Promise<Result>): Promise<Result> {
     const { pool } = this;
     if (pool === undefined) throw new Failure('Unreachable', 'there is no connection to send this over');
     pool.calls++;

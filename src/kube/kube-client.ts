@@ -3,6 +3,7 @@ import { startDeadline } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import type { HttpRequest, HttpResponse, HttpStream } from '../http/client.ts';
+import type { OpenHttp } from '../http/renewable-client.ts';
 import { apiErrorFromBody, parseRetryAfterMs } from './api-error.ts';
 import type { AccessSource, KubeAccess } from './access/kube-access.ts';
 import { type KubeConnection, KubeConnections } from './kube-connections.ts';
@@ -64,8 +65,8 @@ export class KubeClient implements AsyncDisposable {
   private readonly runtime: Runtime;
   private readonly callTimeoutMs: number;
 
-  constructor(access: AccessSource, runtime: Runtime, options: { callTimeoutMs?: number } = {}) {
-    this.connections = new KubeConnections(access);
+  constructor(access: AccessSource, runtime: Runtime, options: { callTimeoutMs?: number; openHttp?: OpenHttp } = {}) {
+    this.connections = new KubeConnections(access, options.openHttp);
     this.runtime = runtime;
     this.callTimeoutMs = options.callTimeoutMs ?? limits.kubeCallTimeoutMs;
   }

@@ -1,22 +1,25 @@
 import { limits } from '../base/limits.ts';
 import { HttpClient } from '../http/client.ts';
+import type { HttpConnections, OpenHttp } from '../http/renewable-client.ts';
 import { untilAborted } from './abort.ts';
 import type { AccessSource, KubeAccess } from './access/kube-access.ts';
 
 /** Connections for one set of credentials. Watches have their own, because they would occupy those of calls. */
 export interface KubeConnection {
   readonly access: KubeAccess;
-  readonly calls: HttpClient;
-  readonly watches: HttpClient;
+  readonly calls: HttpConnections;
+  readonly watches: HttpConnections;
 }
 
 /** Connections to one API server, which follow its credentials. */
 export class KubeConnections implements AsyncDisposable {
   private readonly access: AccessSource;
+  private readonly openHttp: OpenHttp;
   private current: KubeConnection | undefined;
 
-  constructor(access: AccessSource) {
+  constructor(access: AccessSource, openHttp: OpenHttp = (options) => new HttpClient(options)) {
     this.access = access;
+    this.openHttp = openHttp;
   }
 
   /** Sends a request, and after a 401 once more with credentials that were read again. */
@@ -43,7 +46,8 @@ export class KubeConnections implements AsyncDisposable {
   private async connectionFor(access: KubeAccess): Promise<KubeConnection> {
     const last = this.current;
     if (last?.access === access) return last;
-    const connection = last !== undefined && sameEndpoint(last.access, access) ? { ...last, access } : open(access);
+    const connection =
+      last !== undefined && sameEndpoint(last.access, access) ? { ...last, access } : open(access, this.openHttp);
     this.current = connection;
     if (last !== undefined && last.calls !== connection.calls) await close(last);
     return connection;
@@ -54,7 +58,7 @@ function sameEndpoint(a: KubeAccess, b: KubeAccess): boolean {
   return a.server === b.server && a.proxy === b.proxy && JSON.stringify(a.tls) === JSON.stringify(b.tls);
 }
 
-function open(access: KubeAccess): KubeConnection {
+function open(access: KubeAccess, openHttp: OpenHttp): KubeConnection {
   const { ca, cert, key, serverName, verify } = access.tls;
   const tls = {
     tlsVerify: verify,
@@ -65,8 +69,8 @@ function open(access: KubeAccess): KubeConnection {
   };
   return {
     access,
-    calls: new HttpClient({ ...tls, connectionsPerHostMax: limits.kubeConnectionsMax }),
-    watches: new HttpClient({ ...tls, connectionsPerHostMax: limits.kubeWatchesMax }),
+    calls: openHttp({ ...tls, connectionsPerHostMax: limits.kubeConnectionsMax }),
+    watches: openHttp({ ...tls, connectionsPerHostMax: limits.kubeWatchesMax }),
   };
 }
 
