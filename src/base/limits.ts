@@ -27,6 +27,8 @@ export const limits = {
   requestTimeoutMs: 30_000,
   /** Time that an idle connection stays open. */
   connectionIdleTimeoutMs: 15_000,
+  /** Repeats of a read whose pooled connection was closed. A gateway may have dropped the whole pool. */
+  staleConnectionRetriesMax: 16,
   /** Connections of one server. */
   connectionsMax: 1_000,
   /** Files with tokens, keys and certificates: how often they are checked for changes, their size and number. */

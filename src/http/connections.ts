@@ -2,10 +2,10 @@ import type { LookupFunction } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { callbackify } from 'node:util';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
-import { errorCode } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
 import type { Reloaded } from './reloaded.ts';
+import { isStaleConnection } from './stale-connection.ts';
 import { defaultSecureContext, trustedAuthorities } from './system-authorities.ts';
 import type { ClientTls } from './tls.ts';
 
@@ -33,43 +33,32 @@ const COMMON = {
   bodyTimeout: 0,
 };
 
-/** Errors when the server closes an idle connection just as the next request is sent. */
-const CLOSED: ReadonlySet<string> = new Set(['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET']);
-const TRIES_MAX = 3;
+/** A server may have acted on any other request, although no response came. */
+const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 
 /** The connections of one client to all servers. */
 export class Connections {
   private readonly dispatcher: Dispatcher;
-  private openedCount = 0;
 
   constructor(options: ConnectionOptions, connectionsMax: number | undefined) {
     const common = { ...COMMON, ...(connectionsMax === undefined ? {} : { connections: connectionsMax }) };
     const connect = createConnector(options);
     this.dispatcher =
-      options.proxy === undefined
-        ? new Agent({
-            ...common,
-            connect: (target, callback) => {
-              this.openedCount++;
-              connect(target, callback);
-            },
-          })
-        : openProxy(options, options.proxy, common);
+      options.proxy === undefined ? new Agent({ ...common, connect }) : openProxy(options, options.proxy, common);
   }
 
-  /** Repeats a GET when the connection had just been closed, because the server has not seen it. */
+  /** Repeats a read when its pooled connection turns out to be closed. */
   async send<Answer>(
     method: string,
     request: (dispatcher: Dispatcher) => Promise<Answer>,
     signal: AbortSignal,
   ): Promise<Answer> {
     for (let tries = 1; ; tries++) {
-      const openedBefore = this.openedCount;
       try {
         return await request(this.dispatcher);
       } catch (error) {
-        const isReused = this.openedCount === openedBefore && CLOSED.has(errorCode(error) ?? '');
-        if (method !== 'GET' || !isReused || signal.aborted || tries === TRIES_MAX) throw error;
+        const isRepeatable = SAFE_METHODS.has(method) && isStaleConnection(error);
+        if (!isRepeatable || signal.aborted || tries > limits.staleConnectionRetriesMax) throw error;
       }
     }
   }

@@ -46,6 +46,16 @@ test('only a GET is repeated when the server has just closed the connection', as
   expect(server.seen).toEqual(['GET', 'GET', 'GET', 'POST']);
 });
 
+test('reads survive the loss of every idle connection, while others are being opened', async () => {
+  const servers = [await startForgetful(), await startForgetful()];
+  const client = clientWith({});
+  for (const count of [4, 8, 1, 8]) {
+    const urls = servers.flatMap(({ url }) => Array.from({ length: count }, () => url));
+    const reads = urls.map((url) => client.request({ method: 'GET', url, timeoutMs: 60_000 }, signal));
+    expect((await Promise.all(reads)).map(({ text }) => text)).toEqual(urls.map(() => 'ok'));
+  }
+});
+
 test('a GET on a new connection that breaks is not repeated', async () => {
   let connections = 0;
   const server = createServer((socket) => {
