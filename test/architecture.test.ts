@@ -11,15 +11,21 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   http: { folders: ['base'], packages: ['undici', 'jose', 'json-custom-numbers'] },
   domain: { folders: ['base'], packages: [] },
   safekeeper: { folders: ['base', 'http', 'domain'], packages: ['zod', '@node-rs/crc32'] },
-  recovery: { folders: ['base', 'http', 'domain', 'safekeeper'], packages: [] },
+  recovery: { folders: ['base', 'http', 'domain', 'safekeeper'], packages: ['lru-cache'] },
   disk: { folders: ['base'], packages: ['koffi'] },
   'remote-storage': {
     folders: ['base', 'http'],
-    packages: ['@aws-sdk/client-s3', '@azure/core-rest-pipeline', '@azure/identity', '@azure/storage-blob'],
+    packages: [
+      '@aws-sdk/client-s3',
+      '@azure/core-rest-pipeline',
+      '@azure/identity',
+      '@azure/storage-blob',
+      'smol-toml',
+    ],
   },
   transfer: {
     folders: ['base', 'http', 'domain', 'safekeeper', 'disk', 'remote-storage'],
-    packages: ['tar-stream', 'zod'],
+    packages: ['lru-cache', 'tar-stream', 'zod'],
   },
   inspect: { folders: ['base', 'http', 'domain', 'safekeeper', 'disk', 'remote-storage'], packages: [] },
   restore: {
@@ -31,16 +37,19 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
     packages: ['zod'],
   },
   api: { folders: ['base', 'domain'], packages: ['zod'] },
-  kube: { folders: ['base', 'observability', 'http'], packages: ['@kubernetes/client-node', 'undici'] },
+  kube: {
+    folders: ['base', 'observability', 'http'],
+    packages: ['@kubernetes/client-node', 'lru-cache', 'openid-client', 'undici', 'yaml'],
+  },
   controllers: {
     folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'recovery', 'api', 'kube'],
-    packages: [],
+    packages: ['lru-cache'],
   },
   library: {
     folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'transfer'],
     packages: [],
   },
-  'dev-cluster': { folders: ['base', 'http', 'api'], packages: ['@marcbachmann/cel-js', 'yaml'] },
+  'dev-cluster': { folders: ['base', 'http', 'api'], packages: ['@marcbachmann/cel-js', 'fast-json-patch', 'yaml'] },
 };
 
 /** The rooms of the folders that have some: which rooms of the same folder each may import. */

@@ -1,5 +1,5 @@
+import { LRUCache } from 'lru-cache';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
-import { Lru } from '../base/lru.ts';
 import { findCondition } from '../kube/reporting/conditions.ts';
 import {
   type ObservedCluster,
@@ -47,7 +47,7 @@ function observeTimeline(timeline: SafekeeperTimeline): ObservedTimeline {
 
 /** Returns the same object for equal results, of which it remembers a bounded number. */
 function sharedWhenEqual<From, To extends object>(compute: (from: From) => To): (from: From) => To {
-  const shared = new Lru<string, To>(SHARED_MAX);
+  const shared = new LRUCache<string, To>({ max: SHARED_MAX });
   return (from) => {
     const value = compute(from);
     const key = JSON.stringify(value);

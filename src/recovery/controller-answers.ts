@@ -1,8 +1,8 @@
+import { LRUCache } from 'lru-cache';
 import { type Clock, TIMER_MS_MAX } from '../base/clock.ts';
 import { Semaphore } from '../base/concurrency.ts';
 import { startDeadline, untilAborted } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
-import { Lru } from '../base/lru.ts';
 import type { SafekeeperId, TenantId, TenantTimelineId } from '../domain/ids.ts';
 import type { OwnershipEvidence } from '../domain/observation.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
@@ -49,9 +49,9 @@ interface TenantReading {
 export class ControllerAnswers {
   private readonly options: ControllerAnswersOptions;
   private readonly permits = new Semaphore(REQUESTS_MAX);
-  private readonly tenants = new Lru<TenantId, TenantReading>(TENANTS_MAX);
+  private readonly tenants = new LRUCache<TenantId, TenantReading>({ max: TENANTS_MAX });
   /** Tenants whose pageservers do not answer. */
-  private readonly silences = new Lru<TenantId, Silence>(TENANTS_MAX);
+  private readonly silences = new LRUCache<TenantId, Silence>({ max: TENANTS_MAX });
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: ControllerAnswersOptions) {

@@ -1,9 +1,9 @@
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../base/clock.ts';
 import { Semaphore } from '../base/concurrency.ts';
 import { startDeadline, untilAborted } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
-import { Lru } from '../base/lru.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { DiskEvidence } from '../domain/observation.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
@@ -39,11 +39,11 @@ export class DiskQuestions {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly permits = new Semaphore(QUESTIONS_MAX);
   private readonly running = new Map<string, Promise<DiskEvidence | undefined>>();
-  private readonly unanswered = new Lru<string, Unanswered>(REMEMBERED_MAX);
+  private readonly unanswered = new LRUCache<string, Unanswered>({ max: REMEMBERED_MAX });
   /** Answers that no caller has received yet. `untilMs` is monotonic. */
-  private readonly late = new Lru<string, { readonly evidence: DiskEvidence; readonly untilMs: number }>(
-    REMEMBERED_MAX,
-  );
+  private readonly late = new LRUCache<string, { readonly evidence: DiskEvidence; readonly untilMs: number }>({
+    max: REMEMBERED_MAX,
+  });
 
   constructor(client: SafekeeperClient, clock: Pick<Clock, 'monotonicMs'>) {
     this.client = client;

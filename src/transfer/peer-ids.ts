@@ -1,6 +1,6 @@
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../base/clock.ts';
 import { limits } from '../base/limits.ts';
-import { Lru } from '../base/lru.ts';
 import { SharedReading } from '../base/shared-reading.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { NodeStatus } from '../safekeeper/http-api/api.ts';
@@ -18,7 +18,7 @@ interface KnownPeer {
  */
 export class PeerIds {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
-  private readonly peers = new Lru<string, KnownPeer>(limits.pullHostsMax);
+  private readonly peers = new LRUCache<string, KnownPeer>({ max: limits.pullHostsMax });
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.clock = clock;

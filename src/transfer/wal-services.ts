@@ -1,6 +1,6 @@
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../base/clock.ts';
 import { limits } from '../base/limits.ts';
-import { Lru } from '../base/lru.ts';
 
 /** Time after which a WAL service that could not be used is tried again. */
 const TRY_AGAIN_MS = 10 * 60_000;
@@ -8,8 +8,8 @@ const TRY_AGAIN_MS = 10 * 60_000;
 /** Remembers the ports of the donors' WAL services, and which donors have none that can be used. */
 export class WalServices {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
-  private readonly ports = new Lru<string, number>(limits.pullHostsMax);
-  private readonly unusableUntilMs = new Lru<string, number>(limits.pullHostsMax);
+  private readonly ports = new LRUCache<string, number>({ max: limits.pullHostsMax });
+  private readonly unusableUntilMs = new LRUCache<string, number>({ max: limits.pullHostsMax });
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.clock = clock;

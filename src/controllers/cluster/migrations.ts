@@ -1,8 +1,8 @@
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../../base/clock.ts';
 import { type Deadline, startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
-import { Lru } from '../../base/lru.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
 import { type Migration, MIGRATIONS_MAX } from '../../domain/migration.ts';
 import { setKey } from '../../domain/recovery-members.ts';
@@ -59,7 +59,11 @@ export class Migrations {
   /** Why requests were not sent when it was their turn. */
   private readonly objections = new Map<ObjectKey, string>();
   /** The last target that was confirmed, also of timelines that are no longer looked after. */
-  private readonly confirmed = new Lru<ObjectKey, string>(CONFIRMED_MAX);
+  private readonly confirmed = new LRUCache<ObjectKey, string>({
+    // `max` would allocate all entries at once.
+    maxSize: CONFIRMED_MAX,
+    sizeCalculation: () => 1,
+  });
   private silentSince: Silence | undefined;
   private isPausing = false;
 

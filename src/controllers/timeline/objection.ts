@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
+import { LRUCache } from 'lru-cache';
 import { parseClusterSpec, parseTimelineSpec } from '../../api/parse.ts';
 import { describePause, readPause } from '../../api/pause.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
-import { Lru } from '../../base/lru.ts';
 import { SharedReading } from '../../base/shared-reading.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { ObjectKey } from '../../kube/object.ts';
@@ -57,7 +57,7 @@ export function sharedClusters(
   read: (key: ObjectKey, signal: AbortSignal) => Promise<SafekeeperCluster>,
   clock: Pick<Clock, 'monotonicMs'>,
 ): CurrentObjects['cluster'] {
-  const readings = new Lru<ObjectKey, SharedReading<SafekeeperCluster | undefined>>(CLUSTERS_MAX);
+  const readings = new LRUCache<ObjectKey, SharedReading<SafekeeperCluster | undefined>>({ max: CLUSTERS_MAX });
   return async (key, signal) => {
     const known = readings.get(key);
     const reading = known ?? new SharedReading((end: AbortSignal) => unlessGone(read(key, end)), clock);

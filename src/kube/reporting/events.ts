@@ -1,10 +1,10 @@
+import { LRUCache } from 'lru-cache';
 import { formatTimestamp } from '../../base/clock.ts';
 import { describeError } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { aborted, untilAborted } from '../abort.ts';
 import { isApiError } from '../api-error.ts';
 import type { KubeClient } from '../kube-client.ts';
-import { Lru } from '../../base/lru.ts';
 import type { KubeObject, ResourceType } from '../object.ts';
 import type { Runtime } from '../runtime.ts';
 import { TokenBucket } from './token-bucket.ts';
@@ -81,8 +81,8 @@ const RETRY_PAUSE_MS = 1_000;
 export class EventRecorder {
   private readonly options: EventRecorderOptions;
   private readonly runtime: Runtime;
-  private readonly series = new Lru<string, Series>(limits.eventSeriesMax);
-  private readonly buckets = new Lru<string, TokenBucket>(limits.eventSeriesMax);
+  private readonly series = new LRUCache<string, Series>({ max: limits.eventSeriesMax });
+  private readonly buckets = new LRUCache<string, TokenBucket>({ max: limits.eventSeriesMax });
   /** By series id, so that a repetition needs no second place. */
   private readonly backlog = new Map<string, Series>();
   private sending = false;
