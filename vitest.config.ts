@@ -1,5 +1,6 @@
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { PATIENCE_MS } from './test/support/eventually.ts';
+import { filesWithOwnProcess } from './test/support/own-process.ts';
 import FolderSequencer from './test/support/sequencer.ts';
 
 /** Nothing here, and no test, depends on how fast the machine is: these bounds only end what hangs. */
@@ -9,18 +10,25 @@ export const COMMON: TestUserConfig = {
   setupFiles: ['./test/support/property-seed.ts'],
   pool: 'forks',
   maxWorkers: 2,
+  // Keeps transformed modules between runs, by their content.
+  experimental: { fsModuleCache: true },
   testTimeout: 5 * PATIENCE_MS,
   hookTimeout: 5 * PATIENCE_MS,
   teardownTimeout: PATIENCE_MS,
   expect: { poll: { timeout: PATIENCE_MS, interval: 50 } },
 };
 
+const isolated = filesWithOwnProcess(import.meta.dirname);
+
 export default defineConfig({
   // `using` and `await using` are lowered: Node 20 does not parse them.
   oxc: { target: 'node20' },
   test: {
     ...COMMON,
-    include: ['test/**/*.test.ts'],
+    projects: [
+      { extends: true, test: { name: 'shared', include: ['test/**/*.test.ts'], exclude: isolated, isolate: false } },
+      { extends: true, test: { name: 'isolated', include: isolated } },
+    ],
     // vitest.real.config.ts has those.
     exclude: ['test/**/*.real.test.ts'],
     // What is printed depends on it, and a bare machine has none.

@@ -7,9 +7,10 @@ const LAST = ['fuzz', 'model'];
 /** Runs the tests folder by folder, so that each is reported once, and the long explorations last. */
 export default class FolderSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const keyOf = ({ moduleId }: TestSpecification) => {
+    const keyOf = ({ moduleId, project }: TestSpecification) => {
       const [, folder = ''] = relative(this.ctx.config.root, moduleId).split(sep);
-      return `${LAST.indexOf(folder) + 1} ${moduleId}`;
+      // A shared process ends when an isolated file is next, so the two kinds do not alternate.
+      return `${LAST.indexOf(folder) + 1} ${folder} ${project.name} ${moduleId}`;
     };
     return files.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
   }
