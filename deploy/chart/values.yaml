@@ -1,8 +1,16 @@
+# Objects are named after the release; in a dependency, or with nameOverride, <release>-<name of this chart>.
+nameOverride: ""
+fullnameOverride: ""
+# For all objects, and the pods.
+commonLabels: {}
+
 image:
-  # Address of the image that you built with deploy/Dockerfile and pushed, without its tag.
+  # Address of the image that `make image` has pushed, without its tag.
   repository: safekeeper-operator
   # When empty, the appVersion of the chart.
   tag: ""
+  # sha256:…, which wins over the tag.
+  digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
@@ -14,8 +22,12 @@ watchNamespace: ""
 statusPage: false
 logLevel: info
 extraArgs: []
+# As in a container, for example [{name: HTTPS_PROXY, value: "http://proxy:3128"}].
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
-# Definitions are upgraded with the chart. They stay when it is uninstalled, because all settings depend on them.
+# CRDs are upgraded with the chart. They stay when it is uninstalled, because all settings depend on them.
 crds:
   install: true
 
@@ -28,15 +40,27 @@ resources:
 nodeSelector: {}
 tolerations: []
 affinity: {}
+# When empty, over nodes where that is possible. A constraint without a labelSelector selects the operator's pods.
+topologySpreadConstraints: []
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
+# Merged over settings that meet the pod security standard "restricted".
+podSecurityContext: {}
+containerSecurityContext: {}
 serviceAccount:
+  create: true
+  # When empty, the name of the other objects.
+  name: ""
   annotations: {}
 
 # Needs the Prometheus operator.
 monitoring:
   enabled: false
+  # For the PodMonitor and the PrometheusRule. kube-prometheus-stack ignores both without {release: <name of its release>}.
+  labels: {}
+  # By which Grafana's sidecar finds the dashboard. When empty, {grafana_dashboard: "1"}.
+  dashboardLabels: {}
 # Allows connections to the operator only on port 8080.
 networkPolicy:
   enabled: false

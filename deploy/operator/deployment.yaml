@@ -15,6 +15,8 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: safekeeper-operator
+        # The same under every name of a Helm release: `status` and NetworkPolicies find the pods by it.
+        app.kubernetes.io/component: safekeeper-operator
     spec:
       serviceAccountName: safekeeper-operator
       automountServiceAccountToken: true

@@ -1,1 +1,113 @@
-../../monitoring/prometheus-rule.yaml
+# docs/alerts.md has a runbook for each alert.
+#
+# exported_namespace is the namespace of a cluster where Prometheus does not honour labels of metrics, as on OpenShift.
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: safekeeper-operator
+  namespace: safekeeper-operator
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+spec:
+  groups:
+    - name: safekeeper-operator
+      rules:
+        - alert: SafekeeperQuorumLost
+          expr: max by (namespace, exported_namespace, cluster) (safekeeper_operator_timelines_redundancy{redundancy="below"}) > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have lost their quorum"
+            description: Acknowledged commits may be lost. Nothing is restored until a person decides.
+            runbook: docs/alerts.md#safekeeperquorumlost
+        - alert: SafekeeperNextFailureMayLoseCommits
+          # While nothing is known of a cluster, after a missed scrape or a change of the leader, its last state counts.
+          expr: >-
+            max by (namespace, exported_namespace, cluster) (safekeeper_operator_timelines_redundancy{redundancy="quorum"}) > 0
+            or max by (namespace, exported_namespace, cluster) (last_over_time(safekeeper_operator_timelines_redundancy{redundancy="quorum"}[5m])) > 0
+            unless on (namespace, exported_namespace, cluster) safekeeper_operator_last_scan_timestamp_seconds
+          for: 15m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have been down to a bare quorum for 15 minutes"
+            description: The next lost disk may lose acknowledged commits, and the operator has not healed them.
+            runbook: docs/alerts.md#safekeepernextfailuremaylosecommits
+        # Not every timeline has an object that is counted above.
+        - alert: SafekeeperDoesNotAnswer
+          expr: >-
+            max by (namespace, exported_namespace, cluster) (safekeeper_operator_clusters{reason="ReplicaUnreachable"}) > 0
+            or max by (namespace, exported_namespace, cluster) (last_over_time(safekeeper_operator_clusters{reason="ReplicaUnreachable"}[5m])) > 0
+            unless on (namespace, exported_namespace, cluster) safekeeper_operator_last_scan_timestamp_seconds
+          for: 15m
+          labels:
+            severity: critical
+          annotations:
+            summary: "A safekeeper of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has not answered for 15 minutes"
+            description: Its timelines have a replica less, and nothing is restored in its place.
+            runbook: docs/alerts.md#safekeeperdoesnotanswer
+        - alert: SafekeeperClusterUnwatched
+          expr: time() - max by (namespace, exported_namespace, cluster) (safekeeper_operator_last_scan_timestamp_seconds) > 300
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "Nobody has looked at the safekeepers of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} for {{ $value | humanizeDuration }}"
+            description: Lost replicas are neither noticed nor restored.
+            runbook: docs/alerts.md#safekeeperclusterunwatched
+        # Only an operator that works has this cache: no standby, and no leader that cannot read the clusters. One of several
+        # is missed for a day.
+        - alert: SafekeeperOperatorDown
+          expr: >-
+            group by (namespace, job) (last_over_time(reflector_cached_objects{resource="safekeeperclusters"}[1d]))
+            unless on (namespace, job) reflector_cached_objects{resource="safekeeperclusters"}
+            or on () absent(group(reflector_cached_objects{resource="safekeeperclusters"}))
+          for: 5m
+          labels:
+            severity: critical
+          annotations:
+            summary: "No safekeeper-operator is at work{{ with $labels.job }} for {{ $labels.namespace }}, {{ . }}{{ end }}"
+            description: Lost replicas are neither noticed nor restored.
+            runbook: docs/alerts.md#safekeeperoperatordown
+        # While no operator ran, so that there are no timelines to count above.
+        - alert: SafekeeperAllReplicasLost
+          expr: >-
+            max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_clusters_stalled{reason="AllReplicasLost"}) > 0
+            unless on (namespace, exported_namespace, cluster, reason) safekeeper_operator_timelines_stalled > 0
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "All safekeepers of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} came back empty"
+            description: Acknowledged commits may be lost. Nothing is restored until a person decides.
+            runbook: docs/alerts.md#safekeeperallreplicaslost
+        - alert: SafekeeperClusterNeedsAPerson
+          expr: >-
+            max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_clusters_stalled{reason!="AllReplicasLost"}) > 0
+            unless on (namespace, exported_namespace, cluster, reason) safekeeper_operator_timelines_stalled > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} waits for a person: {{ $labels.reason }}"
+            description: Until then lost replicas may be neither noticed nor restored.
+            runbook: docs/alerts.md#safekeeperclusterneedsaperson
+        - alert: SafekeeperTimelinesNeedAPerson
+          expr: max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_timelines_stalled) > 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} wait for a person: {{ $labels.reason }}"
+            description: The operator does not go on by itself.
+            runbook: docs/alerts.md#safekeepertimelinesneedaperson
+        - alert: SafekeeperReplicaLostForLong
+          expr: time() - min by (namespace, exported_namespace, cluster) (safekeeper_operator_oldest_loss_timestamp_seconds) > 3600
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "A replica of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has been lost for {{ $value | humanizeDuration }}"
+            description: Recovery has not begun, keeps failing or takes very long.
+            runbook: docs/alerts.md#safekeeperreplicalostforlong

@@ -1,1 +1,905 @@
-../../../crds/safekeeper.dev_safekeeperclusters.yaml
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: safekeeperclusters.safekeeper.dev
+spec:
+  group: safekeeper.dev
+  names:
+    categories:
+      - safekeepers
+    kind: SafekeeperCluster
+    listKind: SafekeeperClusterList
+    plural: safekeeperclusters
+    shortNames:
+      - skc
+    singular: safekeepercluster
+  scope: Namespaced
+  versions:
+    - additionalPrinterColumns:
+        - description: Whether every replica is present.
+          jsonPath: .status.conditions[?(@.type=="Ready")].status
+          name: Ready
+          type: string
+        - description: What is going on, or why nothing does.
+          jsonPath: .status.state
+          name: Status
+          type: string
+        - description: Timelines known.
+          jsonPath: .status.timelines.total
+          name: Timelines
+          type: integer
+        - description: Timelines that lack a replica.
+          jsonPath: .status.timelines.degraded
+          name: Degraded
+          type: integer
+        - description: Timelines with a restore under way or about to start.
+          jsonPath: .status.timelines.recovering
+          name: Recovering
+          type: integer
+        - description: Timelines that need a person.
+          jsonPath: .status.timelines.blocked
+          name: Blocked
+          type: integer
+        - description: Time since the object was created.
+          jsonPath: .metadata.creationTimestamp
+          name: Age
+          type: date
+        - description: The state in one sentence.
+          jsonPath: .status.message
+          name: Message
+          priority: 1
+          type: string
+      name: v1alpha1
+      schema:
+        openAPIV3Schema:
+          description: The safekeepers of a Neon cluster, and how lost replicas are restored. Deleting it deletes no timeline.
+          properties:
+            apiVersion:
+              description: Version of the API.
+              type: string
+            kind:
+              description: Kind of the object.
+              type: string
+            metadata:
+              type: object
+            spec:
+              description: Where the safekeepers are, and how lost replicas are restored.
+              properties:
+                auth:
+                  description: How the operator authenticates to the safekeepers. When absent, it sends no token.
+                  properties:
+                    tokenSecretRef:
+                      description: The Secret with the bearer token. Changes take effect within 10 s. When absent, no token is sent.
+                      properties:
+                        key:
+                          default: token
+                          description: Key of the token in the Secret.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9._-]+$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be a key of a Secret or ConfigMap: letters, digits, -, _ and ."
+                              rule: self.matches("^[A-Za-z0-9._-]+$")
+                        name:
+                          description: Name of the Secret, in the same namespace.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be an object's name: lower-case letters, digits, - and ."
+                              rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                      required:
+                        - name
+                      type: object
+                  type: object
+                discovery:
+                  description: Where to find the safekeepers, instead of listing them in safekeepers. When absent, safekeepers lists them.
+                  properties:
+                    disruptionBudget:
+                      default: true
+                      description: "Whether the operator makes a PodDisruptionBudget for these pods: one eviction at a time, and none while
+                        timelines have no replica to spare."
+                      type: boolean
+                    pods:
+                      description: Pods of this namespace.
+                      properties:
+                        host:
+                          description: Host name of a pod, such as {pod}.safekeepers.{namespace}.svc. When absent, the pod's IP address.
+                          maxLength: 253
+                          pattern: ^([a-z0-9.-]|\{namespace\})*\{pod\}([a-z0-9.-]|\{namespace\})*$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be a host name with the placeholder {pod} and optionally {namespace}
+                              rule: self.matches("^([a-z0-9.-]|\\{namespace\\})*\\{pod\\}([a-z0-9.-]|\\{namespace\\})*$")
+                        port:
+                          default: 7676
+                          description: Port of the safekeeper's HTTP API.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        scheme:
+                          default: HTTP
+                          description: Protocol of that port.
+                          enum:
+                            - HTTP
+                            - HTTPS
+                          type: string
+                        selector:
+                          description: Labels of the safekeeper pods.
+                          properties:
+                            matchExpressions:
+                              description: Requirements that a pod must meet, all of them. When absent, matchLabels alone decide.
+                              items:
+                                properties:
+                                  key:
+                                    description: The label.
+                                    maxLength: 317
+                                    pattern: ^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$
+                                    type: string
+                                    x-kubernetes-validations:
+                                      - message: must be a label key like app or example.com/app
+                                        rule: self.matches("^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$")
+                                  operator:
+                                    description: How the label is compared with values.
+                                    enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                    type: string
+                                  values:
+                                    description: The values for In and NotIn. When absent, there are none, as Exists and DoesNotExist need it.
+                                    items:
+                                      maxLength: 63
+                                      pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                      type: string
+                                      x-kubernetes-validations:
+                                        - message: "must be a label value: at most 63 letters, digits, -, _ and ."
+                                          rule: self.matches("^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$")
+                                    maxItems: 16
+                                    type: array
+                                    x-kubernetes-list-type: atomic
+                                required:
+                                  - key
+                                  - operator
+                                type: object
+                                x-kubernetes-validations:
+                                  - message: must have values for In and NotIn, and none for Exists and DoesNotExist
+                                    rule: (self.operator in ['In', 'NotIn']) == (has(self.values) && self.values.size() > 0)
+                              maxItems: 16
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            matchLabels:
+                              additionalProperties:
+                                maxLength: 63
+                                pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                type: string
+                                x-kubernetes-validations:
+                                  - message: "must be a label value: at most 63 letters, digits, -, _ and ."
+                                    rule: self.matches("^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$")
+                              description: Labels that a pod must have. When absent, matchExpressions alone decide.
+                              maxProperties: 16
+                              type: object
+                              x-kubernetes-validations:
+                                - message: must have label keys like app or example.com/app
+                                  rule: self.all(key, key.matches("^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$"))
+                          type: object
+                          x-kubernetes-map-type: atomic
+                          x-kubernetes-validations:
+                            - message: "must not be empty: it would select every pod of the namespace"
+                              rule: (has(self.matchLabels) && self.matchLabels.size() > 0) || (has(self.matchExpressions) &&
+                                self.matchExpressions.size() > 0)
+                      required:
+                        - selector
+                      type: object
+                  required:
+                    - pods
+                  type: object
+                drain:
+                  description: Safekeepers that still run and are to be taken out of service. The storage controller moves their
+                    timelines; those without a membership configuration stay. When absent, none is.
+                  items:
+                    properties:
+                      safekeeper:
+                        description: The safekeeper that gives up its timelines.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      to:
+                        description: Another safekeeper of this cluster, which gets them.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                    required:
+                      - safekeeper
+                      - to
+                    type: object
+                  maxItems: 128
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - safekeeper
+                  x-kubernetes-list-type: map
+                  x-kubernetes-validations:
+                    - message: must not name a successor that is drained itself
+                      rule: self.all(a, !self.exists(b, b.safekeeper == a.to))
+                inventory:
+                  default: {}
+                  description: How the operator finds timelines, and which of them get an object.
+                  properties:
+                    interval:
+                      default: 10s
+                      description: How often each safekeeper is asked for its list of timelines, which shows losses.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 1s to 1h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('1s') && duration(self) <= duration('1h')
+                    prune:
+                      default: true
+                      description: Whether the operator removes its own objects of timelines that were deleted. It never removes objects made
+                        by people, and never deletes a timeline.
+                      type: boolean
+                    timelines:
+                      default: All
+                      description: "Which timelines get a SafekeeperTimeline object. All: every timeline. UnderReplicated: only those in
+                        trouble, until 24 hours after healing. None: no timeline; they are healed all the same."
+                      enum:
+                        - All
+                        - UnderReplicated
+                        - None
+                      type: string
+                    verifyInterval:
+                      default: 1h
+                      description: At least how often the status of each replica is read, although the lists show no loss. The reads are
+                        spread evenly over this time. Whether WAL files are missing is checked in six times this time.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 10s to 168h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('10s') && duration(self) <= duration('168h')
+                  type: object
+                  x-kubernetes-validations:
+                    - message: must have an interval that is not longer than verifyInterval
+                      rule: "!has(self.interval) || !has(self.verifyInterval) || duration(self.interval) <= duration(self.verifyInterval)"
+                paused:
+                  default: false
+                  description: Whether the operator only observes this cluster and its timelines. The annotation
+                    safekeeper.dev/paused-until, an RFC 3339 time, does the same and expires by itself.
+                  type: boolean
+                recovery:
+                  default: {}
+                  description: How lost replicas are restored.
+                  properties:
+                    fencing:
+                      default: Always
+                      description: "When a recovery may restart a connected compute, which pauses commits for about a second. Always: as soon
+                        as the grace period is over. WhenIdle: in a moment without a compute, or after one more grace
+                        period. Never: lost replicas are restored only while no compute is connected."
+                      enum:
+                        - Always
+                        - WhenIdle
+                        - Never
+                      type: string
+                    gracePeriod:
+                      default: 30s
+                      description: How long a replica must be lost without interruption before it is restored, in case its safekeeper returns
+                        with the disk. The clocks of two operators must differ by less than this.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 15s to 24h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('15s') && duration(self) <= duration('24h')
+                    maxConcurrent:
+                      default: 8
+                      description: Copies that run at once in the whole cluster.
+                      format: int32
+                      maximum: 256
+                      minimum: 1
+                      type: integer
+                    maxLost:
+                      default: 5%
+                      description: "Storm brake: no recovery starts after more than this share of the timelines was lost on several
+                        safekeepers within one grace period, because that looks like a mistake, not like a lost disk. A
+                        single safekeeper may lose everything."
+                      maxLength: 128
+                      pattern: ^(100|[1-9]?[0-9])%$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a whole percentage from "0%" to "100%"
+                          rule: self.matches("^(100|[1-9]?[0-9])%$")
+                    maxPerDonor:
+                      default: 4
+                      description: Copies that run at once from one safekeeper.
+                      format: int32
+                      maximum: 64
+                      minimum: 1
+                      type: integer
+                    maxPerRecipient:
+                      default: 4
+                      description: Copies that run at once to one safekeeper.
+                      format: int32
+                      maximum: 64
+                      minimum: 1
+                      type: integer
+                    maxRate:
+                      description: "Bytes a second that all copies to one safekeeper may take together, on average: after a copy the next one
+                        waits. When absent there is no limit."
+                      maxLength: 128
+                      pattern: ^[1-9][0-9]{0,14}(k|M|G|Ki|Mi|Gi)?$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a number of bytes like 100Mi, 50M or 1Gi, in quotes
+                          rule: self.matches("^[1-9][0-9]{0,14}(k|M|G|Ki|Mi|Gi)?$")
+                    maxUnavailable:
+                      default: 50%
+                      description: "Storm brake: no recovery starts while more than this share of the safekeepers does not answer, because
+                        that looks like a network failure."
+                      maxLength: 128
+                      pattern: ^(100|[1-9]?[0-9])%$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a whole percentage from "0%" to "100%"
+                          rule: self.matches("^(100|[1-9]?[0-9])%$")
+                    mode:
+                      default: Automatic
+                      description: "Automatic: lost replicas are restored without a person. Propose: status.proposal describes the recovery,
+                        which waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported."
+                      enum:
+                        - Automatic
+                        - Propose
+                        - Disabled
+                      type: string
+                    pullTimeout:
+                      default: 30m
+                      description: Time limit for copying one replica.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 10s to 168h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('10s') && duration(self) <= duration('168h')
+                    stallTimeout:
+                      default: 60s
+                      description: A copy without progress for this long is cancelled and tried again.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 5s to 24h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('5s') && duration(self) <= duration('24h')
+                    unknownTimeout:
+                      default: 5m
+                      description: How long to wait for members that do not answer. After that they are left out if the others are enough;
+                        otherwise recovery stays blocked and the status says so.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 1s to 24h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('1s') && duration(self) <= duration('24h')
+                    witnesses:
+                      default: All
+                      description: "Which other members must answer before a replica is restored. All: every member that has not lost the
+                        timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every
+                        acknowledged commit, which is 2 of 3."
+                      enum:
+                        - All
+                        - Quorum
+                      type: string
+                  type: object
+                replace:
+                  description: Safekeepers that are gone for good. The storage controller moves timelines with a membership configuration,
+                    the operator copies the others. A safekeeper that still answers is not replaced. When absent, none
+                    is.
+                  items:
+                    properties:
+                      by:
+                        description: Another safekeeper of this cluster, which gets its timelines.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      safekeeper:
+                        description: The safekeeper that is gone for good. It must never start again with its old disk.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                    required:
+                      - safekeeper
+                      - by
+                    type: object
+                  maxItems: 128
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - safekeeper
+                  x-kubernetes-list-type: map
+                  x-kubernetes-validations:
+                    - message: must not name a successor that is replaced itself
+                      rule: self.all(a, !self.exists(b, b.safekeeper == a.by))
+                safekeepers:
+                  description: The safekeepers of this cluster. When absent, discovery finds them.
+                  items:
+                    properties:
+                      id:
+                        description: The safekeeper's own id, as GET /v1/status reports it.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      peerUrl:
+                        description: Address at which the other safekeepers reach it. When absent, the same as url.
+                        maxLength: 512
+                        pattern: ^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$
+                        type: string
+                        x-kubernetes-validations:
+                          - message: must be http:// or https://, a host and optionally a port, without a path or a trailing slash
+                            rule: self.matches("^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\\[[0-9A-Fa-f:.]+\\])(:[0-9]{1,5})?$")
+                      url:
+                        description: Address of the safekeeper's HTTP API, as the operator reaches it.
+                        maxLength: 512
+                        pattern: ^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$
+                        type: string
+                        x-kubernetes-validations:
+                          - message: must be http:// or https://, a host and optionally a port, without a path or a trailing slash
+                            rule: self.matches("^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\\[[0-9A-Fa-f:.]+\\])(:[0-9]{1,5})?$")
+                    required:
+                      - id
+                      - url
+                    type: object
+                  maxItems: 128
+                  minItems: 1
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - id
+                  x-kubernetes-list-type: map
+                  x-kubernetes-validations:
+                    - message: "must not have the same url twice: every safekeeper has its own id and address"
+                      rule: self.all(a, self.exists_one(b, b.url == a.url))
+                storageController:
+                  description: A storage controller, which knows which timelines belong on which safekeeper. A timeline that it no longer
+                    names is never restored. When absent, the safekeepers' own lists are the only source.
+                  properties:
+                    tokenSecretRef:
+                      description: The Secret with the bearer token. Changes take effect within 10 s. When absent, no token is sent.
+                      properties:
+                        key:
+                          default: token
+                          description: Key of the token in the Secret.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9._-]+$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be a key of a Secret or ConfigMap: letters, digits, -, _ and ."
+                              rule: self.matches("^[A-Za-z0-9._-]+$")
+                        name:
+                          description: Name of the Secret, in the same namespace.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be an object's name: lower-case letters, digits, - and ."
+                              rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                      required:
+                        - name
+                      type: object
+                    url:
+                      description: Address of the storage controller.
+                      maxLength: 512
+                      pattern: ^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be http:// or https://, a host and optionally a port, without a path or a trailing slash
+                          rule: self.matches("^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\\[[0-9A-Fa-f:.]+\\])(:[0-9]{1,5})?$")
+                  required:
+                    - url
+                  type: object
+                tls:
+                  description: How certificates of https:// addresses are verified. The authorities also apply to the storage controller.
+                    When absent, the system's certificate authorities are trusted.
+                  properties:
+                    caConfigMapRef:
+                      description: The ConfigMap to use instead of caSecretRef. When absent, caSecretRef is used.
+                      properties:
+                        key:
+                          default: ca.crt
+                          description: Key of the PEM bundle in the ConfigMap.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9._-]+$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be a key of a Secret or ConfigMap: letters, digits, -, _ and ."
+                              rule: self.matches("^[A-Za-z0-9._-]+$")
+                        name:
+                          description: Name of the ConfigMap, in the same namespace.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be an object's name: lower-case letters, digits, - and ."
+                              rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                      required:
+                        - name
+                      type: object
+                    caSecretRef:
+                      description: The Secret with the certificate authorities of the safekeepers. When it and caConfigMapRef are absent, the
+                        system's are trusted.
+                      properties:
+                        key:
+                          default: ca.crt
+                          description: Key of the PEM bundle in the Secret.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9._-]+$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be a key of a Secret or ConfigMap: letters, digits, -, _ and ."
+                              rule: self.matches("^[A-Za-z0-9._-]+$")
+                        name:
+                          description: Name of the Secret, in the same namespace.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be an object's name: lower-case letters, digits, - and ."
+                              rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                      required:
+                        - name
+                      type: object
+                    clientCertSecretRef:
+                      description: The Secret with the client certificate. When absent, none is presented.
+                      properties:
+                        certKey:
+                          default: tls.crt
+                          description: Key of the PEM certificate chain in the Secret.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9._-]+$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be a key of a Secret or ConfigMap: letters, digits, -, _ and ."
+                              rule: self.matches("^[A-Za-z0-9._-]+$")
+                        key:
+                          default: tls.key
+                          description: Key of the PEM private key in the Secret.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9._-]+$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be a key of a Secret or ConfigMap: letters, digits, -, _ and ."
+                              rule: self.matches("^[A-Za-z0-9._-]+$")
+                        name:
+                          description: Name of the Secret, in the same namespace.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be an object's name: lower-case letters, digits, - and ."
+                              rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                      required:
+                        - name
+                      type: object
+                    serverName:
+                      description: The name that certificates must carry. When absent, the host of each URL.
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: "must be a host name: lower-case letters, digits, - and ."
+                          rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                  type: object
+                  x-kubernetes-validations:
+                    - message: must have at most one of caSecretRef and caConfigMapRef
+                      rule: "!(has(self.caSecretRef) && has(self.caConfigMapRef))"
+              type: object
+              x-kubernetes-validations:
+                - message: must have exactly one of safekeepers and discovery
+                  rule: has(self.safekeepers) != has(self.discovery)
+            status:
+              default:
+                observedGeneration: -1
+              description: What the operator observed. Only the operator writes it.
+              properties:
+                baselines:
+                  description: Timelines without an object, each with the start of its WAL and the end of what all members had committed.
+                    By these a restarted operator notices that timelines were lost everywhere and created again. Of many
+                    timelines it is a sample. Growing WAL alone does not update it.
+                  items:
+                    maxLength: 128
+                    pattern: ^[0-9a-f]{32}/[0-9a-f]{32}( [0-9A-F]{1,8}/[0-9A-F]{1,8}){2}$
+                    type: string
+                  maxItems: 100
+                  type: array
+                  x-kubernetes-list-type: atomic
+                conditions:
+                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
+                    QuorumIntact.
+                  items:
+                    properties:
+                      lastTransitionTime:
+                        description: When status last changed.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      message:
+                        description: The reason in one sentence for people.
+                        maxLength: 32768
+                        type: string
+                      observedGeneration:
+                        description: The metadata.generation of the spec that it is based on.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      reason:
+                        description: The reason as one CamelCase word; docs/troubleshooting.md lists all of them.
+                        maxLength: 1024
+                        minLength: 1
+                        pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                        type: string
+                      status:
+                        description: Status of the condition.
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                        type: string
+                      type:
+                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact."
+                        maxLength: 316
+                        pattern: ^[A-Za-z][A-Za-z0-9]*$
+                        type: string
+                    required:
+                      - type
+                      - status
+                      - lastTransitionTime
+                      - reason
+                      - message
+                    type: object
+                  maxItems: 16
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - type
+                  x-kubernetes-list-type: map
+                lease:
+                  description: The Lease that the operator renews while it manages this cluster. Absent when it runs without leader
+                    election.
+                  properties:
+                    name:
+                      description: Its name.
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                      type: string
+                    namespace:
+                      description: Its namespace.
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                      type: string
+                  required:
+                    - namespace
+                    - name
+                  type: object
+                maintenance:
+                  description: Whether maintenance may go on. Absent until the timelines were read.
+                  properties:
+                    allowed:
+                      description: Whether a safekeeper may be stopped now. False while timelines lack replicas and have none to spare.
+                      type: boolean
+                    budget:
+                      description: The PodDisruptionBudget by which the operator holds back evictions. Absent when there is none.
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                      type: string
+                    heldBy:
+                      description: Names of the first of them.
+                      items:
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                        type: string
+                      maxItems: 5
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    holding:
+                      description: Number of these timelines.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                  required:
+                    - allowed
+                    - holding
+                    - heldBy
+                  type: object
+                message:
+                  description: The state of the cluster in one sentence.
+                  maxLength: 2048
+                  type: string
+                missing:
+                  description: Timelines without an object that safekeepers had and none has any more, and that nobody is known to have
+                    deleted. Absent when there are none.
+                  properties:
+                    count:
+                      description: Number of these timelines, at least.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    names:
+                      description: The first of them, as tenant/timeline. Empty when they were lost while no operator ran.
+                      items:
+                        maxLength: 128
+                        pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
+                        type: string
+                      maxItems: 100
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - count
+                    - names
+                  type: object
+                observedGeneration:
+                  description: The metadata.generation of the spec that this status is based on; -1 before the first observation.
+                  format: int64
+                  maximum: 9007199254740991
+                  minimum: -1
+                  type: integer
+                replacements:
+                  description: Progress of spec.replace and spec.drain.
+                  items:
+                    properties:
+                      by:
+                        description: Its successor.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      copied:
+                        description: Timelines that it has given up, and that have all their replicas again.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      problem:
+                        description: Why the storage controller has not changed the members of one of these timelines yet.
+                        maxLength: 2048
+                        type: string
+                      safekeeper:
+                        description: The safekeeper that is replaced or drained.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      timelines:
+                        description: Timelines that it had when that began, or has got since.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      waiting:
+                        description: Timelines whose compute has not been seen with the new list of safekeepers.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                    required:
+                      - safekeeper
+                      - by
+                      - timelines
+                      - copied
+                      - waiting
+                    type: object
+                  maxItems: 128
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - safekeeper
+                  x-kubernetes-list-type: map
+                safekeepers:
+                  description: The safekeepers, as last observed.
+                  items:
+                    properties:
+                      id:
+                        description: Id of the safekeeper.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      lastSeen:
+                        description: When it last answered. Updated only when another field of this entry changes.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      lost:
+                        description: Timelines that it has lost.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      podUid:
+                        description: UID of its pod, if it was found by that.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                        type: string
+                      reachable:
+                        description: Whether it answered the last scan.
+                        type: boolean
+                      timelines:
+                        description: Timelines that it listed when it last answered.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      url:
+                        description: Where the operator reaches it.
+                        maxLength: 512
+                        type: string
+                    required:
+                      - id
+                      - url
+                      - reachable
+                    type: object
+                  maxItems: 128
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - id
+                  x-kubernetes-list-type: map
+                state:
+                  description: The current state as one CamelCase word, the reason of the leading condition; ",Paused" follows while
+                    paused.
+                  maxLength: 128
+                  type: string
+                timelines:
+                  description: Number of timelines by state.
+                  properties:
+                    blocked:
+                      description: Timelines that need a person.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    degraded:
+                      description: Timelines that lack a replica.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    recovering:
+                      description: Timelines with a restore under way or about to start.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    redundant:
+                      description: Timelines with all their replicas.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    total:
+                      description: Timelines known.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                  required:
+                    - total
+                    - redundant
+                    - degraded
+                    - recovering
+                    - blocked
+                  type: object
+              type: object
+          required:
+            - spec
+          type: object
+          x-kubernetes-validations:
+            - message: "metadata.name must have at most 63 characters: it becomes a label of every timeline"
+              rule: self.metadata.name.size() <= 63
+      served: true
+      storage: true
+      subresources:
+        status: {}

@@ -1,1 +1,693 @@
-../../../crds/safekeeper.dev_safekeepertimelines.yaml
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: safekeepertimelines.safekeeper.dev
+spec:
+  group: safekeeper.dev
+  names:
+    categories:
+      - safekeepers
+    kind: SafekeeperTimeline
+    listKind: SafekeeperTimelineList
+    plural: safekeepertimelines
+    shortNames:
+      - skt
+    singular: safekeepertimeline
+  scope: Namespaced
+  versions:
+    - additionalPrinterColumns:
+        - description: Replicas present / members.
+          jsonPath: .status.redundancy
+          name: Redundancy
+          type: string
+        - description: Whether every replica is present.
+          jsonPath: .status.conditions[?(@.type=="Ready")].status
+          name: Ready
+          type: string
+        - description: What is going on, or why nothing does.
+          jsonPath: .status.state
+          name: Status
+          type: string
+        - description: The safekeeper that a lost replica is restored from.
+          jsonPath: .status.donor
+          name: Donor
+          type: integer
+        - description: Time since the object was created.
+          jsonPath: .metadata.creationTimestamp
+          name: Age
+          type: date
+        - description: Id of the tenant.
+          jsonPath: .spec.tenantId
+          name: Tenant
+          priority: 1
+          type: string
+        - description: Id of the timeline.
+          jsonPath: .spec.timelineId
+          name: Timeline
+          priority: 1
+          type: string
+        - description: The state in one sentence.
+          jsonPath: .status.message
+          name: Message
+          priority: 1
+          type: string
+      name: v1alpha1
+      schema:
+        openAPIV3Schema:
+          description: "The redundancy of one timeline. Deleting it does not delete the timeline. Annotations:
+            safekeeper.dev/approve: <proposal id> runs a proposal; safekeeper.dev/force-donor: <proposal id> runs one
+            that may lose WAL; safekeeper.dev/reconcile-at: <any new value> probes now; safekeeper.dev/paused-until:
+            <RFC 3339 time> pauses."
+          properties:
+            apiVersion:
+              description: Version of the API.
+              type: string
+            kind:
+              description: Kind of the object.
+              type: string
+            metadata:
+              type: object
+            spec:
+              description: The timeline of this object, and settings in which it differs from the cluster.
+              properties:
+                clusterRef:
+                  description: The cluster whose safekeepers keep this timeline. Immutable.
+                  properties:
+                    name:
+                      description: Name of the SafekeeperCluster, in the same namespace.
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: "must be an object's name: lower-case letters, digits, - and ."
+                          rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                        - message: "clusterRef is immutable: delete this object and create another"
+                          rule: self == oldSelf
+                  required:
+                    - name
+                  type: object
+                members:
+                  description: "Ids of the safekeepers that keep this timeline. Where the replicas report a configuration, that one is
+                    binding and this must agree. When absent and none is reported: the members when all of them last had
+                    the timeline, otherwise all of the cluster if it has at most three."
+                  items:
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  maxItems: 32
+                  minItems: 1
+                  type: array
+                  x-kubernetes-list-type: set
+                paused:
+                  default: false
+                  description: Whether the operator only observes this timeline. The annotation safekeeper.dev/paused-until, an RFC 3339
+                    time, does the same and expires by itself.
+                  type: boolean
+                recovery:
+                  description: Settings for this timeline that differ from the cluster's recovery. When absent, none do.
+                  properties:
+                    fencing:
+                      description: "When a recovery may restart a connected compute, which pauses commits for about a second. Always: as soon
+                        as the grace period is over. WhenIdle: in a moment without a compute, or after one more grace
+                        period. Never: lost replicas are restored only while no compute is connected. When absent, the
+                        cluster's value applies."
+                      enum:
+                        - Always
+                        - WhenIdle
+                        - Never
+                      type: string
+                    gracePeriod:
+                      description: How long a replica must be lost without interruption before it is restored, in case its safekeeper returns
+                        with the disk. The clocks of two operators must differ by less than this. When absent, the
+                        cluster's value applies.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 15s to 24h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('15s') && duration(self) <= duration('24h')
+                    mode:
+                      description: "Automatic: lost replicas are restored without a person. Propose: status.proposal describes the recovery,
+                        which waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported. When
+                        absent, the cluster's value applies."
+                      enum:
+                        - Automatic
+                        - Propose
+                        - Disabled
+                      type: string
+                    pullTimeout:
+                      description: Time limit for copying one replica. When absent, the cluster's value applies.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 10s to 168h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('10s') && duration(self) <= duration('168h')
+                    stallTimeout:
+                      description: A copy without progress for this long is cancelled and tried again. When absent, the cluster's value
+                        applies.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 5s to 24h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('5s') && duration(self) <= duration('24h')
+                    unknownTimeout:
+                      description: How long to wait for members that do not answer. After that they are left out if the others are enough;
+                        otherwise recovery stays blocked and the status says so. When absent, the cluster's value
+                        applies.
+                      maxLength: 128
+                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 1s to 24h
+                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('1s') && duration(self) <= duration('24h')
+                    witnesses:
+                      description: "Which other members must answer before a replica is restored. All: every member that has not lost the
+                        timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every
+                        acknowledged commit, which is 2 of 3. When absent, the cluster's value applies."
+                      enum:
+                        - All
+                        - Quorum
+                      type: string
+                  type: object
+                tenantId:
+                  description: "Id of the tenant: 32 lower-case hex digits, in quotes. Immutable."
+                  maxLength: 128
+                  pattern: ^[0-9a-f]{32}$
+                  type: string
+                  x-kubernetes-validations:
+                    - message: must be 32 lower-case hex digits, in quotes
+                      rule: self.matches("^[0-9a-f]{32}$")
+                    - message: "tenantId is immutable: delete this object and create another"
+                      rule: self == oldSelf
+                timelineId:
+                  description: "Id of the timeline: 32 lower-case hex digits, in quotes. Immutable."
+                  maxLength: 128
+                  pattern: ^[0-9a-f]{32}$
+                  type: string
+                  x-kubernetes-validations:
+                    - message: must be 32 lower-case hex digits, in quotes
+                      rule: self.matches("^[0-9a-f]{32}$")
+                    - message: "timelineId is immutable: delete this object and create another"
+                      rule: self == oldSelf
+              required:
+                - clusterRef
+                - tenantId
+                - timelineId
+              type: object
+            status:
+              default:
+                observedGeneration: -1
+              description: What the operator observed and did. Only the operator writes it.
+              properties:
+                baseline:
+                  description: What all members last had together. It shows that a timeline was created again after all of its replicas
+                    had been lost. Growing WAL alone does not update it.
+                  properties:
+                    commitLsn:
+                      description: End of the WAL that every member knew to be committed.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    startLsn:
+                      description: Start of its WAL.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                  required:
+                    - startLsn
+                    - commitLsn
+                  type: object
+                  x-kubernetes-map-type: atomic
+                conditions:
+                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
+                    QuorumIntact.
+                  items:
+                    properties:
+                      lastTransitionTime:
+                        description: When status last changed.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      message:
+                        description: The reason in one sentence for people.
+                        maxLength: 32768
+                        type: string
+                      observedGeneration:
+                        description: The metadata.generation of the spec that it is based on.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      reason:
+                        description: The reason as one CamelCase word; docs/troubleshooting.md lists all of them.
+                        maxLength: 1024
+                        minLength: 1
+                        pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                        type: string
+                      status:
+                        description: Status of the condition.
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                        type: string
+                      type:
+                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact."
+                        maxLength: 316
+                        pattern: ^[A-Za-z][A-Za-z0-9]*$
+                        type: string
+                    required:
+                      - type
+                      - status
+                      - lastTransitionTime
+                      - reason
+                      - message
+                    type: object
+                  maxItems: 16
+                  type: array
+                  x-kubernetes-list-map-keys:
+                    - type
+                  x-kubernetes-list-type: map
+                donor:
+                  description: The safekeeper that a lost replica is, or would be, restored from.
+                  format: int64
+                  maximum: 9007199254740991
+                  minimum: 0
+                  type: integer
+                fence:
+                  description: The last fence. Further attempts reuse it, so that a compute is restarted only once.
+                  properties:
+                    decidedAt:
+                      description: When it was decided. It is reused for at most 12 hours.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    lost:
+                      description: The losses that it covers, each as long as that process runs.
+                      items:
+                        properties:
+                          processStartedAt:
+                            description: Start time that its process reported.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                          safekeeperId:
+                            description: A safekeeper that had lost the timeline.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                        required:
+                          - safekeeperId
+                          - processStartedAt
+                        type: object
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    term:
+                      description: The term that the peers' terms are raised to.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
+                      type: string
+                  required:
+                    - term
+                    - decidedAt
+                    - lost
+                  type: object
+                  x-kubernetes-map-type: atomic
+                fencedTerm:
+                  description: The highest term that a recovery has fenced with.
+                  maxLength: 20
+                  pattern: ^[0-9]+$
+                  type: string
+                history:
+                  description: The last recoveries, newest first.
+                  items:
+                    properties:
+                      donor:
+                        description: The safekeeper that was copied.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      duration:
+                        description: How long it took, like 12s.
+                        maxLength: 16
+                        type: string
+                      fencing:
+                        description: "How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by
+                          waiting, in recoveries that earlier versions recorded."
+                        enum:
+                          - ByTerms
+                          - ByGrace
+                        type: string
+                      forced:
+                        description: Whether a person forced this donor.
+                        type: boolean
+                      fromLsn:
+                        description: Start of the WAL that was copied.
+                        maxLength: 17
+                        pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                        type: string
+                      message:
+                        description: Reason of a failure in one sentence.
+                        maxLength: 2048
+                        type: string
+                      outcome:
+                        description: "Result. Cancelled: the situation changed, or the operator stopped."
+                        enum:
+                          - Recovered
+                          - Failed
+                          - Cancelled
+                        type: string
+                      reason:
+                        description: Reason of a failure as one CamelCase word.
+                        maxLength: 64
+                        type: string
+                      recipient:
+                        description: The safekeeper that was restored.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      startedAt:
+                        description: When it started.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      toLsn:
+                        description: End of the WAL that was copied.
+                        maxLength: 17
+                        pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                        type: string
+                    required:
+                      - recipient
+                      - donor
+                      - startedAt
+                      - duration
+                      - fencing
+                      - forced
+                      - outcome
+                    type: object
+                  maxItems: 10
+                  type: array
+                  x-kubernetes-list-type: atomic
+                lastHandledApprove:
+                  description: The last value of the annotation safekeeper.dev/approve that was carried out or refused.
+                  maxLength: 256
+                  type: string
+                lastHandledForceDonor:
+                  description: The last value of the annotation safekeeper.dev/force-donor that was carried out or refused.
+                  maxLength: 256
+                  type: string
+                lastHandledReconcileAt:
+                  description: The last value of the annotation safekeeper.dev/reconcile-at that was carried out or refused.
+                  maxLength: 256
+                  type: string
+                members:
+                  description: The members of the timeline.
+                  items:
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  maxItems: 32
+                  type: array
+                  x-kubernetes-list-type: atomic
+                membersWhenWhole:
+                  description: The members when all of them last had the timeline. Absent while all of them have it.
+                  items:
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  maxItems: 32
+                  type: array
+                  x-kubernetes-list-type: atomic
+                message:
+                  description: "One sentence: whether the timeline is safe, at risk or needs a person, why, and what to do."
+                  maxLength: 2048
+                  type: string
+                observedGeneration:
+                  description: The metadata.generation of the spec that this status is based on; -1 before the first observation.
+                  format: int64
+                  maximum: 9007199254740991
+                  minimum: -1
+                  type: integer
+                proposal:
+                  description: A recovery that waits for a person.
+                  properties:
+                    donor:
+                      description: The safekeeper to copy from.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    forced:
+                      description: "False: the recovery is safe; safekeeper.dev/approve runs it. True: it may lose WAL;
+                        safekeeper.dev/force-donor runs it."
+                      type: boolean
+                    generation:
+                      description: Generation of the membership configuration; 0 when there is none.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
+                      type: string
+                    id:
+                      description: Value for the annotation. It identifies exactly this donor, recipient, members, generation and replica
+                        states.
+                      maxLength: 64
+                      type: string
+                    interrupts:
+                      description: Number of connected computes that it restarts.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    members:
+                      description: The members of the timeline.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    recipient:
+                      description: The safekeeper to restore.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    walLostBytes:
+                      description: "When forced: committed WAL that the donor is known to lack, in bytes."
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                  required:
+                    - id
+                    - forced
+                    - donor
+                    - recipient
+                    - members
+                    - generation
+                  type: object
+                  x-kubernetes-map-type: atomic
+                recovery:
+                  description: The recovery that is under way.
+                  properties:
+                    attempt:
+                      description: Number of the attempt, beginning with 1.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: 1
+                      type: integer
+                    bytesDone:
+                      description: Bytes that have arrived, if known.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    bytesExpected:
+                      description: Size of the copy in bytes, if known.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    donor:
+                      description: The safekeeper that is copied.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    fencing:
+                      description: "How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by
+                        waiting, in recoveries that earlier versions recorded."
+                      enum:
+                        - ByTerms
+                        - ByGrace
+                      type: string
+                    forced:
+                      description: Whether a person forced this donor.
+                      type: boolean
+                    nextAttemptAt:
+                      description: "After a failure: when the next attempt starts."
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    recipient:
+                      description: The safekeeper that is restored.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    startedAt:
+                      description: When this attempt started.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                  required:
+                    - recipient
+                    - donor
+                    - fencing
+                    - forced
+                    - startedAt
+                    - attempt
+                  type: object
+                  x-kubernetes-map-type: atomic
+                redundancy:
+                  description: Replicas present / members, like 2/3.
+                  maxLength: 16
+                  type: string
+                replacement:
+                  description: Set when members are replaced by spec.replace or spec.drain of the cluster.
+                  properties:
+                    computeHasList:
+                      description: Whether a compute was seen on the new members, or the storage controller has told it. Until then its list
+                        of safekeepers has to be changed.
+                      type: boolean
+                    hasMoved:
+                      description: Whether the new members have had the timeline.
+                      type: boolean
+                    neonSafekeepers:
+                      description: The value of neon.safekeepers that the compute needs. ADDRESS-OF-SAFEKEEPER-4 stands for an address that
+                        safekeeper 4 has not advertised yet.
+                      maxLength: 2048
+                      type: string
+                    problem:
+                      description: Why the storage controller has not changed the members yet, like its last answer.
+                      maxLength: 2048
+                      type: string
+                    safekeepers:
+                      description: Members that were replaced, or are being replaced.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - safekeepers
+                    - hasMoved
+                    - computeHasList
+                    - neonSafekeepers
+                  type: object
+                  x-kubernetes-map-type: atomic
+                replicas:
+                  description: The replicas, as last observed.
+                  items:
+                    properties:
+                      commitLsn:
+                        description: End of the WAL that it knew to be committed at observedAt.
+                        maxLength: 17
+                        pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                        type: string
+                      flushLsn:
+                        description: End of its durable WAL at observedAt.
+                        maxLength: 17
+                        pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                        type: string
+                      generation:
+                        description: Generation of its membership configuration.
+                        maxLength: 20
+                        pattern: ^[0-9]+$
+                        type: string
+                      lastLogTerm:
+                        description: Term of its last WAL record.
+                        maxLength: 20
+                        pattern: ^[0-9]+$
+                        type: string
+                      lostSince:
+                        description: Start of the current loss.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      message:
+                        description: What is wrong with it, in one sentence.
+                        maxLength: 2048
+                        type: string
+                      observedAt:
+                        description: When the terms and LSNs were read. Growing WAL alone does not update them.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      processStartedAt:
+                        description: Start time of the safekeeper process that has reported the loss since lostSince.
+                        format: date-time
+                        maxLength: 64
+                        type: string
+                      safekeeperId:
+                        description: Id of the safekeeper.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      state:
+                        description: "Present. Lost: the safekeeper does not have the timeline. Hollow: the replica lacks WAL that it had.
+                          Damaged: WAL files are missing. Corrupt: the safekeeper cannot load the files. Deleted.
+                          Unreachable. Unknown: the answer was not understood."
+                        enum:
+                          - Present
+                          - Lost
+                          - Hollow
+                          - Damaged
+                          - Corrupt
+                          - Deleted
+                          - Unreachable
+                          - Unknown
+                        type: string
+                      term:
+                        description: The highest term that it has voted in.
+                        maxLength: 20
+                        pattern: ^[0-9]+$
+                        type: string
+                      wasHollow:
+                        description: True while a replica that was Hollow is in a state that does not show whether it still lacks WAL.
+                        type: boolean
+                    required:
+                      - safekeeperId
+                      - state
+                    type: object
+                  maxItems: 64
+                  type: array
+                  x-kubernetes-list-type: atomic
+                state:
+                  description: The current state as one CamelCase word, the reason of the leading condition; ",Paused" follows while
+                    paused.
+                  maxLength: 128
+                  type: string
+              type: object
+          required:
+            - spec
+          type: object
+      served: true
+      storage: true
+      subresources:
+        status: {}

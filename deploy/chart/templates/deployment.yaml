@@ -1,23 +1,22 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "name" . }}
+  name: {{ include "safekeeper-operator.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
   selector:
-    matchLabels: {{- include "labels" . | nindent 6 }}
+    matchLabels: {{- include "safekeeper-operator.selector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "labels" . | nindent 8 }}
-        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- $component := dict "app.kubernetes.io/component" "safekeeper-operator" }}
+      labels: {{- include "safekeeper-operator.labelsWith" (list . $component .Values.podLabels) | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      serviceAccountName: {{ include "name" . }}
+      serviceAccountName: {{ include "safekeeper-operator.accountName" . }}
       automountServiceAccountToken: true
       terminationGracePeriodSeconds: 30
       {{- with .Values.imagePullSecrets }}
@@ -35,19 +34,22 @@ spec:
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- $overNodes := dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "ScheduleAnyway" }}
+      {{- with .Values.topologySpreadConstraints | default (list $overNodes) }}
+      {{- $own := dict "matchLabels" (include "safekeeper-operator.selector" $ | fromYaml) }}
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {{- include "labels" . | nindent 14 }}
-      securityContext:
-        runAsNonRoot: true
-        seccompProfile:
-          type: RuntimeDefault
+        {{- range . }}
+        {{- list (set (deepCopy .) "labelSelector" (.labelSelector | default $own)) | toYaml | nindent 8 }}
+        {{- end }}
+      {{- end }}
+      {{- $pod := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
+      securityContext: {{- .Values.podSecurityContext | default dict | mergeOverwrite $pod | toYaml | nindent 8 }}
+      {{- with .Values.extraVolumes }}
+      volumes: {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: operator
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+          image: {{ include "safekeeper-operator.image" . | quote }}
           {{- if ne .Values.image.pullPolicy "IfNotPresent" }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           {{- end }}
@@ -65,6 +67,9 @@ spec:
             - --log-level={{ .Values.logLevel }}
             {{- end }}
             {{- with .Values.extraArgs }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with .Values.extraEnv }}
+          env: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - name: metrics
               containerPort: 8080
@@ -79,21 +84,21 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
+          {{- $container := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+          securityContext: {{- .Values.containerSecurityContext | default dict | mergeOverwrite $container | toYaml | nindent 12 }}
+          {{- with .Values.extraVolumeMounts }}
+          volumeMounts: {{- toYaml . | nindent 12 }}
+          {{- end }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "name" . }}-metrics
+  name: {{ include "safekeeper-operator.name" . }}-metrics
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 spec:
   clusterIP: None
-  selector: {{- include "labels" . | nindent 4 }}
+  selector: {{- include "safekeeper-operator.selector" . | nindent 4 }}
   ports:
     - name: metrics
       port: 8080
@@ -102,10 +107,10 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ include "name" . }}
+  name: {{ include "safekeeper-operator.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "labels" . | nindent 6 }}
+    matchLabels: {{- include "safekeeper-operator.selector" . | nindent 6 }}

@@ -1,10 +1,10 @@
 {{- if .Values.monitoring.enabled }}
 {{- range list "files/pod-monitor.yaml" "files/prometheus-rule.yaml" }}
 {{- $object := $.Files.Get . | fromYaml }}
-{{- $_ := set $object.metadata "name" (include "name" $) }}
+{{- $_ := set $object.metadata "name" (include "safekeeper-operator.name" $) }}
 {{- $_ := set $object.metadata "namespace" $.Release.Namespace }}
-{{- $_ := set $object.metadata "labels" (include "labels" $ | fromYaml) }}
-{{- if $object.spec.selector }}{{ $_ := set $object.spec.selector "matchLabels" (include "labels" $ | fromYaml) }}{{ end }}
+{{- $_ := set $object.metadata "labels" (include "safekeeper-operator.labelsWith" (list $ $.Values.monitoring.labels) | fromYaml) }}
+{{- if $object.spec.selector }}{{ $_ := set $object.spec.selector "matchLabels" (include "safekeeper-operator.selector" $ | fromYaml) }}{{ end }}
 ---
 {{ toYaml $object }}
 {{- end }}
@@ -12,11 +12,9 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "name" . }}-dashboard
+  name: {{ include "safekeeper-operator.name" . }}-dashboard
   namespace: {{ .Release.Namespace }}
-  labels:
-    # Grafana's sidecar finds dashboards by this label.
-    grafana_dashboard: "1"
+  labels: {{- include "safekeeper-operator.labelsWith" (list . (.Values.monitoring.dashboardLabels | default (dict "grafana_dashboard" "1"))) | nindent 4 }}
 data:
   dashboard.json: {{ .Files.Get "files/dashboard.json" | quote }}
 {{- end }}

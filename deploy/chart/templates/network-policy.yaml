@@ -2,12 +2,12 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "name" . }}
+  name: {{ include "safekeeper-operator.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "labels" . | nindent 6 }}
+    matchLabels: {{- include "safekeeper-operator.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     - ports:

@@ -1,19 +1,21 @@
+{{- if dig "create" true .Values.serviceAccount }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "name" . }}
+  name: {{ include "safekeeper-operator.accountName" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 automountServiceAccountToken: false
+{{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ include "name" . }}
-  labels: {{- include "labels" . | nindent 4 }}
+  name: {{ include "safekeeper-operator.name" . }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 rules:
   - apiGroups: [safekeeper.dev]
     resources: [safekeeperclusters]
@@ -40,23 +42,23 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ if .Values.watchNamespace }}RoleBinding{{ else }}ClusterRoleBinding{{ end }}
 metadata:
-  name: {{ include "name" . }}{{ if eq .Values.watchNamespace .Release.Namespace }}-timelines{{ end }}
+  name: {{ include "safekeeper-operator.name" . }}{{ if eq .Values.watchNamespace .Release.Namespace }}-timelines{{ end }}
   {{- with .Values.watchNamespace }}
   namespace: {{ . }}
   {{- end }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: {{ include "name" . }}
-subjects: {{- include "account" . | nindent 2 }}
+  name: {{ include "safekeeper-operator.name" . }}
+subjects: {{- include "safekeeper-operator.account" . | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
-  name: {{ include "name" . }}
+  name: {{ include "safekeeper-operator.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -65,21 +67,21 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ include "name" . }}
+  name: {{ include "safekeeper-operator.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
-  name: {{ include "name" . }}
-subjects: {{- include "account" . | nindent 2 }}
+  name: {{ include "safekeeper-operator.name" . }}
+subjects: {{- include "safekeeper-operator.account" . | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ include "name" . }}-view
+  name: {{ include "safekeeper-operator.name" . }}-view
   labels:
-    {{- include "labels" . | nindent 4 }}
+    {{- include "safekeeper-operator.labels" . | nindent 4 }}
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -91,9 +93,9 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ include "name" . }}-edit
+  name: {{ include "safekeeper-operator.name" . }}-edit
   labels:
-    {{- include "labels" . | nindent 4 }}
+    {{- include "safekeeper-operator.labels" . | nindent 4 }}
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
