@@ -15,6 +15,24 @@ help:
 demo: build
 	@node dist/safekeeper-operator.js demo $(ARGS)
 
+## image: build the image IMG and push it (LOAD=kind or LOAD=minikube loads it there instead)
+image:
+	@deploy/image.sh
+
+## deploy: install or upgrade the operator with the image IMG (OVERLAY=one-namespace applies that directory of deploy/)
+deploy:
+	@deploy/apply.sh $(OVERLAY)
+
+## example: start three safekeepers with some timelines in the namespace neon (needs IMG)
+example:
+	@deploy/apply.sh example
+
+## undeploy: remove the operator; the CRDs, your resources and the safekeepers stay
+undeploy:
+	kubectl delete -k deploy/operator --ignore-not-found --timeout=5m
+	kubectl delete rolebinding -A -l app.kubernetes.io/name=safekeeper-operator
+	kubectl delete pdb -A -l app.kubernetes.io/managed-by=safekeeper-operator
+
 ## test: the whole test suite (FILE=test/domain for a part of it)
 test: build
 	@npx vitest run $(FILE) $(VITEST_ARGS)
@@ -63,9 +81,10 @@ bench-control: build envtest
 bench-restore: build
 	@npx tsx test/bench/bench-restore.ts $(ARGS)
 
-## crds: generate the CRD manifests from src/api
+## crds: generate the CRD manifests from src/api, and copy them and deploy/monitoring into the chart
 crds: build
 	@node dist/safekeeper-operator.js crds --output-dir crds
+	@cp crds/safekeeper.dev_*.yaml $(addprefix deploy/monitoring/,dashboard.json pod-monitor.yaml prometheus-rule.yaml) deploy/chart/files/
 
 ## release: build all files of a release in release/, with checksums (VERSION=1.2.3, IMAGE=address of your image)
 release:
@@ -75,4 +94,4 @@ release:
 docs: node_modules/.installed
 	@npx tsx test/docs/write.ts
 
-.PHONY: docs help demo release test test-real test-node envtest model mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: image deploy example undeploy docs help demo release test test-real test-node envtest model mutants check build bench-transfer bench-control bench-restore crds

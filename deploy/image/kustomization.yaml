@@ -1,4 +1,5 @@
-# The image for everything in deploy/. Build it with deploy/Dockerfile, push it, and set `newName` to its address.
+# The image for everything in deploy/. No registry has this name: `make deploy IMG=…` replaces it.
+# For a plain `kubectl apply -k`, set `newName` and `newTag`.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 images:

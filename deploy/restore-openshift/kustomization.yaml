@@ -1,4 +1,4 @@
-# kubectl apply -k deploy/restore-openshift: the safekeepers of deploy/restore without fixed users and groups, which OpenShift chooses
+# make deploy OVERLAY=restore-openshift: the safekeepers of deploy/restore without fixed users and groups, which OpenShift chooses
 # itself.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -79,7 +79,24 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
+      # Preferences, so that the example also starts on one node. With three nodes or zones write DoNotSchedule.
+      # The scheduler ignores the spread of nodes that lack one of its keys, so the anti-affinity covers clusters without zones.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    app: safekeeper
       topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: safekeeper
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
@@ -133,7 +150,7 @@ spec:
               mountPath: /data
       containers:
         - name: safekeeper
-          image: ghcr.io/neondatabase/neon:latest
+          image: ghcr.io/neondatabase/neon:release-9129
           command:
             - safekeeper
             - --datadir=/data

@@ -32,7 +32,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: storage-broker
-          image: ghcr.io/neondatabase/neon:latest
+          image: ghcr.io/neondatabase/neon:release-9129
           command:
             - storage_broker
             - --listen-addr=0.0.0.0:50051
