@@ -72,13 +72,12 @@ export class ControllerAnswers {
         this.existingTimelines(timeline.tenantId, sinceMs, signal),
       );
       if (existing === 'NoAnswer') return 'NoAnswer';
-      const isListed = existing instanceof Set;
-      if (existing === 'NoSuchTenant' || (isListed && !existing.has(timeline.timelineId))) return 'Deleted';
+      if (typeof existing === 'object' && !existing.has(timeline.timelineId)) return 'Deleted';
       using _permit = await this.permits.acquire(signal);
       const placement = await this.unlessForbidden('admin', id, signal, () => client.locate(timeline, signal));
       if (typeof placement === 'object') return placement;
       // It does not look after the safekeepers of this timeline, or must not tell.
-      return isListed || (placement === 'Forbidden' && existing !== 'Silent') ? 'Named' : 'NoAnswer';
+      return existing === 'Silent' ? 'NoAnswer' : 'Named';
     } catch {
       signal.throwIfAborted();
       this.pausedUntilMs = clock.monotonicMs() + PAUSE_AFTER_FAILURE_MS;

@@ -81,6 +81,7 @@ export class OwnRecovery {
   private waitingSinceMs: number | undefined;
   /** Number of started pulls. */
   private attempts = 0;
+  private observed: Observation = new Map();
 
   constructor(options: OwnRecoveryOptions) {
     const { timeline, ownId, sinceMs } = options;
@@ -92,10 +93,16 @@ export class OwnRecovery {
     this.fence = options.fence;
   }
 
+  /** What the last decision was based on. */
+  get observation(): Observation {
+    return this.observed;
+  }
+
   /** Reads the members once and decides. Throws only the signal's reason. */
   async decide(signal: AbortSignal): Promise<OwnDecision> {
     const { clock, readOwnership, ownId, peers, timeline } = this.options;
     const observation = await this.reader.read(signal);
+    this.observed = observation;
     this.memory = remember(this.memory, observation, clock.monotonicMs());
     const ownership = await readOwnership(signal);
     if (isElsewhere(ownership, ownId)) {

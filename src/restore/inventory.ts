@@ -98,6 +98,10 @@ export class Inventory {
     return this.source.kind === 'List' || holderCount === 0 || othersCount > 1;
   }
 
+  hasTimelines(peer: SafekeeperId): boolean {
+    return (this.views.get(peer)?.timelines.size ?? 0) > 0;
+  }
+
   /** Number of timelines that the last scan left out. */
   get ofOthers(): number {
     return this.othersCount;

@@ -12,7 +12,7 @@ export type TimelineOutcome =
     }
   /** It was there and whole. */
   | { readonly kind: 'Kept' }
-  /** This safekeeper is not a member. */
+  /** This safekeeper is not a member, or the timeline was deleted. */
   | { readonly kind: 'NotOurs' }
   /** Restoring it would be unsafe; a person has to decide. */
   | { readonly kind: 'Refused'; readonly reason: string; readonly message: string }

@@ -71,6 +71,7 @@ export class Run {
       peers,
       room: new Room(options.diskUsage, options.dataDirectory),
       readOwnership: async (id, signal) => (ownership === undefined ? 'NotConfigured' : await ownership.of(id, signal)),
+      hasTimelines: (peer) => this.inventory.hasTimelines(peer),
       claimDirectory: () => (claiming ??= claimDataDirectory(map.files, map.dataDirectory, ownId)),
       permitsOf: (donor) => {
         const known = permits.get(donor) ?? new Semaphore(perDonorMax);
@@ -157,7 +158,7 @@ export class Run {
     }
     const { kind } = step.outcome;
     const isLacking = kind === 'Refused' || kind === 'Failed';
-    if (isLacking && keepsFromStart(this.options.map, task.known)) this.keepingFromStart++;
+    if (isLacking && step.allowsStart !== true && keepsFromStart(this.options.map, task.known)) this.keepingFromStart++;
     tally.end(task.known, step.outcome);
     return undefined;
   }

@@ -19,6 +19,7 @@ import type { Timeline } from '../transfer/timelines/timeline.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import { walServiceRemedy } from '../transfer/wal-services.ts';
+import { judgeDeletion } from './deletion.ts';
 import type { KnownTimeline } from './inventory.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { findDamage, mayBeHollow, ownStatus } from './own-replica.ts';
@@ -29,6 +30,7 @@ import type { Room, UnreservedRoom } from './room.ts';
 export interface RestoreContext {
   readonly map: TimelineMap;
   readonly peers: Peers;
+  readonly hasTimelines: (peer: SafekeeperId) => boolean;
   readonly declared: readonly SafekeeperId[] | undefined;
   readonly replaceHollow: boolean;
   /** Monotonic time at which the data directory was locked. */
@@ -60,7 +62,7 @@ export interface RestoreContext {
 
 /** State of a timeline's restore after a step. */
 export type Step =
-  | { readonly kind: 'Ended'; readonly outcome: TimelineOutcome }
+  | { readonly kind: 'Ended'; readonly outcome: TimelineOutcome; readonly allowsStart?: boolean }
   /** To be repeated at a monotonic time in ms. */
   | { readonly kind: 'Later'; readonly atMs: number; readonly reason: string; readonly message: string };
 
@@ -135,12 +137,26 @@ export class TimelineRestore {
         return { kind: 'Later', atMs: decision.untilMs, reason: decision.reason, message: decision.message };
       case 'Refused':
         if (decision.reason !== 'RecipientDiskFull' || (this.measured?.reservedBytes ?? 0) === 0)
-          return ended(decision);
+          return this.refuse(decision);
         // Other restores have reserved some of it, and may return it.
         return this.waitForRoom(decision.message);
       case 'Act':
         return await this.act(decision.intent, signal);
     }
+  }
+
+  private refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>): Step {
+    const { map, hasTimelines, clock, sinceMs, unknownTimeoutMs, log } = this.context;
+    const deletion = judgeDeletion(outcome.reason, this.recovery.observation, map.safekeeperId, hasTimelines);
+    if (deletion === undefined) return ended(outcome);
+    if (this.known.isNamed) return { kind: 'Ended', outcome, allowsStart: deletion === 'Certain' };
+    if (deletion === 'Certain') {
+      log.warn({ tenant: this.known.tenantId, timeline: this.known.timelineId }, 'deleted timeline is not restored');
+      return ended({ kind: 'NotOurs' });
+    }
+    const message = `${outcome.message} It may be the leftover of a deletion: if so, delete it on the safekeepers that still have it.`;
+    const allowsStart = clock.monotonicMs() - sinceMs >= unknownTimeoutMs;
+    return { kind: 'Ended', outcome: { ...outcome, message }, allowsStart };
   }
 
   private present(): Timeline | undefined {

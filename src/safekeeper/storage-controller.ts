@@ -60,12 +60,11 @@ export class StorageControllerClient {
 
   /**
    * The timelines that the tenant has, those included that its pageserver has offloaded. Needs a token with the scope
-   * `pageserverapi`. `Detached`: no pageserver has the tenant now, so that nobody can say.
+   * `pageserverapi`. `Detached`: no pageserver has the tenant now, so that nobody can say. That includes a 404: the
+   * controller drops detached tenants from its memory (`maybe_drop_tenant` in its service.rs), and no GET tells them
+   * from deleted ones.
    */
-  async timelinesOfTenant(
-    tenantId: TenantId,
-    signal: AbortSignal,
-  ): Promise<ReadonlySet<TimelineId> | 'NoSuchTenant' | 'Detached'> {
+  async timelinesOfTenant(tenantId: TenantId, signal: AbortSignal): Promise<ReadonlySet<TimelineId> | 'Detached'> {
     const response = await this.get(`/v1/tenant/${tenantId}/timeline_and_offloaded`, LIST, signal);
     if (response.status === 200) return parseTenantTimelines(response.text, true);
     if (response.status !== 404) return this.withoutTimelines(response);
@@ -111,9 +110,8 @@ export class StorageControllerClient {
     return response;
   }
 
-  private withoutTimelines(response: HttpResponse): 'NoSuchTenant' | 'Detached' {
-    if (response.status === 404 && !isUnrouted(response)) return 'NoSuchTenant';
-    if (response.status === 409) return 'Detached';
+  private withoutTimelines(response: HttpResponse): 'Detached' {
+    if (response.status === 409 || (response.status === 404 && !isUnrouted(response))) return 'Detached';
     throw this.refusal(response);
   }
 

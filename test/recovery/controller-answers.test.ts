@@ -55,9 +55,10 @@ describe('a storage controller without lists', () => {
     await using world = await rig();
     world.controller.beginDeletion(TENANT, FIRST);
     expect(await world.of(FIRST)).toBe('Deleted');
+    // A 404 for the tenant, which may only be detached.
     world.controller.tenants.clear();
     await world.clock.advance(30_001);
-    expect(await world.of(SECOND)).toBe('Deleted');
+    expect(await world.of(SECOND)).toBe('Named');
   });
 
   test('reads the list of a tenant once for all its timelines, and again after a loss', async () => {

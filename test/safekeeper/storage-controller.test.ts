@@ -100,7 +100,7 @@ describe('the open-source controller', () => {
   test.each([true, false])('lists the timelines of a tenant (recent pageserver: %s)', async (isRecent) => {
     await using world = await rig();
     world.controller.isRecent = isRecent;
-    expect(await world.client.timelinesOfTenant(TIMELINE.tenantId, never)).toBe('NoSuchTenant');
+    expect(await world.client.timelinesOfTenant(TIMELINE.tenantId, never)).toBe('Detached');
     world.controller.add(A, B);
     expect(await world.client.timelinesOfTenant(TIMELINE.tenantId, never)).toEqual(new Set([B]));
     world.controller.failure = error(409, 'Conflict: Cannot call timeline API on non-attached tenant');

@@ -1,0 +1,50 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
+import { HttpClient } from '../../src/http/client.ts';
+import { verdictOf } from '../../src/restore/outcome.ts';
+import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
+import { TestStorageController } from '../support/storage-controller.ts';
+import { type Change, run, startPeer, temporaryData, TENANT, TIMELINES } from './harness.ts';
+
+const [LIVE = '', OTHER = ''] = TIMELINES;
+const plain: Change = (file) => ({ ...file, membership: NO_MEMBERSHIP });
+
+describe('a timeline that only one peer still has', () => {
+  test('is left out when the other one reports its deletion', async () => {
+    using data = temporaryData();
+    await using first = await startPeer(1, [LIVE, OTHER], plain);
+    await using second = await startPeer(2, [LIVE, OTHER], plain);
+    await fetch(`${first.url}/v1/tenant/${TENANT}/timeline/${OTHER}?only_local=true`, { method: 'DELETE' });
+    expect(verdictOf((await run(data.path, [first, second])).summary)).toBe('Everything');
+    expect(readdirSync(join(data.path, TENANT))).toEqual([LIVE]);
+  });
+
+  test('is reported, and only delays the start, when the other one has kept its disk', async () => {
+    using data = temporaryData();
+    await using first = await startPeer(1, [LIVE], plain);
+    await using second = await startPeer(2, [LIVE, OTHER], plain);
+    const { summary } = await run(data.path, [first, second], { waitsForStart: true, timeoutMs: 600_000 });
+    expect(summary).toMatchObject({ onDisk: 1, starts: 'LeftToOperator' });
+    expect(summary.lacking).toMatchObject([{ timelineId: OTHER, outcome: { reason: 'QuorumLost' } }]);
+  });
+
+  test('prevents the start when the other one has lost its disk', async () => {
+    using data = temporaryData();
+    await using first = await startPeer(1, [], plain);
+    await using second = await startPeer(2, [OTHER], plain);
+    expect((await run(data.path, [first, second], { unknownTimeoutMs: 0 })).summary.keepingFromStart).toBe(1);
+  });
+});
+
+test('timelines of a detached tenant are restored, though the storage controller answers 404', async () => {
+  using data = temporaryData();
+  await using first = await startPeer(1, [LIVE, OTHER], plain);
+  await using second = await startPeer(2, [LIVE, OTHER], plain);
+  await using controller = await TestStorageController.start();
+  controller.managed.set(LIVE, { generation: 1, members: [1, 2, 3] });
+  await using http = new HttpClient();
+  const storageController = new StorageControllerClient({ http, url: controller.url });
+  expect((await run(data.path, [first, second], { storageController })).summary.restored).toBe(2);
+});
