@@ -11,7 +11,13 @@ export const limits = {
   timelineListItemsMax: 1_000_000,
   /** Activity of all timelines of a safekeeper: about 1.5 KiB each, so room for half a million. */
   activityBytesMax: 768 * 1024 * 1024,
-  /** Body of an error answer. */
+  /** Nesting of JSON. Safekeepers have the same limit. */
+  jsonDepthMax: 128,
+  /** Estimated memory for the values of one JSON text. It is checked before parsing. */
+  jsonHeapBytesMax: 192 * 1024 * 1024,
+  /** That memory as a multiple of the text's length, beyond the first MiB. */
+  jsonGrowthMax: 16,
+  /** Body of an error response. */
   errorBodyBytesMax: 64 * 1024,
   /** Request bodies that our servers accept. */
   requestBodyBytesMax: 3 * 1024 * 1024,
@@ -35,6 +41,8 @@ export const limits = {
   credentialRecheckMs: 1_000,
   credentialFileBytesMax: 1024 * 1024,
   credentialFilesMax: 64,
+  /** Time for a pipe to deliver a token, key or certificate. */
+  credentialPipeTimeoutMs: 60_000,
   /** How often a cluster's Secrets and ConfigMaps are checked for changes. After a refusal they are read at once. */
   secretRecheckMs: 10_000,
   /** Time for running snapshots and pulls after an agent was told to stop. Kubernetes kills after 30 s. */

@@ -1,4 +1,5 @@
 import { describeError, Failure } from '../base/failure.ts';
+import { parseJson } from '../base/json.ts';
 
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
 
@@ -13,7 +14,7 @@ const BLANK = /^[ \t\n\r]*$/;
 export async function* readJsonArray(
   body: AsyncIterable<Buffer>,
   itemBytesMax: number,
-  parse: (text: string) => unknown = JSON.parse,
+  parse: (text: string) => unknown = parseJson,
 ): AsyncGenerator<unknown[]> {
   const scanner = new ArrayScanner();
   /** Bytes after the last comma between two items. */

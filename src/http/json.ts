@@ -1,5 +1,6 @@
 import { parse, stringify } from 'json-custom-numbers';
 import { describeError, Failure } from '../base/failure.ts';
+import { requireBoundedJson } from '../base/json.ts';
 
 /** `"__proto__":`, with any letter escaped. The parser would make its value the object's prototype. */
 const PROTOTYPE_KEY =
@@ -9,10 +10,10 @@ const INTEGER = /^-?[0-9]{1,20}$/;
 
 /**
  * Like JSON.parse, but without rounding: integers beyond ±2^53 with up to 20 digits become bigints, because `system_id`
- * is an unsigned 64-bit number. Longer ones are read as by JSON.parse. Throws a Failure `InvalidJson`. Deep nesting
- * does no harm.
+ * is an unsigned 64-bit number. Longer ones are read as by JSON.parse. Throws a Failure `InvalidJson`.
  */
 export function parseLosslessJson(text: string): unknown {
+  requireBoundedJson(text);
   if (PROTOTYPE_KEY.test(text))
     throw new Failure('InvalidJson', 'JSON with a __proto__ key is refused', { retry: 'never' });
   try {

@@ -1,4 +1,5 @@
 import { Failure, type Retry } from '../base/failure.ts';
+import { parseJson } from '../base/json.ts';
 import { isRecord } from './is-record.ts';
 
 /**
@@ -62,7 +63,7 @@ export function parseRetryAfterMs(header: unknown): number | undefined {
 
 function parseStatus(body: string): Record<string, unknown> | undefined {
   try {
-    const parsed: unknown = JSON.parse(body);
+    const parsed: unknown = parseJson(body);
     return isRecord(parsed) ? parsed : undefined;
   } catch {
     return undefined;

@@ -1,6 +1,7 @@
 import { version } from '../../package.json';
 import { startDeadline } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
+import { parseJson } from '../base/json.ts';
 import { limits } from '../base/limits.ts';
 import type { HttpRequest, HttpResponse, HttpStream } from '../http/client.ts';
 import type { OpenHttp } from '../http/renewable-client.ts';
@@ -276,7 +277,7 @@ function pauseBeforeRetryMs(response: HttpResponse): number | undefined {
 
 function parseObject(response: HttpResponse, what: string): unknown {
   try {
-    return JSON.parse(response.text);
+    return parseJson(response.text);
   } catch (cause) {
     throw new Failure('InvalidJson', `${what}: the answer is not JSON`, { cause });
   }

@@ -1,5 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { parseJson, requireBoundedJson } from '../../src/base/json.ts';
+import { limits } from '../../src/base/limits.ts';
 import { parseLosslessJson, stringifyLosslessJson } from '../../src/http/json.ts';
 
 test('64-bit integers stay exact in both directions', () => {
@@ -30,11 +32,25 @@ test('integers longer than 64 bits are read like by JSON.parse, and quickly', ()
   expect(parseLosslessJson('184467440737095516150')).toBe(1.844674407370955e20);
 });
 
-test('deep nesting does no harm', () => {
-  let value = parseLosslessJson(`${'['.repeat(100_000)}1${']'.repeat(100_000)}`);
-  let depth = 0;
-  for (; Array.isArray(value); value = value[0]) depth++;
-  expect([depth, value]).toEqual([100_000, 1]);
+describe.each([parseJson, parseLosslessJson])('the memory of parser %# is bounded', (parse) => {
+  const nested = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
+
+  test('deep nesting and masses of tiny values are refused before parsing', () => {
+    expect(JSON.stringify(parse(nested(128)))).toBe(nested(128));
+    expect(() => parse(nested(129))).toThrow('nested more than 128 levels');
+    expect(() => parse(`["\\\\",${'{"a":'.repeat(200)}`)).toThrow('nested more than 128 levels');
+    for (const item of ['{}', nested(20)]) expect(() => parse(`[${`${item},`.repeat(50_000)}1]`)).toThrow('too many');
+  });
+
+  test('brackets in strings do not count', () => {
+    const text = `\\"${'['.repeat(200)}`;
+    expect(parse(JSON.stringify([text]))).toEqual([text]);
+  });
+});
+
+test('the longest term history is within the bounds', () => {
+  const history = `[${'{"term":1,"lsn":"0/1"},'.repeat(limits.controlFileListItemsMax)}{}]`;
+  expect(() => requireBoundedJson(history)).not.toThrow();
 });
 
 describe('a key that is a prototype', () => {

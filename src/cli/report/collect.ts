@@ -1,5 +1,6 @@
 import { version } from '../../../package.json';
 import { describeError } from '../../base/failure.ts';
+import { parseJson } from '../../base/json.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import { EVENTS, type KubeEvent } from '../../kube/reporting/events.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
@@ -54,7 +55,7 @@ async function optional(title: string, read: () => Promise<readonly Section[]>):
 }
 
 async function readVersions(client: KubeClient, signal: AbortSignal): Promise<readonly Section[]> {
-  const { gitVersion = 'unknown' } = JSON.parse(await client.text('/version', {}, signal)) as { gitVersion?: string };
+  const { gitVersion = 'unknown' } = parseJson(await client.text('/version', {}, signal)) as { gitVersion?: string };
   const text = `safekeeper-operator ${version}\nnode ${process.version} ${process.platform} ${process.arch}\nkubernetes ${gitVersion}\n`;
   return [{ title: 'versions', about: `this program ${version}, Kubernetes ${gitVersion}`, text }];
 }

@@ -1,5 +1,6 @@
 import { parseDocument } from 'yaml';
 import { describeError } from '../../base/failure.ts';
+import { parseJson } from '../../base/json.ts';
 import { decodeProtobuf, PROTOBUF } from './protobuf.ts';
 import { badRequest, unsupportedMediaType } from '../status-error.ts';
 
@@ -28,7 +29,7 @@ export function decodeObjectBody(body: Buffer, contentType: string | undefined):
 export function decodeJson(body: Buffer): DecodedBody {
   const text = body.toString('utf8');
   try {
-    const value: unknown = JSON.parse(text);
+    const value: unknown = parseJson(text);
     return { value, duplicates: duplicateKeys(text) };
   } catch (cause) {
     throw badRequest(`the object provided is unrecognized: json parse error: ${describeError(cause)}`);

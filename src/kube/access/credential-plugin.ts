@@ -5,6 +5,7 @@ import type { KubeConfig, User } from '@kubernetes/client-node';
 import type { Clock } from '../../base/clock.ts';
 import { startDeadline, untilAborted } from '../../base/deadline.ts';
 import { errorCode, Failure } from '../../base/failure.ts';
+import { parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { isSet } from '../../base/text.ts';
 import { isRecord } from '../is-record.ts';
@@ -116,7 +117,7 @@ async function askPlugin(
     terms,
   );
   try {
-    const { status } = JSON.parse(output) as { status?: unknown };
+    const { status } = parseJson(output) as { status?: unknown };
     if (isRecord(status) && (isSet(status.token) || isSet(status.clientCertificateData))) return status;
   } catch {
     // The output may contain a part of a token, so it is not quoted.

@@ -1,4 +1,5 @@
 import { Failure } from '../../base/failure.ts';
+import { parseJson } from '../../base/json.ts';
 import { isRecord } from '../is-record.ts';
 import type { KubeObject } from '../object.ts';
 
@@ -37,7 +38,7 @@ export async function* readLines(body: AsyncIterable<Buffer>, lineBytesMax: numb
 export function parseWatchMessage<T extends KubeObject>(line: string): WatchMessage<T> {
   let message: unknown;
   try {
-    message = JSON.parse(line);
+    message = parseJson(line);
   } catch {
     return { kind: 'Malformed' };
   }
