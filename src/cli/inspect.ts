@@ -6,7 +6,7 @@ import { limits } from '../base/limits.ts';
 import { randomName } from '../base/random-name.ts';
 import { nodeFileSystem } from '../disk/node-file-system.ts';
 import { findPidLockHolder } from '../disk/pid-lock.ts';
-import { parseTenantId, parseTimelineId, type TenantId, type TimelineId } from '../domain/ids.ts';
+import { idDigits, parseTenantId, parseTimelineId, type TenantId, type TimelineId } from '../domain/ids.ts';
 import { severityOf } from '../inspect/finding.ts';
 import { inspectDirectory } from '../inspect/inspect-directory.ts';
 import { readRemoteWal } from '../inspect/remote-wal.ts';
@@ -175,7 +175,7 @@ async function directoryOf(argument: string | undefined, option: string | undefi
 
 function parseId<Id>(parse: (text: string) => Id | undefined): (text: string) => Id {
   return (text) => {
-    const id = parse(text);
+    const id = parse(idDigits(text));
     if (id === undefined) throw new InvalidArgumentError('It must be 32 hex digits.');
     return id;
   };

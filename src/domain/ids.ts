@@ -23,6 +23,22 @@ export function parseTimelineId(text: string): TimelineId | undefined {
   return HEX_32.test(text) ? (text.toLowerCase() as TimelineId) : undefined;
 }
 
+/** Unanchored: an id as people have it, also in the form of a UUID or of Postgres' `bytea`. */
+export const TYPED_ID_PATTERN = '(?:\\\\x)?[0-9a-f]{32}|[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}';
+const TYPED_ID = new RegExp(`^\\s*(?:${TYPED_ID_PATTERN})\\s*$`, 'i');
+
+/** The hex digits of such an id; any other text stays. Not for directory names and requests, which have one form. */
+export function idDigits(typed: string): string {
+  return TYPED_ID.test(typed) ? typed.replaceAll(/[^0-9a-f]/gi, '') : typed;
+}
+
+/** Returns undefined unless both match {@link TYPED_ID_PATTERN}. */
+export function parseTypedTimeline(tenant: unknown, timeline: unknown): TenantTimelineId | undefined {
+  if (typeof tenant !== 'string' || typeof timeline !== 'string') return undefined;
+  const [tenantId, timelineId] = [parseTenantId(idDigits(tenant)), parseTimelineId(idDigits(timeline))];
+  return tenantId === undefined || timelineId === undefined ? undefined : { tenantId, timelineId };
+}
+
 /** Whether it is an id in lower case, the form of directory names. */
 export function isCanonicalId(text: string): boolean {
   return CANONICAL.test(text);
