@@ -1,15 +1,25 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { startDeadline } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { decodeText } from '../base/text.ts';
+import { isStandardInput, readInput } from './read-input.ts';
+
+/** By path. A pipe has its text only once, but credentials are read again and again. */
+const pipes = new Map<string, Promise<string>>();
 
 /**
- * Reads a text file, or all files directly in a directory in the order of their names. Symbolic links are followed, as
+ * Reads a text file, a pipe, or all files directly in a directory in the order of their names. Symbolic links are followed, as
  * volumes of Kubernetes require. Throws the system's error, or a Failure `CredentialFileInvalid` beyond
  * `limits.credentialFileBytesMax` or `limits.credentialFilesMax`.
  */
 export async function readTexts(path: string): Promise<readonly string[]> {
+  if (pipes.has(path) || isStandardInput(path) || (await stat(path)).isFIFO()) {
+    const text = pipes.get(path) ?? readPipe(path);
+    pipes.set(path, text);
+    return [await text];
+  }
   if (!(await stat(path)).isDirectory()) return [await readText(path)];
   const names = (await readdir(path)).sort();
   if (names.length > limits.credentialFilesMax) throw invalid(path, `more than ${limits.credentialFilesMax} files`);
@@ -20,9 +30,13 @@ export async function readTexts(path: string): Promise<readonly string[]> {
   return texts;
 }
 
+async function readPipe(path: string): Promise<string> {
+  using deadline = startDeadline(limits.credentialPipeTimeoutMs, 'reading the pipe', new AbortController().signal);
+  return await readInput(path, limits.credentialFileBytesMax, deadline.signal);
+}
+
 async function readText(path: string): Promise<string> {
   const status = await stat(path);
-  // Reading a pipe would block.
   if (!status.isFile()) throw invalid(path, 'something that is not a file');
   if (status.size > limits.credentialFileBytesMax)
     throw invalid(path, `more than ${limits.credentialFileBytesMax} bytes`);

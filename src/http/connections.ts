@@ -3,6 +3,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 import { callbackify } from 'node:util';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
 import { limits } from '../base/limits.ts';
+import { normalizePem } from './pem.ts';
 import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
 import type { Reloaded } from './reloaded.ts';
 import { isStaleConnection } from './stale-connection.ts';
@@ -131,7 +132,12 @@ function connectWith(options: ConnectionOptions, tls: ClientTls): buildConnector
 
 function secureContextOf({ ca, clientCertificate }: ClientTls): SecureContext {
   if (ca === undefined && clientCertificate === undefined) return defaultSecureContext();
-  return createSecureContext({ ca: ca ?? [...trustedAuthorities()], ...clientCertificate });
+  return createSecureContext({
+    ca: ca === undefined ? [...trustedAuthorities()] : normalizePem(ca),
+    ...(clientCertificate === undefined
+      ? {}
+      : { cert: normalizePem(clientCertificate.cert), key: normalizePem(clientCertificate.key) }),
+  });
 }
 
 function verificationOf({ serverName, tlsVerify }: ConnectionOptions) {

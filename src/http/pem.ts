@@ -2,6 +2,19 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { describeError, Failure } from '../base/failure.ts';
 
 const LABEL = /-----BEGIN ([A-Z0-9 ]+)-----/;
+const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([^-]*)-----END \1-----\n?/g;
+
+/**
+ * Restores the lines of PEM blocks that were joined, indented, folded or escaped. OpenSSL stops reading a bundle at such
+ * a block, without an error.
+ */
+export function normalizePem(text: string): string {
+  return text.replaceAll(BLOCK, (_block, label: string, body: string, at: number) => {
+    const lines = body.replaceAll(/\s|\\[nr]/g, '').replaceAll(/.{1,64}/g, '$&\n');
+    const lead = at === 0 || text[at - 1] === '\n' ? '' : '\n';
+    return `${lead}-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
+  });
+}
 
 /** Parses the first certificate in a text. Throws a Failure `CredentialsInvalid` that says what the text is instead. */
 export function parseCertificate(text: string): X509Certificate {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as tls from 'node:tls';
-import { isSet } from '../base/text.ts';
+import { decodeText, isSet } from '../base/text.ts';
 
 /** Where distributions keep the certificate authorities that the system trusts. The first existing file counts. */
 const BUNDLES = [
@@ -51,7 +51,7 @@ function filesIn(directory: string): string[] {
 
 function certificatesIn(path: string): string[] {
   try {
-    return readFileSync(path, 'latin1').match(CERTIFICATE) ?? [];
+    return decodeText(readFileSync(path)).match(CERTIFICATE) ?? [];
   } catch {
     return [];
   }

@@ -1,6 +1,6 @@
 import { createSecureContext } from 'node:tls';
 import { Failure } from '../base/failure.ts';
-import { parseCertificate, parsePrivateKey } from './pem.ts';
+import { normalizePem, parseCertificate, parsePrivateKey } from './pem.ts';
 import { type CredentialSource, openReloaded, type Reloaded } from './reloaded.ts';
 
 /** A certificate with its intermediate authorities, and its private key: PEM, or paths of PEM files. */
@@ -47,7 +47,7 @@ export function openClientTls(paths: ClientTls, source: CredentialSource): Promi
  * another.
  */
 export function parseKeyPair(texts: Readonly<Record<keyof KeyPair, readonly string[]>>): KeyPair {
-  const [cert, key] = [texts.cert.join('\n'), texts.key.join('\n')];
+  const [cert, key] = [normalizePem(texts.cert.join('\n')), normalizePem(texts.key.join('\n'))];
   if (!parseCertificate(cert).checkPrivateKey(parsePrivateKey(key))) {
     throw invalid('the private key is not that of the certificate');
   }
@@ -60,7 +60,8 @@ export function parseKeyPair(texts: Readonly<Record<keyof KeyPair, readonly stri
  * Throws when a text is not a certificate, or one of several is damaged, because connections would silently trust only
  * those before it. An empty list would mean Node's default authorities.
  */
-export function parseAuthorities(texts: readonly string[]): string {
+export function parseAuthorities(given: readonly string[]): string {
+  const texts = given.map(normalizePem);
   if (texts.length === 0) throw invalid('there is no certificate');
   for (const text of texts) {
     const others = text.split(/(?=-----BEGIN CERTIFICATE-----)/).slice(1);

@@ -7,7 +7,7 @@ const TOKEN = /^[A-Za-z0-9._~+/-]+=*$/;
 
 /** Reads the bearer token in a file, without white space around it. Throws a Failure `CredentialsInvalid`. */
 export function openTokenFile(path: string, source: CredentialSource): Promise<TokenSource> {
-  return openReloaded({ paths: { token: path }, parse: ({ token }) => parseBearerToken(token.join('')) }, source);
+  return openReloaded({ paths: { token: path }, parse: ({ token }) => parseBearerToken(token.join('\n')) }, source);
 }
 
 /** A token that never changes. Throws a Failure `CredentialsInvalid` when it does not look like one. */
@@ -24,7 +24,7 @@ export function parseBearerToken(text: string): string {
   const token = text
     .trim()
     .replace(/^(["'])(.*)\1$/, '$2')
-    .replace(/^Bearer\s+/i, '');
+    .replace(/^(Authorization:\s*)?Bearer\s+/i, '');
   if (TOKEN.test(token)) return token;
   const problem = token === '' ? 'it is empty' : 'it has characters that a bearer token cannot have';
   throw new Failure('CredentialsInvalid', `the token cannot be used: ${problem}`, { retry: 'after-change' });

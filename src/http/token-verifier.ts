@@ -1,6 +1,7 @@
 import { type CryptoKey, importSPKI, jwtVerify } from 'jose';
 import type { Clock } from '../base/clock.ts';
 import { describeError, Failure } from '../base/failure.ts';
+import { normalizePem } from './pem.ts';
 import { type CredentialSource, openReloaded, type Reloaded } from './reloaded.ts';
 
 /** Safekeepers accept only EdDSA, here always with Ed25519. */
@@ -9,6 +10,8 @@ const ALGORITHM = 'EdDSA';
 const CLOCK_TOLERANCE_S = 60;
 /** RFC 6750. Safekeepers require the capital letter. */
 const PREFIX = 'Bearer ';
+/** Also one that is cut off, so that it is refused and not skipped. */
+const PUBLIC_KEY = /-----BEGIN PUBLIC KEY-----[^-]*(-----END PUBLIC KEY-----)?/g;
 
 /** Result of checking an `Authorization` header. */
 export type TokenVerdict =
@@ -22,7 +25,7 @@ export type TokenVerdict =
 export type PublicKeys = readonly CryptoKey[];
 
 /**
- * Reads Ed25519 public keys in PEM (`BEGIN PUBLIC KEY`), one per file, from a file or a directory. Throws a Failure
+ * Reads Ed25519 public keys in PEM (`BEGIN PUBLIC KEY`), from a file or a directory. Throws a Failure
  * `CredentialsInvalid` when one is invalid, or there is none.
  */
 export function openPublicKeys(path: string, source: CredentialSource): Promise<Reloaded<PublicKeys>> {
@@ -32,14 +35,16 @@ export function openPublicKeys(path: string, source: CredentialSource): Promise<
 async function parsePublicKeys(texts: readonly string[]): Promise<PublicKeys> {
   if (texts.length === 0) throw new Failure('CredentialsInvalid', 'there is no key', { retry: 'after-change' });
   return await Promise.all(
-    texts.map(async (text) => {
-      try {
-        return await importSPKI(text.trim(), ALGORITHM);
-      } catch (cause) {
-        const message = 'a key is not an Ed25519 public key in PEM (-----BEGIN PUBLIC KEY-----)';
-        throw new Failure('CredentialsInvalid', message, { retry: 'after-change', cause });
-      }
-    }),
+    texts
+      .flatMap((text) => normalizePem(text).match(PUBLIC_KEY) ?? [text])
+      .map(async (text) => {
+        try {
+          return await importSPKI(text.trim(), ALGORITHM);
+        } catch (cause) {
+          const message = 'a key is not an Ed25519 public key in PEM (-----BEGIN PUBLIC KEY-----)';
+          throw new Failure('CredentialsInvalid', message, { retry: 'after-change', cause });
+        }
+      }),
   );
 }
 

@@ -1,4 +1,5 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { createWriteStream, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -35,4 +36,11 @@ test('throws for a missing path and beyond its bounds', async () => {
   for (let index = 0; index <= limits.credentialFilesMax; index++)
     writeFileSync(join(directory, 'many', `${index}`), '');
   await expect(readTexts(join(directory, 'many'))).rejects.toMatchObject({ reason: 'CredentialFileInvalid' });
+});
+
+test('a pipe keeps its text when it is read again', async () => {
+  const pipe = join(directory, 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  createWriteStream(pipe).end('token');
+  expect([await readTexts(pipe), await readTexts(pipe)]).toEqual([['token'], ['token']]);
 });

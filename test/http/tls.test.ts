@@ -185,3 +185,24 @@ describe('files that do not belong together are a Failure', () => {
     await expect(openClientTls({ ca: '/ca' }, empty)).rejects.toMatchObject({ reason: 'CredentialsInvalid' });
   });
 });
+
+test.each(
+  Object.entries<(texts: string[]) => string>({
+    'without line ends': (texts) => texts.map((text) => text.trim()).join(''),
+    'with byte-order marks': (texts) => texts.join('\uFEFF'),
+    'and indented': (texts) => texts.join('').replaceAll(/^/gm, '  '),
+    'and folded by YAML': (texts) => texts.join('').replaceAll('\n', ' '),
+    'and quoted as JSON': (texts) => JSON.stringify(texts.join('')),
+  }),
+)('every CA counts in a bundle that was joined %s', async (_how, join) => {
+  const { source } = credentials();
+  await using server = await listen((_request, response) => void response.end('ok'), LOCAL, {
+    tls: await openServerTls(SAFEKEEPER, source),
+  });
+  const ca = join(['other-authority.crt', 'other-authority.crt', 'authority.crt'].map(fixture));
+  const tls = await openClientTls({ ca: 'bundle' }, { ...source, read: () => Promise.resolve([ca]) });
+  for (const options of [{ ca }, { tls }]) {
+    await using client = new HttpClient(options);
+    expect((await client.request(get(server.url), never)).text).toBe('ok');
+  }
+});

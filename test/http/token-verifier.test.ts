@@ -26,6 +26,11 @@ test('a token signed by one of the keys has its claims', async () => {
   }
 });
 
+test('a file may have comments and several keys', async () => {
+  const checks = await verifier([`# old\n${tokenIssuer().publicKey.trim()}${issuer.publicKey}# rotated in May`]);
+  expect(await checks.verify(`Bearer ${await issuer.issue(claims)}`)).toEqual({ kind: 'Valid', claims });
+});
+
 test('the header must exist, in the form of safekeepers', async () => {
   const checks = await verifier([issuer.publicKey]);
   expect(await checks.verify(undefined)).toEqual({ kind: 'Missing' });

@@ -8,6 +8,8 @@ export interface Secret extends KubeObject {
 }
 
 export interface ConfigMap extends KubeObject {
+  /** In base64. */
+  readonly binaryData?: Readonly<Record<string, string>>;
   readonly data?: Readonly<Record<string, string>>;
 }
 

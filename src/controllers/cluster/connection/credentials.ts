@@ -1,5 +1,6 @@
 import type { ClusterSpec } from '../../../api/cluster-spec.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
+import { decodeText } from '../../../base/text.ts';
 import { parseAuthorities, parseKeyPair, type ClientTls } from '../../../http/tls.ts';
 import { parseBearerToken } from '../../../http/token-file.ts';
 import { isApiError } from '../../../kube/api-error.ts';
@@ -127,12 +128,15 @@ async function readObject(
   const what = `${objectNameOf(reference)} in namespace ${namespace}`;
   try {
     if (reference.kind === 'ConfigMap') {
-      const { metadata, data = {} } = await client.get(CONFIG_MAPS, at, signal);
-      return { version: `${metadata.uid}/${metadata.resourceVersion}`, values: data };
+      // kubectl puts a file that is not UTF-8 into binaryData.
+      const { metadata, data = {}, binaryData = {} } = await client.get(CONFIG_MAPS, at, signal);
+      return {
+        version: `${metadata.uid}/${metadata.resourceVersion}`,
+        values: { ...decodeValues(binaryData), ...data },
+      };
     }
     const { metadata, data = {} } = await client.get(SECRETS, at, signal);
-    const decoded = Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString('utf8')]);
-    return { version: `${metadata.uid}/${metadata.resourceVersion}`, values: Object.fromEntries(decoded) };
+    return { version: `${metadata.uid}/${metadata.resourceVersion}`, values: decodeValues(data) };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
       throw new CredentialError(reference, `${what} does not exist: create it or correct the reference`);
@@ -145,6 +149,12 @@ async function readObject(
     const detail = error instanceof Failure ? error.message : describeError(error);
     throw new Failure('CredentialsUnread', `${reference.path}: ${what} cannot be read now: ${detail}`);
   }
+}
+
+function decodeValues(base64: ReadObject['values']): ReadObject['values'] {
+  return Object.fromEntries(
+    Object.entries(base64).map(([key, value]) => [key, decodeText(Buffer.from(value, 'base64'))]),
+  );
 }
 
 function textOf(reference: Reference | undefined, objects: ReadonlyMap<string, ReadObject>): string | undefined {
