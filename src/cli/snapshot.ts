@@ -13,7 +13,7 @@ import { formatLsn, type Lsn, maxLsn } from '../domain/lsn.ts';
 import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
 import { HttpClient } from '../http/client.ts';
 import { type RemoteWal, readRemoteWal } from '../inspect/remote-wal.ts';
-import { parseRemoteStorageLocation, type RemoteStorageLocation } from '../remote-storage/location.ts';
+import { isRemoteStorage, parseRemoteStorageLocation, type RemoteStorageLocation } from '../remote-storage/location.ts';
 import { openRemoteStorage } from '../remote-storage/open-remote-storage.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
@@ -220,7 +220,7 @@ async function writeToPipe(
 
 /** Undefined for anything but the URL of remote storage. Throws a Failure `InvalidRemoteStorage` for a wrong one. */
 function remoteLocationOf(from: string): RemoteStorageLocation | undefined {
-  return /^(s3|azure|file):/.test(from) ? parseRemoteStorageLocation(from) : undefined;
+  return isRemoteStorage(from) ? parseRemoteStorageLocation(from) : undefined;
 }
 
 /** The URL without a trailing slash; undefined for a directory. Throws a Failure `BadUsage` for anything else. */

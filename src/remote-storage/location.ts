@@ -1,4 +1,5 @@
 import { Failure } from '../base/failure.ts';
+import { isSafekeeperTable, urlOfTable } from './safekeeper-table.ts';
 
 /** A local or mounted directory. */
 export interface DirectoryLocation {
@@ -37,7 +38,9 @@ export type RemoteStorageLocation = DirectoryLocation | S3Location | AzureLocati
 
 const REMOTE_STORAGE_FORM =
   'file:///absolute/path, s3://bucket/prefix?region=…&endpoint=https://…&path-style=true ' +
-  'or azure://account/container/prefix?endpoint=https://…';
+  'or azure://account/container/prefix?endpoint=https://…, or the TOML table of a safekeeper';
+/** `/region=eu` may be a part of a prefix. */
+const STRAY_PARAMETER = /(endpoint|path-style)=|([,;]|%20)region=/i;
 const ENDPOINT = /^https?:\/\/[^/?#@]+(\/[^?#@]*)?$/;
 /** Google Cloud Storage allows underscores, and old buckets of AWS have capitals, too. */
 const BUCKET = /^[A-Za-z0-9][A-Za-z0-9._-]{1,253}[A-Za-z0-9]$/;
@@ -45,22 +48,44 @@ const ACCOUNT = /^[a-z0-9]{3,24}$/;
 const CONTAINER = /^(?=.{3,63}$)[a-z0-9]+(-[a-z0-9]+)*$/;
 
 /**
- * Parses `file:///path`, `s3://bucket[/prefix][?region=…&endpoint=…&path-style=true|false]` or
+ * Parses a safekeeper's table, `file:///path`, `s3://bucket[/prefix][?region=…&endpoint=…&path-style=true|false]` or
  * `azure://account/container[/prefix][?endpoint=…]`. With an endpoint the path style is the default of S3, because few
  * services other than AWS have a host name for each bucket. Throws a Failure `InvalidRemoteStorage` that names the
  * accepted forms.
  */
-export function parseRemoteStorageLocation(text: string): RemoteStorageLocation {
-  if (!URL.canParse(text)) throw invalid(`${JSON.stringify(text)} is not a URL`);
+export function parseRemoteStorageLocation(given: string): RemoteStorageLocation {
+  const text = isSafekeeperTable(given) ? urlOfTable(given) : withQueryMark(given.trim());
+  if (!URL.canParse(text) || !/^[a-z0-9]+:\//i.test(text)) throw invalid('it is not a URL');
   const url = new URL(text);
   // The message leaves the credentials out.
   if (url.username !== '' || url.password !== '')
     throw invalid('credentials do not belong in it; they come from the environment');
   if (url.hash !== '') throw invalid(`it ends in ${url.hash}`);
+  if (STRAY_PARAMETER.test(url.pathname)) throw invalid('parameters begin with ? and are separated by &');
+  if (url.protocol === 'gs:' || url.protocol === 'gcs:') throw useS3Api(url);
   if (url.protocol === 'file:') return directory(url);
   if (url.protocol === 's3:') return bucket(url);
   if (url.protocol === 'azure:') return container(url);
   throw invalid(`the scheme ${url.protocol} is not known`);
+}
+
+/** Whether the text is meant as remote storage, and not as a safekeeper or its data directory. */
+export function isRemoteStorage(text: string): boolean {
+  return /^(s3|azure|file|gc?s):/i.test(text) || isSafekeeperTable(text);
+}
+
+/** `prefix&endpoint=…` would be a valid prefix, at the default service. */
+function withQueryMark(text: string): string {
+  const [path, ...parameters] = text.split(/[?&](?=[\w-]+=)/);
+  return parameters.length === 0 ? text : `${path}?${parameters.join('&')}`;
+}
+
+function useS3Api({ host, pathname }: URL): Failure {
+  const message =
+    'Google Cloud Storage (gs://, or a table without bucket_region) is reached through its S3 API. Put an HMAC key ' +
+    '(gcloud storage hmac create) into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and write ' +
+    `'s3://${host}${pathname}?region=auto&endpoint=https://storage.googleapis.com'`;
+  return new Failure('InvalidRemoteStorage', message, { retry: 'never' });
 }
 
 function directory(url: URL): DirectoryLocation {
@@ -80,7 +105,7 @@ function bucket(url: URL): S3Location {
     kind: 'S3',
     bucket: url.hostname,
     prefix: withoutOuterSlashes(decoded(url)),
-    region: parameter(url, 'region', /^[a-z0-9-]+$/),
+    region: parameter(url, 'region', /^[\w.-]+$/),
     endpoint,
     forcePathStyle: pathStyle === undefined ? endpoint !== undefined : pathStyle === 'true',
   };

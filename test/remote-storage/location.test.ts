@@ -30,7 +30,11 @@ describe('the place of a remote storage', () => {
   test.each([
     ['', 'is not a URL'],
     ['/mnt/remote', 'is not a URL'],
-    ['gs://wal', 'the scheme gs: is not known'],
+    ['ftp://wal', 'the scheme ftp: is not known'],
+    ['file:remote', 'is not a URL'],
+    ['s3://wal/p;endpoint=http://minio', 'parameters begin with ?'],
+    ['s3://wal/p region=eu', 'parameters begin with ?'],
+    ['s3://wal/p&regoin=eu', 'the parameter regoin is not known'],
     ['file:///', 'the directory is missing'],
     ['file://mnt/remote', 'a directory has no host (mnt)'],
     ['file:///mnt?region=eu', 'a directory has no parameters'],
@@ -65,6 +69,34 @@ describe('the place of a remote storage', () => {
     'azure://neon1/wal-backup?endpoint=https://neon1.blob.core.windows.net?sig=hidden',
   ])('credentials are refused and not repeated: %s', (text) => expect(messageOf(text)).not.toContain('hidden'));
 });
+
+test.each([
+  [`s3://wal/p&endpoint=${ENDPOINT}?region=eu`, `s3://wal/p?endpoint=${ENDPOINT}&region=eu`],
+  [`azure://neon1/wal/p&endpoint=${ENDPOINT}`, `azure://neon1/wal/p?endpoint=${ENDPOINT}`],
+  [
+    `{endpoint='${ENDPOINT}',bucket_name='wal',bucket_region='eu',prefix_in_bucket='/a&b=#/'}`,
+    `s3://wal/a%26b=%23?region=eu&endpoint=${ENDPOINT}`,
+  ],
+  [`"{bucket_name='wal',\n bucket_region='eu', concurrency_limit=8, timeout='5s'}"`, 's3://wal?region=eu'],
+  ['{local_path = "/mnt/100%"}', 'file:///mnt/100%25'],
+  ['[remote_storage]\nlocal_path = "/mnt"', 'file:///mnt'],
+  [
+    `{container_name='wal',container_region='eu',storage_account='neon1',prefix_in_container='p/'}`,
+    'azure://neon1/wal/p',
+  ],
+])('%j is the same place as %s', (text, url) => {
+  expect(parseRemoteStorageLocation(text)).toEqual(parseRemoteStorageLocation(url));
+});
+
+test.each([
+  [`{bucket_name='wal', prefix_in_bucket='p'}`, 's3://wal/p?region=auto&endpoint=https://storage.googleapis.com'],
+  ['gs://wal', 'HMAC key'],
+  [`{bucket_name='wal', bucket_region='eu', endpoint_url='${ENDPOINT}'}`, 'the key endpoint_url is not known'],
+  ['{bucket_name=wal}', 'with all quotes'],
+  ['{bucket_name=1}', 'bucket_name must be a string'],
+  [`{local_path='remote'}`, 'write file:///absolute/path'],
+  ['{}', 'it needs local_path, bucket_name or container_name'],
+])('%s is refused with what to write', (text, remedy) => expect(messageOf(text)).toContain(remedy));
 
 function messageOf(text: string): string {
   try {

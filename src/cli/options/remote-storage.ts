@@ -8,8 +8,8 @@ export function remoteStorageOption(
 ): Option {
   return new Option(
     '--remote-storage <url>',
-    `${purpose}: file:///path, ` +
-      's3://bucket/prefix with ?region=, &endpoint= (services other than AWS) and &path-style= (true or false), or ' +
+    `${purpose}: the TOML table of a safekeeper's own --remote-storage, file:///path, ` +
+      's3://bucket/prefix?region=R&endpoint=URL&path-style=true (each parameter is optional), or ' +
       'azure://account/container/prefix with ?endpoint= (clouds other than the public one); credentials come from the ' +
       'environment, like AZURE_STORAGE_ACCESS_KEY, or from where the SDKs of AWS and Azure find them',
   ).argParser(parse);
