@@ -123,11 +123,15 @@ spec:
                         with the disk. The clocks of two operators must differ by less than this. When absent, the
                         cluster's value applies.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 15s to 24h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('15s') && duration(self) <= duration('24h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('15s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     mode:
                       description: "Automatic: lost replicas are restored without a person. Propose: status.proposal describes the recovery,
                         which waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported. When
@@ -140,30 +144,42 @@ spec:
                     pullTimeout:
                       description: Time limit for copying one replica. When absent, the cluster's value applies.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 10s to 168h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('10s') && duration(self) <= duration('168h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('10s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('168h')"
                     stallTimeout:
                       description: A copy without progress for this long is cancelled and tried again. When absent, the cluster's value
                         applies.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 5s to 24h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('5s') && duration(self) <= duration('24h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('5s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     unknownTimeout:
                       description: How long to wait for members that do not answer. After that they are left out if the others are enough;
                         otherwise recovery stays blocked and the status says so. When absent, the cluster's value
                         applies.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 1s to 24h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('1s') && duration(self) <= duration('24h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('1s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     witnesses:
                       description: "Which other members must answer before a replica is restored. All: every member that has not lost the
                         timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every
@@ -179,7 +195,7 @@ spec:
                   pattern: ^[0-9a-f]{32}$
                   type: string
                   x-kubernetes-validations:
-                    - message: must be 32 lower-case hex digits, in quotes
+                    - message: must be 32 lower-case hex digits, in quotes and without dashes
                       rule: self.matches("^[0-9a-f]{32}$")
                     - message: "tenantId is immutable: delete this object and create another"
                       rule: self == oldSelf
@@ -189,7 +205,7 @@ spec:
                   pattern: ^[0-9a-f]{32}$
                   type: string
                   x-kubernetes-validations:
-                    - message: must be 32 lower-case hex digits, in quotes
+                    - message: must be 32 lower-case hex digits, in quotes and without dashes
                       rule: self.matches("^[0-9a-f]{32}$")
                     - message: "timelineId is immutable: delete this object and create another"
                       rule: self == oldSelf

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { parseDuration } from '../base/duration.ts';
+import { durationMsOf, parseDuration } from '../base/duration.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { Replacements } from '../domain/replacement.ts';
 import { bounds } from './bounds.ts';
@@ -12,7 +12,7 @@ import {
   type TlsSettings,
 } from './connection.ts';
 import { discoverySchema, type PodDiscovery } from './discovery.ts';
-import { choice, duration, flag, safekeeperId, text, toSafekeeperId, URL_FORM } from './fields.ts';
+import { celDuration, choice, duration, flag, safekeeperId, text, toSafekeeperId, URL_FORM } from './fields.ts';
 import { listMap } from './lists.ts';
 import { recoverySchema, type RecoverySettings } from './recovery.ts';
 import { withRule } from './rules.ts';
@@ -101,8 +101,8 @@ const inventorySchema = withRule(
   }),
   {
     // The API server also checks this rule on the default `{}`, before it fills in the fields.
-    cel: '!has(self.interval) || !has(self.verifyInterval) || duration(self.interval) <= duration(self.verifyInterval)',
-    holds: ({ interval, verifyInterval }) => parseDuration(interval) <= parseDuration(verifyInterval),
+    cel: `!has(self.interval) || !has(self.verifyInterval) || ${celDuration('self.interval')} <= ${celDuration('self.verifyInterval')}`,
+    holds: ({ interval, verifyInterval }) => !(durationMsOf(interval) > durationMsOf(verifyInterval)),
     message: 'must have an interval that is not longer than verifyInterval',
   },
 )

@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import { BYTE_SIZE_PATTERN } from '../base/byte-size.ts';
-import { DURATION_PATTERN, parseDuration } from '../base/duration.ts';
+import { BYTE_SIZE_PATTERN, bytesOf } from '../base/byte-size.ts';
+import { durationMsOf, parseDuration } from '../base/duration.ts';
 import { assert } from '../base/assert.ts';
 import { ID_PATTERN, parseSafekeeperId, type SafekeeperId } from '../domain/ids.ts';
 import { LSN_PATTERN } from '../domain/lsn.ts';
@@ -31,7 +31,7 @@ export const URL_FORM: TextForm = {
 export const HEX_ID_FORM: TextForm = {
   pattern: ID_PATTERN,
   lengthMax: TYPED_LENGTH_MAX,
-  message: 'must be 32 lower-case hex digits, in quotes',
+  message: 'must be 32 lower-case hex digits, in quotes and without dashes',
 };
 
 export const TIMELINE_FORM: TextForm = {
@@ -95,19 +95,29 @@ export function text(form: TextForm, ...more: readonly CelRule[]) {
   return patterned(form).meta(celRules(matches, ...more));
 }
 
+/** The part of what `parseDuration` accepts that {@link celDuration} can compute. */
+const DURATION_PATTERN = '^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$';
+
+/** A CEL expression for the value of a {@link duration} field. CEL itself knows neither `d` nor `min`. */
+export function celDuration(field: string): string {
+  // 2d3h is read as 2s3h, to which each day adds its other 86,399 seconds.
+  const days = `(${field}.contains('d') ? int(${field}.split('d')[0]) : 0)`;
+  return `duration(${field}.replace('min', 'm').replace('d', 's')) + (timestamp(${days} * 86399) - timestamp(0))`;
+}
+
 /** A duration from `min` to `max`, both in the form of Kubernetes. Parse it with `parseDuration`. */
 export function duration(min: string, max: string) {
   const [minMs, maxMs] = [parseDuration(min), parseDuration(max)];
   const form = new RegExp(DURATION_PATTERN);
   const message = `must be a duration like 30s, 5m or 1h30m, from ${min} to ${max}`;
   const isInRange = (value: string) => {
-    const valueMs = form.test(value) ? parseDuration(value) : Number.NaN;
+    const valueMs = form.test(value) ? durationMsOf(value) : Number.NaN;
     return valueMs >= minMs && valueMs <= maxMs;
   };
   const cel = [
     `self.matches(${celString(DURATION_PATTERN)})`,
-    `duration(self) >= duration('${min}')`,
-    `duration(self) <= duration('${max}')`,
+    `${celDuration('self')} >= duration('${min}')`,
+    `${celDuration('self')} <= duration('${max}')`,
   ].join(' && ');
   return z
     .string({ error: message })
@@ -116,9 +126,12 @@ export function duration(min: string, max: string) {
     .meta({ pattern: DURATION_PATTERN, ...celRules({ cel, message }) });
 }
 
-/** A number of bytes as a whole Kubernetes quantity. Parse it with `parseByteSize`. */
+/** A number of bytes as a Kubernetes quantity. Parse it with `parseByteSize`. */
 export function byteSize() {
-  return text(BYTE_SIZE_FORM);
+  return text(BYTE_SIZE_FORM).refine(
+    (value) => !(bytesOf(value) > Number.MAX_SAFE_INTEGER),
+    'must be less than 8192Ti',
+  );
 }
 
 /** One of several CamelCase words. */

@@ -1,21 +1,31 @@
 import { Failure } from './failure.ts';
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+/** The units of Kubernetes, Postgres and safekeepers. For the last, a capital M is a month. */
+const UNITS: ReadonlyArray<readonly [RegExp, number]> = [
+  [/^(ms|msec|millis|milliseconds?)$/, 1],
+  [/^(s|secs?|seconds?)$/, 1_000],
+  [/^(m|mins?|minutes?)$/, 60_000],
+  [/^(h|hrs?|hours?)$/, 3_600_000],
+  [/^(d|days?)$/, 86_400_000],
+  [/^(w|weeks?)$/, 604_800_000],
+];
+const PART = /([0-9]+(?:\.[0-9]+)?|\.[0-9]+) *([a-z]+) */gy;
 
-/** The pattern that {@link parseDuration} accepts, for schemas and error messages. */
-export const DURATION_PATTERN = '^([0-9]+(ms|s|m|h))+$';
-
-/**
- * Parses a Kubernetes duration (`30s`, `1h30m`, `500ms`) to milliseconds. Throws a Failure that names the accepted
- * form.
- */
+/** Parses `30s`, `1h30m`, `1.5h` or `2 days` to whole milliseconds. Throws a Failure that names the accepted form. */
 export function parseDuration(text: string): number {
-  let totalMs = new RegExp(DURATION_PATTERN).test(text) ? 0 : Number.NaN;
-  for (const [, count, unit = ''] of text.matchAll(/([0-9]+)(ms|s|m|h)/g)) {
-    totalMs += Number(count) * (UNIT_MS[unit] ?? Number.NaN);
-  }
-  if (Number.isSafeInteger(totalMs)) return totalMs;
+  const durationMs = durationMsOf(text);
+  if (Number.isSafeInteger(durationMs)) return durationMs;
   throw new Failure('InvalidDuration', `"${text}" is not a duration: write it like 30s, 5m or 1h30m`, {
     retry: 'never',
   });
+}
+
+/** The same, but NaN for any other text. */
+export function durationMsOf(text: string): number {
+  const trimmed = text.trim();
+  let totalMs = trimmed !== '' && trimmed.replaceAll(PART, '') === '' ? 0 : Number.NaN;
+  for (const [, count, unit = ''] of trimmed.matchAll(PART)) {
+    totalMs += Number(count) * (UNITS.find(([names]) => names.test(unit))?.[1] ?? Number.NaN);
+  }
+  return Math.round(totalMs);
 }

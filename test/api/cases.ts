@@ -88,8 +88,8 @@ export const refusedClusters: readonly Refused[] = [
     words: /from 15s to 24h/,
   },
   {
-    what: 'a grace period in days',
-    object: clusterObject({ recovery: { gracePeriod: '1d' } }),
+    what: 'a grace period of more than a day',
+    object: clusterObject({ recovery: { gracePeriod: '1d1s' } }),
     field: 'spec.recovery.gracePeriod',
   },
   {
@@ -249,6 +249,8 @@ export const refusedTimelines: readonly Refused[] = [
 
 export const acceptedClusters = [
   clusterObject(),
+  clusterObject({ recovery: { gracePeriod: '1d', pullTimeout: '6d24h', stallTimeout: '1.5h', maxRate: '1.5Gi' } }),
+  clusterObject({ inventory: { interval: '10min', verifyInterval: '1d' }, recovery: { maxRate: '100MiB' } }),
   clusterObject(safekeeper({ id: 0, url: 'https://[::1]:7676', peerUrl: 'http://safekeeper_1' })),
   clusterObject({ recovery: { gracePeriod: '15s', pullTimeout: '168h', maxLost: '0%', maxUnavailable: '100%' } }),
   clusterObject({ inventory: { interval: '1s', verifyInterval: '1m30s', timelines: 'None' } }),

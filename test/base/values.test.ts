@@ -13,9 +13,14 @@ describe('durations', () => {
     ['500ms', 500],
     ['1h30m', 5_400_000],
     ['2m1s1ms', 121_001],
+    ['1.5h', 5_400_000],
+    ['1.1s', 1_100],
+    ['1d', 86_400_000],
+    ['10min', 600_000],
+    [' 1 hour 30 mins\n', 5_400_000],
   ])('%s', (text, expected) => expect(parseDuration(text)).toBe(expected));
 
-  test.each(['', '30', 's', '-1s', '1.5h', '1d', ' 1s', '1s\n', '1 s', '99999999999999999999h'])(
+  test.each(['', '30', 's', '-1s', '1,5h', '1M', '1h30', '1.2.3s', '1 month', '99999999999999999999h'])(
     '%j is refused',
     (text) => {
       expect(() => parseDuration(text)).toThrow(expect.objectContaining({ reason: 'InvalidDuration', retry: 'never' }));
@@ -31,9 +36,14 @@ describe('numbers of bytes', () => {
     ['100Mi', 104_857_600],
     ['3Gi', 3_221_225_472],
     ['2k', 2_000],
+    ['1.5Gi', 1_610_612_736],
+    ['0.5K', 500],
+    ['100MB', 100_000_000],
+    ['100 MiB/s', 104_857_600],
+    ['1e6', 1_000_000],
   ])('%s', (text, expected) => expect(parseByteSize(text)).toBe(expected));
 
-  test.each(['', '0', '0Mi', '-1', '1.5Gi', '10MB', '10 M', '10m', 'Mi', '1\n', '999999999999999Gi'])(
+  test.each(['', '0', '0Mi', '-1', '0.0Gi', '1,5Gi', '1.000', '10Mb', '10m', 'Mi', '999999999999999Gi'])(
     '%j is refused',
     (text) => expect(() => parseByteSize(text)).toThrow(/write it like 100Mi, 50M or 1Gi/),
   );

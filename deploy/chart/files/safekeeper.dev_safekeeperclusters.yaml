@@ -234,11 +234,15 @@ spec:
                       default: 10s
                       description: How often each safekeeper is asked for its list of timelines, which shows losses.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 1s to 1h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('1s') && duration(self) <= duration('1h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('1s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('1h')"
                     prune:
                       default: true
                       description: Whether the operator removes its own objects of timelines that were deleted. It never removes objects made
@@ -258,15 +262,23 @@ spec:
                       description: At least how often the status of each replica is read, although the lists show no loss. The reads are
                         spread evenly over this time. Whether WAL files are missing is checked in six times this time.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 10s to 168h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('10s') && duration(self) <= duration('168h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('10s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('168h')"
                   type: object
                   x-kubernetes-validations:
                     - message: must have an interval that is not longer than verifyInterval
-                      rule: "!has(self.interval) || !has(self.verifyInterval) || duration(self.interval) <= duration(self.verifyInterval)"
+                      rule: "!has(self.interval) || !has(self.verifyInterval) || duration(self.interval.replace('min', 'm').replace('d', 's'))
+                        + (timestamp((self.interval.contains('d') ? int(self.interval.split('d')[0]) : 0) * 86399) -
+                        timestamp(0)) <= duration(self.verifyInterval.replace('min', 'm').replace('d', 's')) +
+                        (timestamp((self.verifyInterval.contains('d') ? int(self.verifyInterval.split('d')[0]) : 0) *
+                        86399) - timestamp(0))"
                 paused:
                   default: false
                   description: Whether the operator only observes this cluster and its timelines. The annotation
@@ -291,11 +303,15 @@ spec:
                       description: How long a replica must be lost without interruption before it is restored, in case its safekeeper returns
                         with the disk. The clocks of two operators must differ by less than this.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 15s to 24h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('15s') && duration(self) <= duration('24h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('15s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     maxConcurrent:
                       default: 8
                       description: Copies that run at once in the whole cluster.
@@ -332,11 +348,13 @@ spec:
                       description: "Bytes a second that all copies to one safekeeper may take together, on average: after a copy the next one
                         waits. When absent there is no limit."
                       maxLength: 128
-                      pattern: ^[1-9][0-9]{0,14}(k|M|G|Ki|Mi|Gi)?$
+                      pattern: ^([1-9][0-9]{0,14}|([1-9][0-9]{0,14}([.][0-9]+)?|0?[.]0*[1-9][0-9]*)( ?[kKMGT]i?|[eE][+]?[0-9]{1,2}))(
+                        ?B)?(/s)?$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a number of bytes like 100Mi, 50M or 1Gi, in quotes
-                          rule: self.matches("^[1-9][0-9]{0,14}(k|M|G|Ki|Mi|Gi)?$")
+                          rule: self.matches("^([1-9][0-9]{0,14}|([1-9][0-9]{0,14}([.][0-9]+)?|0?[.]0*[1-9][0-9]*)(
+                            ?[kKMGT]i?|[eE][+]?[0-9]{1,2}))( ?B)?(/s)?$")
                     maxUnavailable:
                       default: 50%
                       description: "Storm brake: no recovery starts while more than this share of the safekeepers does not answer, because
@@ -360,30 +378,42 @@ spec:
                       default: 30m
                       description: Time limit for copying one replica.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 10s to 168h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('10s') && duration(self) <= duration('168h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('10s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('168h')"
                     stallTimeout:
                       default: 60s
                       description: A copy without progress for this long is cancelled and tried again.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 5s to 24h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('5s') && duration(self) <= duration('24h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('5s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     unknownTimeout:
                       default: 5m
                       description: How long to wait for members that do not answer. After that they are left out if the others are enough;
                         otherwise recovery stays blocked and the status says so.
                       maxLength: 128
-                      pattern: ^([0-9]+(ms|s|m|h))+$
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
                       x-kubernetes-validations:
                         - message: must be a duration like 30s, 5m or 1h30m, from 1s to 24h
-                          rule: self.matches("^([0-9]+(ms|s|m|h))+$") && duration(self) >= duration('1s') && duration(self) <= duration('24h')
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('1s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     witnesses:
                       default: All
                       description: "Which other members must answer before a replica is restored. All: every member that has not lost the

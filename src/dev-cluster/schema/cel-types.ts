@@ -35,6 +35,9 @@ export function celEnvironment(): Environment {
   return new Environment({ enableOptionalTypes: true })
     .registerType('kubernetes.URL', { ctor: URL, fields: {} })
     .registerFunction('url(string): kubernetes.URL', (text: string) => new URL(text))
+    .registerFunction('string.replace(string, string): string', (text: string, from: string, to: string) =>
+      text.replaceAll(from, () => to),
+    )
     .registerFunction('isURL(string): bool', (text: string) => URL.canParse(text))
     .registerFunction('kubernetes.URL.getScheme(): string', (url: URL) => url.protocol.slice(0, -1))
     .registerFunction('kubernetes.URL.getHost(): string', (url: URL) => url.host)
