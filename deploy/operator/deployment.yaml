@@ -5,6 +5,7 @@ metadata:
   namespace: safekeeper-operator
   labels:
     app.kubernetes.io/name: safekeeper-operator
+    app.kubernetes.io/component: safekeeper-operator
 spec:
   # One replica works, the other one takes over within seconds.
   replicas: 2

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Clock } from '../../src/base/clock.ts';
+import { describeNotice } from '../../src/cli/status/operator-notice.ts';
 import { OperatorWatch } from '../../src/cli/status/operator-watch.ts';
 import { type Lease, LEASES } from '../../src/kube/leadership/lease-record.ts';
 import { NEVER, ObjectsWorld } from './api-objects.ts';
@@ -93,4 +94,42 @@ test('notices when an operator is back', async () => {
   await renew(LONG_AGO, 'b');
   wakes.pop()?.();
   await expect.poll(() => operators.notices).toEqual([]);
+});
+
+/** Responds to lists in all namespaces, which other tests share. */
+function serve(lists: Record<string, object[]>): void {
+  world.api.door.react = ({ path }) => {
+    const items = lists[/\/(pods|deployments)\b/.exec(path)?.[1] ?? ''];
+    return items && { kind: 'Answer', status: 200, body: { metadata: { resourceVersion: '1' }, items } };
+  };
+}
+
+const METADATA = { namespace: 'ops', name: 'a', uid: 'a', resourceVersion: '1' };
+const pod = (state: object) => ({
+  metadata: METADATA,
+  status: { containerStatuses: [{ name: 'operator', image: 'typo:1', state }] },
+});
+const UNPULLED = pod({ waiting: { reason: 'ImagePullBackOff' } });
+
+test('says once why the pods of a new installation cannot start', async () => {
+  serve({ pods: [UNPULLED, UNPULLED] });
+  const clock: Clock = { wallTimeMs: () => 0, monotonicMs: () => 0, sleep: () => Promise.resolve() };
+  await using operators = new OperatorWatch(world.client, clock, 'without-clusters');
+  expect((await operators.look()).map((notice) => describeNotice(notice, 0))).toEqual([
+    expect.stringMatching(/^The operator's pods cannot start: the image typo:1 .* -n ops`\.$/),
+  ]);
+});
+
+test('says why no pod is created', async () => {
+  const conditions = [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }];
+  serve({ deployments: [{ metadata: METADATA, status: { conditions } }] });
+  expect(await look()).toMatchObject([{ kind: 'Absent' }, { kind: 'NotStarting', problem: 'exceeded quota' }]);
+});
+
+test('says nothing of pods while one of them runs, or the lease is renewed', async () => {
+  serve({ pods: [UNPULLED, pod({ running: {} })] });
+  expect(await look()).toMatchObject([{ kind: 'Absent' }]);
+  serve({ pods: [UNPULLED] });
+  await renew(NOW, 'a');
+  expect(await look()).toEqual([]);
 });

@@ -1,16 +1,16 @@
+{{- $component := dict "app.kubernetes.io/component" "safekeeper-operator" }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ include "safekeeper-operator.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "safekeeper-operator.labels" . | nindent 4 }}
+  labels: {{- include "safekeeper-operator.labelsWith" (list . $component) | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
   selector:
     matchLabels: {{- include "safekeeper-operator.selector" . | nindent 6 }}
   template:
     metadata:
-      {{- $component := dict "app.kubernetes.io/component" "safekeeper-operator" }}
       labels: {{- include "safekeeper-operator.labelsWith" (list . $component .Values.podLabels) | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}

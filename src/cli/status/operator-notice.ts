@@ -15,6 +15,8 @@ export type OperatorNotice =
       readonly renewedAt: string | undefined;
       readonly clusters: readonly ObjectKey[];
     }
+  /** An operator is installed in `namespace`, but none of its pods runs. */
+  | { readonly kind: 'NotStarting'; readonly namespace: string; readonly problem: string }
   /** It is not known whether an operator is running. */
   | { readonly kind: 'Unknown'; readonly problem: string };
 
@@ -26,11 +28,15 @@ export function isAbsent({ kind }: OperatorNotice): boolean {
 export function isSameNotice(a: OperatorNotice, b: OperatorNotice): boolean {
   return a.kind === 'Absent'
     ? b.kind === 'Absent' && a.lease === b.lease
-    : b.kind === 'Unknown' && a.problem === b.problem;
+    : b.kind === a.kind && a.problem === b.problem;
 }
 
 export function describeNotice(notice: OperatorNotice, nowMs: number): string {
   if (notice.kind === 'Unknown') return `It is not known whether an operator is running: ${notice.problem}.`;
+  if (notice.kind === 'NotStarting') {
+    const command = `kubectl describe deployments,pods -n ${notice.namespace}`;
+    return `The operator's pods cannot start: ${notice.problem.replace(/\.$/, '')}. Run \`${command}\`.`;
+  }
   const { lease, renewedAt, clusters } = notice;
   const whom = clusters.length === 1 ? `cluster ${clusters[0]}` : `${clusters.length} clusters`;
   const age = ageOf(renewedAt, nowMs);
@@ -42,7 +48,7 @@ export function describeNotice(notice: OperatorNotice, nowMs: number): string {
 export function noticeLines(notice: OperatorNotice, context: ViewContext): Line[] {
   const { glyphs, nowMs } = context;
   const text = describeNotice(notice, nowMs);
-  return isAbsent(notice)
+  return notice.kind !== 'Unknown'
     ? wrapBehind(`${glyphs.needsYou} `, text, 'red', context)
     : wrapBehind(`${glyphs.unseen} `, text, 'dim', context);
 }

@@ -7,7 +7,8 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { DEFAULT_LEASE_TIMES, type Lease, LEASES } from '../../kube/leadership/lease-record.ts';
 import { keyOf, nameOf, type ObjectKey, objectKey } from '../../kube/object.ts';
 import { listObjects } from '../objects/objects.ts';
-import type { OperatorNotice } from './operator-notice.ts';
+import { isAbsent, type OperatorNotice } from './operator-notice.ts';
+import { findStartProblems } from './operator-pods.ts';
 
 const INTERVAL_MS = 10_000;
 /** Part of a lease's duration: long enough for a renewal, and for another operator to take over. */
@@ -76,8 +77,10 @@ export class OperatorWatch implements AsyncDisposable {
 
   private async lookOnce(): Promise<Finding[]> {
     try {
-      const clusters = await this.clustersByLease();
-      return await mapBounded([...clusters], LEASES_AT_ONCE, ([lease, keys]) => this.judge(lease, keys));
+      const { clusters, hasStatuses } = await this.clustersByLease();
+      const findings = await mapBounded([...clusters], LEASES_AT_ONCE, ([lease, keys]) => this.judge(lease, keys));
+      const isAtWork = hasStatuses && !findings.some((finding) => typeof finding !== 'string' && isAbsent(finding));
+      return isAtWork ? findings : [...findings, ...(await findStartProblems(this.client, this.ended.signal))];
     } catch (error) {
       return [forbidden(error, 'the clusters')];
     }
@@ -98,19 +101,22 @@ export class OperatorWatch implements AsyncDisposable {
     }
   }
 
-  private async clustersByLease(): Promise<Map<ObjectKey, ObjectKey[]>> {
+  /** `hasStatuses`: there are clusters, and an operator has written the status of each. */
+  private async clustersByLease(): Promise<{ clusters: Map<ObjectKey, ObjectKey[]>; hasStatuses: boolean }> {
+    let hasStatuses: boolean | undefined;
     const clusters = new Map<ObjectKey, ObjectKey[]>();
     const selection = this.namespace === undefined ? {} : { namespace: this.namespace };
     const restart = () => clusters.clear();
     const all = listObjects<SafekeeperCluster>(this.client, CLUSTER_RESOURCE, selection, this.ended.signal, restart);
     for await (const cluster of all) {
+      hasStatuses = hasStatuses !== false && cluster.status?.message !== undefined;
       const { lease } = cluster.status ?? {};
       if (lease === undefined) continue;
       const keys = clusters.get(objectKey(lease)) ?? [];
       keys.push(keyOf(cluster));
       clusters.set(objectKey(lease), keys);
     }
-    return clusters;
+    return { clusters, hasStatuses: hasStatuses === true };
   }
 
   private async read(key: ObjectKey): Promise<Lease | undefined> {
