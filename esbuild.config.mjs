@@ -2,9 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-
-// npm also runs this after every installation: the Dockerfile copies the source later.
-if (!existsSync('src')) process.exit(0);
+import { NATIVE, thirdPartyFiles } from './scripts/third-party.mjs';
 
 // `npm pack` in a fresh clone: npm builds without having installed anything.
 if (!existsSync('node_modules/esbuild')) {
@@ -45,7 +43,7 @@ const dropUnusedHttpClients = {
   },
 };
 
-const { outputFiles } = await build({
+const { outputFiles, metafile } = await build({
   entryPoints: [
     'src/cli/safekeeper-operator.ts',
     'src/cli/kubectl-safekeepers.ts',
@@ -60,8 +58,8 @@ const { outputFiles } = await build({
   format: 'esm',
   platform: 'node',
   target: 'node20',
-  // Native code stays where npm has put it.
-  external: ['koffi', '@node-rs/crc32'],
+  external: NATIVE,
+  metafile: true,
   banner: {
     js: "import{createRequire as __createRequire}from'node:module';const require=__createRequire(import.meta.url);",
   },
@@ -77,6 +75,7 @@ for (const { path, text } of outputFiles) {
   const ascii = text.replace(/[^\0-\x7f]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`);
   await writeFile(join(building, basename(path)), ascii, { mode: ascii.startsWith('#!') ? 0o755 : 0o644 });
 }
+for (const [name, text] of Object.entries(thirdPartyFiles(metafile))) await writeFile(join(building, name), text);
 for (let triesLeft = 3; triesLeft > 0; triesLeft--) {
   await rm('dist', { recursive: true, force: true });
   const error = await rename(building, 'dist').then(
@@ -89,4 +88,4 @@ for (let triesLeft = 3; triesLeft > 0; triesLeft--) {
 }
 
 // Only what is published needs them.
-if (process.argv.includes('--types')) await import('./types.mjs');
+if (process.argv.includes('--types')) await import('./scripts/types.mjs');

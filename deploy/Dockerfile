@@ -1,23 +1,26 @@
-# docker build -f deploy/Dockerfile -t registry.example.com/safekeeper-operator:0.1.0 .
+# make image IMG=registry.example.com/safekeeper-operator:0.1.0
 # `make release` prints the command for several platforms.
-FROM node:24-bookworm-slim AS build
+FROM docker.io/library/node:24-bookworm-slim AS build
 WORKDIR /src
-COPY package.json package-lock.json .npmrc tsconfig.json esbuild.config.mjs LICENSE ./
-RUN npm ci --no-audit --no-fund
+COPY package.json package-lock.json .npmrc ./
+RUN npm ci --ignore-scripts
+COPY tsconfig.json esbuild.config.mjs LICENSE ./
+COPY scripts ./scripts
 COPY src ./src
 RUN npm run build
-# The bundle contains everything except packages with machine code.
+# The bundle contains everything except packages with machine code. dist/ also has the SBOM and the third-party notices.
 RUN mkdir -p /app/node_modules
 RUN cp -RL dist package.json LICENSE /app/
 RUN cp -RL node_modules/koffi node_modules/@koromix node_modules/@node-rs /app/node_modules/
+RUN mkdir /app/bin && for name in safekeeper-operator kubectl-safekeepers; do ln -s ../dist/$name.js /app/bin/$name; done
 
-FROM node:24-bookworm-slim
+FROM docker.io/library/node:24-bookworm-slim
 LABEL org.opencontainers.image.title="safekeeper-operator" \
       org.opencontainers.image.description="Restores Neon safekeeper timelines after a lost disk" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY --from=build /app /app
 WORKDIR /app
-ENV NODE_ENV=production
+ENV NODE_ENV=production PATH=/app/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # The user nobody: the program needs no account, no home directory and no writable files.
 USER 65532:65532
 EXPOSE 8080

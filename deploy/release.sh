@@ -18,6 +18,7 @@ revision=$(git rev-parse HEAD)
 git archive HEAD | tar -x -C "$work"
 cd "$work"
 npm version "$version" --no-git-tag-version --allow-same-version >/dev/null
+IMG=$image:$version deploy/render.sh >"$out/install.yaml"
 sed -i.old "s|newName: .*|newName: $image|; s|newTag: .*|newTag: $version|" deploy/image/kustomization.yaml
 sed -i.old "s|^version: .*|version: $version|; s|^appVersion: .*|appVersion: $version|" deploy/chart/Chart.yaml
 sed -i.old "s|^  repository: .*|  repository: $image|" deploy/chart/values.yaml
@@ -25,11 +26,11 @@ find deploy -name '*.old' -delete
 
 source=safekeeper-operator-source-$version.tar.gz
 tar -czf "$out/$source" .
-npm pack --silent --pack-destination "$out" >/dev/null
-kubectl kustomize deploy >"$out/install.yaml"
-cp -RL deploy/chart "$work/safekeeper-operator"
+npm ci --loglevel=error >/dev/null
+node scripts/pack.mjs "$out" >/dev/null
+cp -R deploy/chart "$work/safekeeper-operator"
 tar -czf "$out/safekeeper-operator-chart-$version.tgz" -C "$work" safekeeper-operator
-npm sbom --sbom-format spdx --omit dev --package-lock-only >"$out/sbom.spdx.json"
+cp dist/sbom.spdx.json dist/THIRD-PARTY-NOTICES.txt "$out"
 cd "$out"
 sha256sum -- * >SHA256SUMS
 cat SHA256SUMS

@@ -20,9 +20,8 @@ beforeAll(() => {
   installed = mkdtempSync(join(tmpdir(), 'demo-package-'));
   const npm = (...args: string[]) =>
     execFileSync('npm', [...args, '--loglevel=error'], { cwd: installed, encoding: 'utf8' });
-  // Without scripts, because `make test` has built dist/ and other tests are using it.
-  const archive = npm('pack', ROOT, '--ignore-scripts').trim();
-  npm('install', '--prefix', installed, '--prefer-offline', '--no-audit', '--no-fund', join(installed, archive));
+  const archive = execFileSync(process.execPath, ['scripts/pack.mjs', installed], { cwd: ROOT, encoding: 'utf8' });
+  npm('install', '--prefix', installed, '--prefer-offline', '--no-audit', '--no-fund', archive.trim());
 });
 
 afterAll(() => rmSync(installed, { recursive: true, force: true }));

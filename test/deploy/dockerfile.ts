@@ -105,7 +105,10 @@ async function copy(
   const target = paths.pop() ?? '';
   const into = join(stage.root, posix.resolve(stage.workdir, target));
   for (const path of paths) {
-    await cp(join(source, path), target.endsWith('/') ? join(into, basename(path)) : into, { recursive: true });
+    await cp(join(source, path), target.endsWith('/') ? join(into, basename(path)) : into, {
+      recursive: true,
+      verbatimSymlinks: true,
+    });
   }
 }
 

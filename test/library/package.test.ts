@@ -17,11 +17,10 @@ const run = async (command: string, ...args: string[]) => await promisify(execFi
 
 beforeAll(async () => {
   project = mkdtempSync(join(tmpdir(), 'library-'));
-  await promisify(execFile)(process.execPath, ['types.mjs'], { cwd: ROOT });
-  // Without scripts: `make test` has built dist/, and other tests are using it.
-  const { stdout } = await run('npm', 'pack', ROOT, '--ignore-scripts', '--loglevel=error');
+  await promisify(execFile)(process.execPath, ['scripts/types.mjs'], { cwd: ROOT });
+  const { stdout } = await promisify(execFile)(process.execPath, ['scripts/pack.mjs', project], { cwd: ROOT });
   writeFileSync(join(project, 'package.json'), '{ "type": "module", "private": true }');
-  await run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', `./${stdout.trim()}`);
+  await run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', stdout.trim());
 }, 300_000);
 afterAll(() => rmSync(project, { recursive: true, force: true }));
 
