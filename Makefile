@@ -1,11 +1,21 @@
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
 
+RUNS_TEST_TOOLS := node -e 'const [a, b] = process.versions.node.split(".").map(Number); \
+  process.exit(a > 22 || (a === 22 && b >= 12) || (a === 20 && b >= 19) ? 0 : 1)'
+
 # One install a lock file: a fresh clone installs, later runs are free.
 node_modules/.installed: package.json package-lock.json
 	@echo 'Installing packages. The first time this can take minutes ...'
-	@npm ci --no-audit --no-fund --no-update-notifier --loglevel=error
+	@npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier --loglevel=error
+	@$(RUNS_TEST_TOOLS) || touch node_modules/.without-test-tools
 	@touch $@
+
+# On an older Node npm leaves out the machine code of the test tools, so a newer one installs again.
+test-tools:
+	@$(RUNS_TEST_TOOLS) || { echo "Tests and checks need Node 20.19, 22.12 or later, not $$(node --version). make demo and make build work." >&2; exit 1; }
+	@if [ -e node_modules/.without-test-tools ]; then rm -f node_modules/.installed; fi
+	@$(MAKE) --silent node_modules/.installed
 
 ## help: print this list
 help:
@@ -34,19 +44,19 @@ undeploy:
 	kubectl delete pdb -A -l app.kubernetes.io/managed-by=safekeeper-operator
 
 ## test: the whole test suite (FILE=test/domain for a part of it)
-test: build
+test: test-tools build
 	@npx vitest run $(FILE) $(VITEST_ARGS)
 
-## test-real: what concerns the Kubernetes API, against a real kube-apiserver and etcd (needs Go, or KUBEBUILDER_ASSETS)
-test-real: build envtest
+## test-real: what concerns the Kubernetes API, against a real kube-apiserver and etcd (needs micromamba, or KUBEBUILDER_ASSETS)
+test-real: test-tools build envtest
 	@npx vitest run --config vitest.real.config.ts $(FILE) $(VITEST_ARGS)
 
-## envtest: build the real kube-apiserver and etcd once, outside of this directory (about ten minutes)
+## envtest: install the real kube-apiserver and etcd from conda-forge once, outside of this directory
 envtest: node_modules/.installed
 	@npx tsx test/envtest/build.ts
 
 ## test-node: install, break things and heal on a real Kubernetes node (root on Debian; docs/contributing.md)
-test-node: node_modules/.installed
+test-node: test-tools build
 	@test/node/machine during npx vitest run --config vitest.node.config.ts $(VITEST_ARGS)
 
 ## model: explore the recovery rules' state space in depth (minutes, gigabytes; ARGS="one loss" chooses rows by name)
@@ -54,13 +64,13 @@ model: node_modules/.installed
 	@npx tsx test/model/deep.ts $(if $(ARGS),"$(ARGS)")
 
 ## mutants: change the recovery rules in small ways, and list what test/domain does not notice (FILE=src/domain/fence.ts for one file; an hour in all)
-mutants: node_modules/.installed
+mutants: test-tools
 	@test -d node_modules/@stryker-mutator/vitest-runner || npm install --no-save --no-audit --no-fund --loglevel=error \
 	  @stryker-mutator/core@9.6.1 @stryker-mutator/vitest-runner@9.6.1
 	@npx stryker run $(if $(FILE),--mutate "$(FILE)")
 
 ## check: formatting and lint everywhere, types in src
-check: node_modules/.installed
+check: test-tools
 	@npx biome format .
 	@npx oxlint --type-aware --deny-warnings
 	@npx tsc --noEmit -p src
@@ -94,4 +104,4 @@ release:
 docs: node_modules/.installed
 	@npx tsx test/docs/write.ts
 
-.PHONY: image deploy example undeploy docs help demo release test test-real test-node envtest model mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: test-tools image deploy example undeploy docs help demo release test test-real test-node envtest model mutants check build bench-transfer bench-control bench-restore crds

@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +9,9 @@ let assets: string;
 beforeEach(() => {
   assets = mkdtempSync(join(tmpdir(), 'assets-'));
   vi.stubEnv('KUBEBUILDER_ASSETS', assets);
-  // Without Go in the PATH nothing can be built.
+  // Nothing is installed, and nothing can be.
+  vi.stubEnv('XDG_CACHE_HOME', assets);
+  execSync('ln -s "$(command -v cksum)" "$(command -v cut)" .', { cwd: assets });
   vi.stubEnv('PATH', assets);
   vi.spyOn(console, 'warn').mockImplementation(() => undefined);
 });
@@ -27,7 +30,7 @@ test('uses the programs in KUBEBUILDER_ASSETS', async () => {
 test('ignores a directory that lacks one of them, and says so', async () => {
   writeFileSync(join(assets, 'etcd'), '');
   expect(await findEnvtest()).toEqual({
-    missing: 'kube-apiserver and etcd cannot be built: there is no Go on the PATH',
+    missing: expect.stringContaining('install micromamba'),
   });
   expect(console.warn).toHaveBeenCalledWith(expect.stringContaining('KUBEBUILDER_ASSETS'));
 });
