@@ -15,6 +15,10 @@ export default defineConfig({
   test: {
     ...COMMON,
     include: ['test/node/*.node-test.ts'],
+    globalSetup: ['test/node/setup.ts'],
+    // A step may build the image.
+    testTimeout: 900_000,
+    hookTimeout: 900_000,
     fileParallelism: false,
     reporters: [steps, ['default', { summary: false }]],
     bail: 1,

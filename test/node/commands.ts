@@ -1,36 +1,50 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { REPOSITORY, shellBlocks } from './markdown.ts';
 
-const REPOSITORY = resolve(import.meta.dirname, '../..');
 const MACHINE = join(import.meta.dirname, 'machine');
+/** Of the user, and gone with the node: a copy of the repository, and what npm installs globally. */
+const HOME = join(process.env['NODE_VOLUMES'] ?? '', '../user');
+const CLONE = join(HOME, 'clone');
+/** The README's `export` lasts for the rest of a user's session. */
+const EXPORTS = shellBlocks('README.md').flatMap(({ text }) => text.match(/^export .*/gm) ?? []);
 
-/** Runs shell commands in the node's network, by default in the repository. Throws when one fails. */
-export async function run(commands: string, directory = REPOSITORY): Promise<string> {
-  const shell = ['inside', 'bash', '-euo', 'pipefail', '-c', commands];
-  const { stdout } = await promisify(execFile)(MACHINE, shell, { cwd: directory });
+/** What a reader writes for words like NAME. */
+export type Placeholders = Readonly<Record<string, string>>;
+
+/** Runs shell commands in the node's network and the user's clone. Throws, with all output, when one fails. */
+export async function run(commands: string, directory = CLONE): Promise<string> {
+  const shell = ['inside', 'bash', '-euo', 'pipefail', '-c', [...EXPORTS, commands].join('\n')];
+  const env = { ...process.env, MAKEFLAGS: '', npm_config_prefix: HOME, PATH: `${HOME}/bin:${process.env['PATH']}` };
+  const running = promisify(execFile)(MACHINE, shell, { cwd: directory, env });
+  running.child.stdin?.end();
+  const { stdout } = await running.catch(({ code, stdout, stderr }: Record<string, string>) => {
+    throw new Error(`${commands}\nexit code ${code}\n${stdout}${stderr}`);
+  });
   return stdout.trim();
 }
 
-/**
- * Runs the commands between a heading of a page and the next one, except those that build images, need no cluster, or
- * watch for ever. Files that they make are removed.
- */
-export async function follow(page: string, heading: string): Promise<void> {
-  const text = readFileSync(join(REPOSITORY, page), 'utf8');
-  const section = new RegExp(`^#+ ${heading}\\n([^]*?)(?=^#+ |(?![^]))`, 'm').exec(text)?.[1] ?? '';
-  const lines = [...section.matchAll(/^```sh\n([^]*?)^```$/gm)].flatMap(([, block = '']) => block.split('\n'));
-  const commands = lines.filter((line) => !/^(docker|make) |--watch$/.test(line));
-  if (commands.length === 0) throw new Error(`${page} has no commands below "${heading}"`);
-  const directory = mkdtempSync(join(tmpdir(), 'node-'));
-  try {
-    for (const name of ['crds', 'deploy']) symlinkSync(join(REPOSITORY, name), join(directory, name));
-    await run(commands.join('\n'), directory);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+/** Runs commands of the docs as they are written. A watch gets its Ctrl-C after `watchSeconds`. */
+export async function paste(text: string, placeholders: Placeholders = {}, watchSeconds = 3): Promise<string> {
+  const typed = text.replaceAll(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word);
+  return await run(
+    typed.replaceAll(/^kubectl .* (--watch|-w)(?=\s|$)[^#\n]*/gm, `timeout ${watchSeconds} $& || [ $? = 124 ] `),
+  );
+}
+
+/** Pastes the shell blocks between a heading of a page and the next one. */
+export async function follow(page: string, heading: string, placeholders: Placeholders = {}): Promise<string> {
+  const blocks = shellBlocks(page).filter((block) => block.heading === heading);
+  if (blocks.length === 0) throw new Error(`${page} has no commands below "${heading}"`);
+  return await paste(blocks.map(({ text }) => text).join('\n'), placeholders, 60);
+}
+
+/** Gives the user a clone with the changes that are not committed yet. Documented commands make files in it. */
+export async function clone(): Promise<void> {
+  if (!process.env['NODE_VOLUMES']) throw new Error('there is no node: run `make test-node`');
+  const files = 'git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -c -T -';
+  await run(`mkdir -p ${CLONE}; ${files} | tar -x -C ${CLONE}; ln -sfn "$PWD/node_modules" ${CLONE}/`, REPOSITORY);
 }
 
 export async function cutPower(): Promise<void> {

@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { cutPower, follow, run } from './commands.ts';
 import {
   allReady,
@@ -7,10 +7,10 @@ import {
   healed,
   loseDisk,
   REASONS,
+  removeAll,
   removeRestoreContainer,
   ROLLED_OUT,
   TIMELINES,
-  withNewDisk,
 } from './safekeepers.ts';
 
 const PROPOSALS =
@@ -18,12 +18,12 @@ const PROPOSALS =
 const RESTARTS =
   'kubectl get pods -n neon -l app=safekeeper -o jsonpath={.items[*].status.containerStatuses[0].restartCount}';
 
+beforeAll(removeAll);
 beforeEach(explainFailure);
 
 test('the docs start an operator, three new safekeepers and their cluster', async () => {
   await follow('docs/install.md', 'The operator');
   await follow('docs/install.md', 'Safekeepers');
-  await follow('README.md', 'safekeeper-operator');
   await run(ROLLED_OUT);
   await run('kubectl wait skc/neon -n neon --for=condition=Ready --timeout=60s');
 });
@@ -37,7 +37,7 @@ test('after a power cut before the first timeline exists they start again', asyn
 test('all safekeepers are deleted at once, and all timelines found', () => fillDisks());
 
 test('a lost disk is refilled before its safekeeper starts', async () => {
-  await withNewDisk(2, () => follow('docs/install.md', 'Losing a disk, to see it heal'));
+  await loseDisk(2);
   await healed(2);
 });
 
@@ -83,6 +83,6 @@ test('a drain takes one safekeeper at a time', async () => {
 test('installed again, the operator heals what was lost meanwhile', async () => {
   await follow('docs/install.md', 'Uninstalling');
   await loseDisk(2);
-  await run('kubectl apply -k deploy/');
+  await run('make deploy');
   await healed(2);
 });

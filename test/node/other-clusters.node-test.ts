@@ -1,4 +1,4 @@
-import { beforeEach, expect, test } from 'vitest';
+import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { tokenIssuer } from '../support/tokens.ts';
 import { follow, run } from './commands.ts';
 import {
@@ -14,9 +14,11 @@ import {
 
 const MESSAGES = `kubectl get skt -n neon -o jsonpath={.items[*].status.message}`;
 
+beforeAll(async () => void (await run('make image deploy')));
+
 beforeEach(async () => {
   explainFailure();
-  await run('kubectl apply -k deploy/; kubectl delete namespace neon --ignore-not-found');
+  await run('kubectl delete namespace neon --ignore-not-found');
 });
 
 test('with tokens lost disks are refilled, and a refused or missing one is called so', async () => {
@@ -40,7 +42,7 @@ test('with tokens lost disks are refilled, and a refused or missing one is calle
   await run(ROLLED_OUT);
   await loseDisk(3);
   await expect.poll(() => run(MESSAGES)).toContain('--auth-token-path');
-  await run(`kubectl apply -k deploy/restore-secure; ${ROLLED_OUT}`);
+  await run(`make deploy OVERLAY=restore-secure; ${ROLLED_OUT}`);
   await healed(3);
 });
 
@@ -51,7 +53,7 @@ test('ids from 0, and pods that start one after another', async () => {
     's/http:..safekeeper-1.*safekeeper-3/http:\\/\\/safekeeper-0.safekeepers:7676,http:\\/\\/safekeeper-1.safekeepers:7676,http:\\/\\/safekeeper-2/',
   ];
   await run('kubectl create namespace neon');
-  await run(`kubectl kustomize deploy/restore | sed '${changes.join(';')}' | kubectl apply -f -`);
+  await run(`deploy/render.sh restore | sed '${changes.join(';')}' | kubectl apply -f -`);
   await run(`kubectl apply -f deploy/samples/cluster-discovered.yaml; ${ROLLED_OUT}`);
   await fillDisks([0, 1, 2]);
   expect(await run(MESSAGE)).toContain('give new safekeepers ids from 1');
@@ -65,9 +67,9 @@ test('ids from 0, and pods that start one after another', async () => {
 test('a cluster without safekeepers, and an image that cannot start, are called so', async () => {
   await run('kubectl create namespace neon; kubectl apply -f deploy/samples/cluster-discovered.yaml');
   await expect.poll(() => run(MESSAGE)).toContain('no pod matches');
-  await run("kubectl kustomize deploy/restore | sed 's/neon:latest/neon:missing/' | kubectl apply -f -");
+  await run("deploy/render.sh restore | sed 's/neon:release-.*/neon:missing/' | kubectl apply -f -");
   await expect.poll(() => run(MESSAGE)).toContain('neon:missing of the container safekeeper cannot be pulled');
-  await run(`kubectl apply -k deploy/restore; kubectl delete pods -l app=safekeeper -n neon; ${ROLLED_OUT}`);
+  await run(`make deploy OVERLAY=restore; kubectl delete pods -l app=safekeeper -n neon; ${ROLLED_OUT}`);
   await run('kubectl wait skc/neon -n neon --for=condition=Ready --timeout=60s');
   expect(await run(REASONS)).toBe('');
 });

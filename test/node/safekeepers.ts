@@ -17,8 +17,15 @@ export function explainFailure(): void {
   });
 }
 
+/** What another file of tests has left. */
+export async function removeAll(): Promise<void> {
+  await run(
+    'make undeploy; kubectl delete namespace neon --ignore-not-found; kubectl delete -k crds/ --ignore-not-found',
+  );
+}
+
 /** Where this machine has the disk that a safekeeper has now. */
-async function diskOf(id: number): Promise<string> {
+export async function diskOf(id: number): Promise<string> {
   const volume = await run(`kubectl get pvc data-safekeeper-${id} -n neon -o jsonpath={.spec.volumeName}`);
   if (volume === '') throw new Error(`safekeeper ${id} has no disk`);
   return join(process.env['NODE_VOLUMES'] ?? '', volume);

@@ -1,3 +1,3 @@
 # Stands in for Neon's image: the operator's agent, called as safekeepers are.
-FROM safekeeper-operator
+FROM agent
 COPY --chmod=755 safekeeper storage_broker /usr/local/bin/

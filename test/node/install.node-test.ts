@@ -1,0 +1,66 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, beforeEach, expect, test } from 'vitest';
+import { follow, run } from './commands.ts';
+import { shellBlocks } from './markdown.ts';
+import { diskOf, explainFailure, removeAll, withNewDisk } from './safekeepers.ts';
+
+beforeAll(removeAll);
+beforeEach(explainFailure);
+
+test('each shell block of the README and the install guide has a test', () => {
+  const tests = readdirSync(import.meta.dirname)
+    .filter((name) => name.endsWith('.node-test.ts'))
+    .map((name) => readFileSync(join(import.meta.dirname, name), 'utf8'))
+    .join('');
+  const calls = ['README.md', 'docs/install.md'].flatMap((page) =>
+    // .ci/run runs the commands of "Try it".
+    shellBlocks(page).flatMap(({ heading }) => (heading === 'Try it' ? [] : `follow('${page}', '${heading}'`)),
+  );
+  expect(calls.filter((call) => !tests.includes(call))).toEqual([]);
+});
+
+test('the README installs the operator and the example', async () => {
+  await follow('README.md', 'Install it');
+});
+
+test('the README shows a lost disk heal', async () => {
+  let watched = '';
+  await withNewDisk(2, async () => (watched = await follow('README.md', 'Lose a disk of the example')));
+  expect(watched).toContain('2/3');
+  await run('kubectl wait pod/safekeeper-2 -n neon --for=condition=Ready --timeout=120s');
+  await expect.poll(async () => (await run('kubectl get skt -n neon')).match(/ 3\/3 +True /g)).toHaveLength(5);
+  expect(await run(`ls ${await diskOf(2)}/*/*/safekeeper.control | wc -l`)).toBe('5');
+});
+
+test('the commands work on the machine and in the image', async () => {
+  const inspected = await follow('docs/install.md', 'The commands on your machine', { DIR: await diskOf(2) });
+  expect(inspected).toContain('5 timelines');
+  const pod = 'kubectl exec -n safekeeper-operator deployment/safekeeper-operator --';
+  expect(await run(`${pod} safekeeper-operator --version`)).toBe(await run('safekeeper-operator --version'));
+  expect(await run(`${pod} cat /app/dist/sbom.spdx.json`)).toContain('pkg:npm/undici@');
+});
+
+test('`make example` can be repeated, and leaves other safekeepers alone', async () => {
+  await run('make example; kubectl label statefulset safekeeper -n neon safekeeper.dev/example-');
+  await expect(run('make example')).rejects.toThrow('already has safekeepers');
+});
+
+test('`make deploy` and `status` say that nobody has pushed the image', async () => {
+  await follow('docs/install.md', 'Uninstalling');
+  await expect(run('make deploy IMG=safekeeper-operator:0.1.0 WAIT=5s')).rejects.toThrow('is not ready after 5s');
+  await expect
+    .poll(() => run('kubectl safekeepers -n neon 2>&1 || true'))
+    .toContain("The operator's pods cannot start: the image safekeeper-operator:0.1.0");
+});
+
+test('Helm installs and uninstalls', async () => {
+  await run('make undeploy; kubectl delete -k crds/');
+  await follow('docs/install.md', 'With Helm');
+  await run('kubectl apply -f deploy/samples/cluster-discovered.yaml');
+  await run('kubectl wait skc/neon -n neon --for=condition=Ready --timeout=120s');
+  await follow('docs/install.md', 'A Helm release');
+  expect(await run('kubectl get pdb -A -o name; kubectl get skc -A -o name')).toBe(
+    'safekeepercluster.safekeeper.dev/neon',
+  );
+});

@@ -1,0 +1,3 @@
+import { clone } from './commands.ts';
+
+export default clone;
