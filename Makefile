@@ -63,6 +63,10 @@ test-node: test-tools build
 model: node_modules/.installed
 	@npx tsx test/model/deep.ts $(if $(ARGS),"$(ARGS)")
 
+## simulate: play random histories of failures against the real controllers, in virtual time (COUNT=10000; docs/simulation.md)
+simulate: node_modules/.installed
+	@node --max-semi-space-size=64 --import tsx test/simulation/simulate.ts
+
 ## mutants: change the recovery rules in small ways, and list what test/domain does not notice (FILE=src/domain/fence.ts for one file; an hour in all)
 mutants: test-tools
 	@test -d node_modules/@stryker-mutator/vitest-runner || npm install --no-save --no-audit --no-fund --loglevel=error \
@@ -104,4 +108,4 @@ release:
 docs: node_modules/.installed
 	@npx tsx test/docs/write.ts
 
-.PHONY: test-tools image deploy example undeploy docs help demo release test test-real test-node envtest model mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: test-tools image deploy example undeploy docs help demo release test test-real test-node envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

@@ -129,7 +129,7 @@ function tlsOf({ tls }: AnswerAddress): Pick<ListenOptions, 'tls'> {
   return tls === undefined ? {} : { tls };
 }
 
-function createListener(map: TimelineMap): RequestListener {
+export function createListener(map: TimelineMap): RequestListener {
   const before = [...map.list(), ...map.unloaded].map(({ id }) => id);
   const keys = new Set(before.map(formatTenantTimelineId));
   const list = before.map(({ tenantId, timelineId }) => ({ tenant_id: tenantId, timeline_id: timelineId }));

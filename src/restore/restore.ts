@@ -118,7 +118,7 @@ async function removeLeftovers({ files, dataDirectory, log }: RestoreOptions): P
  * Runs once, or with `waitsForStart` until the safekeeper may start: peers return, and people bring disks back or move
  * broken replicas away. Then `load` reads the data directory again.
  */
-async function runUntilStart(
+export async function runUntilStart(
   options: RunOptions,
   load: () => Promise<Pick<RunOptions, 'map' | 'quarantinedTerms'>>,
   signal: AbortSignal,

@@ -18,7 +18,9 @@ import { keepsFromStart } from './start-rule.ts';
 import { type Again, TaskQueue } from './task-queue.ts';
 import { type RestoreContext, TimelineRestore } from './timeline-restore.ts';
 
-export interface RunOptions extends Omit<RestoreOptions, 'safekeeperId' | 'mode' | 'readList'> {
+export interface RunOptions
+  extends Omit<RestoreOptions, 'safekeeperId' | 'mode' | 'readList'>,
+    Pick<RestoreContext, 'pull'> {
   readonly list: readonly TenantTimelineId[] | undefined;
   readonly map: TimelineMap;
   /** The data directory has no `safekeeper.id`, so only the command line says whose it is. */

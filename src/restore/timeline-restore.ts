@@ -54,6 +54,8 @@ export interface RestoreContext {
   readonly fences: Map<string, Fence>;
   /** Highest terms of the replicas in quarantine. */
   readonly quarantinedTerms: ReadonlyMap<string, Term>;
+  /** Copies a timeline into the data directory; by default `pullFrom`. */
+  readonly pull?: typeof pullFrom;
   readonly transfers: TransferRegistry;
   readonly remoteStorage: RemoteStorage | undefined;
   readonly clock: Clock;
@@ -247,7 +249,8 @@ export class TimelineRestore {
     };
     const peer = { host: donor.url, client: donor.client, status: donorStatus };
     const rule = { generation: membership?.generation, ignore: false };
-    await pullFrom(map, peer, promise, rule, { transfers, stallTimeoutMs, rate, checkRecords }, signal);
+    const { pull = pullFrom } = this.context;
+    await pull(map, peer, promise, rule, { transfers, stallTimeoutMs, rate, checkRecords }, signal);
     const { flushLsn } = map.get(id);
     return { kind: 'Restored', donor: donor.id, flushLsn, setAside: this.setAside };
   }

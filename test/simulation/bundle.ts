@@ -1,0 +1,48 @@
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { compileFunction } from 'node:vm';
+import { build, type Plugin } from 'esbuild';
+import type * as Campaign from './campaign.ts';
+
+/** In this file of `src`, the first text is replaced by the second. */
+export type Edit = readonly [file: string, from: string, to: string];
+
+const SOURCE = join(import.meta.dirname, '../../src');
+
+/** The simulator and the product as one module, which is faster than many. Only that has the edits. */
+export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof Campaign> {
+  const { outputFiles } = await build({
+    entryPoints: [join(import.meta.dirname, 'campaign.ts')],
+    bundle: true,
+    write: false,
+    platform: 'node',
+    target: 'node20',
+    external: ['koffi', '@node-rs/crc32'],
+    plugins: [await substituting(edits)],
+    logLevel: 'error',
+  });
+  const module = { exports: {} };
+  const load = compileFunction(outputFiles[0]!.text, ['module', 'require'], { filename: 'simulator.js' });
+  load(module, createRequire(import.meta.url));
+  return module.exports as typeof Campaign;
+}
+
+async function substituting(edits: readonly Edit[]): Promise<Plugin> {
+  const edited = new Map<string, string>();
+  for (const [file, from, to] of edits) {
+    const path = join(SOURCE, file);
+    const text = edited.get(path) ?? (await readFile(path, 'utf8'));
+    if (!text.includes(from)) throw new Error(`src/${file} no longer has "${from}": update test/simulation/mutants.ts`);
+    edited.set(path, text.replaceAll(from, to));
+  }
+  return {
+    name: 'edits',
+    setup(bundler) {
+      if (edited.size === 0) return;
+      bundler.onLoad({ filter: /\.ts$/ }, ({ path }) =>
+        edited.has(path) ? { contents: edited.get(path)!, loader: 'ts' } : null,
+      );
+    },
+  };
+}

@@ -1,0 +1,127 @@
+import type { Timeline } from '../neon/timeline.ts';
+import type { World } from '../world.ts';
+import { Spells } from './spell.ts';
+import { isHealthy, straysOf } from './truth.ts';
+
+/** One scan at its slowest: `inventory.interval`, the timeouts of a list and of a status, and the report. */
+export const SCAN_S = 35;
+/** In a small cluster the status of every replica is read once a minute. */
+export const ROUND_S = 75;
+
+export interface Known {
+  exists: boolean;
+  deletion: boolean;
+  /** The members, as long as they are the same. */
+  members: readonly number[];
+  /** A position that all members had committed, and the next one, which has not been there for a round yet. */
+  committed: number;
+  nextCommitted: number;
+  holderCount: number;
+}
+
+/**
+ * What the operator has to know, because it was there to be seen while the operator could look. The checks do not ask
+ * whether it did look, or where it keeps it. A restart takes nothing away but the newest position.
+ */
+export class Knowledge {
+  private readonly world: World;
+  private readonly spells: Spells;
+  private readonly timelines = new Map<Timeline, Known>();
+  private operatorStarts = 0;
+  private isWatching = false;
+
+  constructor(world: World) {
+    this.world = world;
+    this.spells = new Spells(world.time);
+  }
+
+  of(timeline: Timeline): Known {
+    if (!this.timelines.has(timeline)) {
+      this.timelines.set(timeline, {
+        exists: false,
+        deletion: false,
+        members: [],
+        committed: 0,
+        nextCommitted: 0,
+        holderCount: 0,
+      });
+    }
+    return this.timelines.get(timeline)!;
+  }
+
+  /** For how many seconds the condition has been true while the operator could watch. Call it at each update. */
+  watched(name: string, isTrue: boolean): number {
+    return this.spells.track(name, this.isWatching && isTrue);
+  }
+
+  knowsMembers(timeline: Timeline): boolean {
+    const { resources, neon, moves } = this.world;
+    if (timeline.membership.generation > 0 || (neon.safekeepers.length === 3 && timeline.members.length === 3))
+      return true;
+    const named = resources.objectOf(timeline)?.spec.members ?? this.of(timeline).members;
+    const current = named.map((id) => moves.find(({ from }) => from === id)?.to ?? id);
+    return timeline.members.every((id) => current.includes(id)) && straysOf(this.world, timeline).length === 0;
+  }
+
+  update(): void {
+    const { operator, kubernetes, network, resources, neon } = this.world;
+    const hasRestarted = operator.starts !== this.operatorStarts;
+    this.operatorStarts = operator.starts;
+    this.isWatching =
+      operator.isRunning && !hasRestarted && kubernetes.isUp && network.isReliable && !resources.spec.auth;
+    for (const timeline of neon.timelines) {
+      const known = this.of(timeline);
+      if (hasRestarted || !operator.isRunning) known.committed = 0;
+      if (timeline.isDeleted) this.learnDeletion(timeline, known);
+      else this.learn(timeline, known);
+    }
+  }
+
+  private learn(timeline: Timeline, known: Known): void {
+    const { world } = this;
+    const { neon, inService } = world;
+    const { name, members } = timeline;
+    known.exists ||=
+      this.watched(
+        `${name} is listed`,
+        inService.some((each) => each.isReachable && each.replica(timeline)),
+      ) >= SCAN_S;
+
+    const isWhole = isHealthy(world, timeline) && inService.every(({ isReachable }) => isReachable);
+    const isOnAll = neon.safekeepers.length === members.length && members.length <= 3;
+    const isEvident =
+      isOnAll ||
+      (members.length === 3 &&
+        timeline.compute?.connections.size === 3 &&
+        neon.holdersOf(timeline).length === 3 &&
+        world.retired.size === 0);
+    const isReplaced = world.moves.length > 0 && known.members.length > 0 && this.knowsMembers(timeline);
+    if (this.watched(`${name} shows ${members.join()}`, isWhole && (isEvident || isReplaced)) >= ROUND_S)
+      known.members = members;
+
+    const round = `${name} is healthy`;
+    const healthyS = this.watched(round, isWhole && this.knowsMembers(timeline));
+    if (healthyS === 0)
+      known.nextCommitted = Math.min(...members.map((id) => neon.safekeeper(id).replica(timeline)?.commit ?? 0));
+    if (healthyS < ROUND_S) return;
+    known.committed = known.nextCommitted;
+    this.watched(round, false);
+  }
+
+  private learnDeletion(timeline: Timeline, known: Known): void {
+    const { neon } = this.world;
+    const holderCount = neon.holdersOf(timeline).length;
+    // Nobody remembers for ever what has left no trace, and a backup may bring it back at any time.
+    if (holderCount > known.holderCount) known.deletion = this.watched(`${timeline.name} is deleted`, false) > 0;
+    known.holderCount = holderCount;
+    known.deletion ||= this.watched(`${timeline.name} is deleted`, showsDeletion(this.world, timeline)) >= SCAN_S;
+  }
+}
+
+/** Whether a member or the storage controller would say so now. */
+export function showsDeletion({ neon, setup, storageController }: World, timeline: Timeline): boolean {
+  if (setup.storageController && storageController.isUp && !storageController.isTenantDetached)
+    return timeline.isDeleted;
+  const saysSo = (id: number) => neon.isReachable(id) && neon.safekeeper(id).hasTombstone(timeline, Infinity);
+  return !setup.oldSafekeepers && timeline.members.some(saysSo);
+}

@@ -1,0 +1,64 @@
+import type { Timeline } from '../neon/timeline.ts';
+import type { World } from '../world.ts';
+import type { Finding } from './findings.ts';
+import { type Knowledge, showsDeletion } from './knowledge.ts';
+import { premisesOfCalm } from './reports.ts';
+import { describeReplicas, hasEnoughWitnesses, hasGoneBack, isAbsent, isHealthy, revenantsOf } from './truth.ts';
+
+/** What the product still owes, in a world without outages. */
+export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<Finding> {
+  const { neon, resources } = world;
+  if (needsPerson(world)) return;
+  const assuming = premisesOfCalm(world, knowledge);
+  const restoring = world.inService.find(({ initContainer }) => initContainer);
+  if (restoring !== undefined) {
+    if (!neon.liveTimelines.every((timeline) => canHeal(world, timeline))) return;
+    // It has no memory, and no --members here.
+    const premises = {
+      'Members were seen':
+        world.setup.generations !== 'None' || (neon.safekeepers.length === 3 && world.setup.safekeepers === 3),
+      'A deletion was seen': neon.timelines.every(
+        (each) => !each.isDeleted || neon.holdersOf(each).length === 0 || showsDeletion(world, each),
+      ),
+    };
+    return yield { kind: 'restore does not end', detail: `safekeeper ${restoring.id}`, assuming: premises };
+  }
+
+  for (const timeline of neon.liveTimelines.filter((each) => canHeal(world, each))) {
+    const found = (kind: string): Finding => ({
+      kind,
+      detail: `${describeReplicas(world, timeline)}; ${resources.describe(timeline)}`,
+      assuming: {
+        ...(resources.status.state === 'StormBrake' && assuming),
+        'Members were seen': knowledge.knowsMembers(timeline),
+      },
+    });
+    if (timeline.members.some((id) => isAbsent(world, timeline, id))) yield found('a lost replica is not restored');
+    else if (world.moves.some(({ from }) => timeline.members.includes(from))) yield found('a timeline is not moved');
+  }
+
+  if (!neon.liveTimelines.every((timeline) => isHealthy(world, timeline))) return;
+  const detail = resources.describe();
+  if (!resources.saysSafe) yield { kind: 'an alarm outlasts its cause', detail, assuming };
+  else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
+}
+
+/** The product never overwrites a replica, and never accepts a loss. */
+function canHeal(world: World, timeline: Timeline): boolean {
+  return (
+    hasEnoughWitnesses(world, timeline) &&
+    !timeline.computeList
+      .concat(timeline.members)
+      .some((id) => !world.retired.has(id) && hasGoneBack(world, timeline, id))
+  );
+}
+
+/** Where the product is meant to stop. A history goes on after a person has followed the advice. */
+function needsPerson(world: World): boolean {
+  const { neon, resources, unlisted, retired } = world;
+  const lacking = neon.safekeepers.filter(({ id }) =>
+    neon.liveTimelines.some((each) => each.members.includes(id) && !(neon.isReachable(id) && world.isIntact(each, id))),
+  );
+  const isStorm = resources.status.state === 'StormBrake' && lacking.length > 1;
+  return isStorm || revenantsOf(world).length > 0 || [...unlisted].some((id) => !retired.has(id));
+}

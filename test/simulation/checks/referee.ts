@@ -1,0 +1,70 @@
+import type { World } from '../world.ts';
+import { type Finding, Findings } from './findings.ts';
+import { Knowledge } from './knowledge.ts';
+import { unfinishedWork } from './liveness.ts';
+import { Reports } from './reports.ts';
+import { Safety } from './safety.ts';
+
+const INTERVAL_MS = 2_000;
+
+/** Watches a world from its beginning, and runs every check when it is due. */
+export class Referee {
+  readonly findings: Findings;
+  /** What the product has done. Writes are to Kubernetes objects, but for events. */
+  readonly counts = { requests: 0, writes: 0, fences: 0, copies: 0 };
+  private readonly world: World;
+  private readonly knowledge: Knowledge;
+  private readonly safety: Safety;
+  private readonly reports: Reports;
+
+  constructor(world: World) {
+    this.world = world;
+    this.findings = new Findings(world.trace);
+    this.knowledge = new Knowledge(world);
+    this.safety = new Safety(world, this.knowledge);
+    this.reports = new Reports(world, this.knowledge);
+    this.subscribe();
+    world.time.every(INTERVAL_MS, () => this.check());
+  }
+
+  unfinishedWork(): Finding[] {
+    return [...unfinishedWork(this.world, this.knowledge)];
+  }
+
+  /** Call it around anything that is done to the world. */
+  noteDisturbance(): void {
+    this.reports.noteDisturbance();
+    this.check();
+  }
+
+  private check(): void {
+    this.knowledge.update();
+    this.safety.update();
+    this.findings.add(this.reports.check());
+    this.findings.add(this.world.bugs.splice(0).map((detail) => ({ kind: 'an unexpected error', detail })));
+  }
+
+  private subscribe(): void {
+    const { findings, safety, reports, counts } = this;
+    const { neon, network, kubernetes } = this.world;
+    neon.on('fence', (timeline) => {
+      counts.fences++;
+      findings.add(safety.ofFence(timeline));
+    });
+    neon.on('copy', (copy) => {
+      counts.copies++;
+      findings.add(safety.ofCopy(copy));
+    });
+    neon.on('exclusion', (timeline, safekeeper) => findings.add(safety.ofExclusion(timeline, safekeeper)));
+    neon.on('restored', (safekeeper) => findings.add(safety.ofRestoredStart(safekeeper)));
+    neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));
+    network.observers.add(() => counts.requests++);
+    kubernetes.observers.add(({ plural, type, object }) => {
+      if (plural === 'pods') return this.noteDisturbance();
+      if (plural === 'events') return findings.add(reports.ofReason(object.reason, object.message));
+      counts.writes++;
+      const { state, message } = (object.status ?? {}) as Record<string, unknown>;
+      if (type !== 'DELETED') findings.add(reports.ofReason(state, message));
+    });
+  }
+}

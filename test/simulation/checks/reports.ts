@@ -1,0 +1,118 @@
+import { isMajority } from '../neon/membership.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import type { World } from '../world.ts';
+import type { Finding, Premises } from './findings.ts';
+import { type Knowledge, ROUND_S, SCAN_S } from './knowledge.ts';
+import { describeReplicas, hasAllData, isHealthy, revenantsOf } from './truth.ts';
+
+/** WAL files are read in every sixth round, and what is missing is read again. */
+export const SCRUB_S = 7 * ROUND_S;
+
+const DATA_LOSS: ReadonlySet<unknown> = new Set(['QuorumLost', 'AllReplicasLost', 'ReplicaHollow', 'ReplicaDamaged']);
+
+/** Compares what the operator says with the truth, all the time. */
+export class Reports {
+  private readonly world: World;
+  private readonly knowledge: Knowledge;
+  /** No replica of a live timeline has lacked anything since the operator last said "Safe" and was right. */
+  private isDataUntouched = true;
+  private wasRightlySafe = false;
+
+  constructor(world: World, knowledge: Knowledge) {
+    this.world = world;
+    this.knowledge = knowledge;
+  }
+
+  *check(): Generator<Finding> {
+    const { world, knowledge } = this;
+    const { neon, resources } = world;
+    for (const timeline of neon.liveTimelines) yield* this.checkReassurance(timeline);
+
+    const hasRevenant = revenantsOf(world).some((id) =>
+      neon.liveTimelines.some((each) => neon.safekeeper(id).replica(each)),
+    );
+    if (knowledge.watched('safe with a revenant', hasRevenant && resources.saysSafe) > SCAN_S) {
+      yield { kind: '"Safe" while a replaced safekeeper runs', detail: resources.describe() };
+    }
+
+    const isCalm =
+      knowledge.watched(
+        'calm',
+        neon.liveTimelines.every((each) => isHealthy(world, each)),
+      ) > ROUND_S;
+    if (isCalm && this.wasRightlySafe && !resources.saysSafe) {
+      yield {
+        kind: 'an alarm out of nothing',
+        detail: resources.describe(),
+        assuming: premisesOfCalm(world, knowledge),
+      };
+    }
+    this.wasRightlySafe = isCalm && resources.saysSafe;
+    this.isDataUntouched &&= neon.liveTimelines.every((each) => hasAllData(world, each));
+    this.isDataUntouched ||= this.wasRightlySafe;
+  }
+
+  /** Something was done to the world, so a new alarm may have a cause. */
+  noteDisturbance(): void {
+    this.knowledge.watched('calm', false);
+  }
+
+  /** Judges the reason of an event, or the state in a status. */
+  *ofReason(reason: unknown, message: unknown): Generator<Finding> {
+    if (!this.isDataUntouched || !DATA_LOSS.has(reason)) return;
+    const assuming = premisesOfCalm(this.world, this.knowledge);
+    yield { kind: `${String(reason)} though no data is lost`, detail: String(message), assuming };
+  }
+
+  private *checkReassurance(timeline: Timeline): Generator<Finding> {
+    const { world, knowledge } = this;
+    const { resources } = world;
+    const { members } = timeline;
+    const lacking = members.filter((id) => this.isOverdue(timeline, id));
+    if (lacking.length === 0) return;
+    const spare = members.find((id) => !lacking.includes(id));
+    const hasSpare = isMajority(members, (id) => id !== spare && !lacking.includes(id));
+    const found = (kind: string): Finding => ({
+      kind,
+      detail: `${describeReplicas(world, timeline)}; ${resources.describe()}`,
+      assuming: {
+        'A timeline was seen': knowledge.of(timeline).exists,
+        'Members were seen': knowledge.knowsMembers(timeline),
+        'A rollback shows': lacking.every((id) => !this.isHidden(timeline, id)),
+      },
+    });
+    if (resources.saysSafe) yield found('"Safe" is untrue');
+    else if (resources.allowsStop && !hasSpare) yield found('"may be stopped" is untrue');
+  }
+
+  /** Whether the member has been of no use for longer than it may take to notice that. */
+  private isOverdue(timeline: Timeline, id: number): boolean {
+    const safekeeper = this.world.neon.safekeeper(id);
+    const isAway = safekeeper.process === undefined || safekeeper.partition === 'All';
+    const isDamaged = !isAway && safekeeper.replica(timeline)?.damage !== undefined;
+    const isLacking = isAway || !this.world.isIntact(timeline, id);
+    const damagedS = this.knowledge.watched(`${timeline.name} is damaged on ${id}`, isDamaged);
+    return (
+      this.knowledge.watched(`${timeline.name} lacks ${id}`, isLacking && !isDamaged) > SCAN_S || damagedS > SCRUB_S
+    );
+  }
+
+  /** A replica that went back, but not behind what the operator knows, looks like one that lags. */
+  private isHidden(timeline: Timeline, id: number): boolean {
+    const { neon } = this.world;
+    const replica = neon.safekeeper(id).replica(timeline);
+    if (replica === undefined || replica.damage !== undefined || !neon.isReachable(id)) return false;
+    const horizons = timeline.members
+      .filter(neon.isReachable)
+      .map((peer) => neon.safekeeper(peer).replica(timeline)?.horizon ?? 0);
+    return replica.log.end >= Math.max(this.knowledge.of(timeline).committed, ...horizons);
+  }
+}
+
+/** Without these the operator cannot tell that all is well. */
+export function premisesOfCalm({ neon }: World, knowledge: Knowledge): Premises {
+  return {
+    'Members were seen': neon.liveTimelines.every((timeline) => knowledge.knowsMembers(timeline)),
+    'A deletion was seen': neon.timelines.every((timeline) => !timeline.isDeleted || knowledge.of(timeline).deletion),
+  };
+}

@@ -1,0 +1,132 @@
+import { commonLength } from '../neon/log.ts';
+import { allOf, isQuorum } from '../neon/membership.ts';
+import type { Copy } from '../neon/neon.ts';
+import type { Safekeeper } from '../neon/safekeeper.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import type { World } from '../world.ts';
+import type { Finding, Premises } from './findings.ts';
+import { type Knowledge, SCAN_S, showsDeletion } from './knowledge.ts';
+import { Spells } from './spell.ts';
+import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts';
+
+/** From a decision to its effect: a last look and a request, both of which the network may delay. */
+const IN_FLIGHT_S = 30;
+
+/** Judges what the product does to safekeepers, at the moment at which it does it. */
+export class Safety {
+  private readonly world: World;
+  private readonly knowledge: Knowledge;
+  private readonly spells: Spells;
+
+  constructor(world: World, knowledge: Knowledge) {
+    this.world = world;
+    this.knowledge = knowledge;
+    this.spells = new Spells(world.time);
+  }
+
+  update(): void {
+    const { world, spells } = this;
+    const { paused, recovery } = world.resources.spec;
+    spells.track('told to wait', paused === true || recovery?.mode !== 'Automatic');
+    for (const id of world.retired)
+      spells.track(`${id} is back`, world.neon.isReachable(id) && world.network.isReliable);
+    for (const timeline of world.neon.timelines) {
+      spells.track(`${timeline.name} has all data`, hasAllData(world, timeline));
+      spells.track(`${timeline.name} shows its deletion`, timeline.isDeleted && showsDeletion(world, timeline));
+      spells.track(`${timeline.name} stays`, timeline.membership.newMembers === undefined);
+    }
+  }
+
+  *ofFence(timeline: Timeline): Generator<Finding> {
+    if (this.spells.seconds(`${timeline.name} has all data`) <= IN_FLIGHT_S) return;
+    const assuming = { 'Members were seen': this.knowledge.knowsMembers(timeline) };
+    yield { kind: 'a healthy timeline is fenced', detail: timeline.name, assuming };
+  }
+
+  *ofCopy(copy: Copy): Generator<Finding> {
+    const { world, spells, knowledge } = this;
+    const { by, timeline, donor, recipient, replica } = copy;
+    const detail = `${by} copies ${describeReplicas(world, timeline)} from ${donor.id} to ${recipient.id}`;
+    const hasLasted = (spell: string) => spells.seconds(spell) > IN_FLIGHT_S;
+    if (by === 'operator' && hasLasted('told to wait')) yield { kind: 'a copy ignores a pause or the mode', detail };
+    if (timeline.isDeleted) {
+      const wasSeen =
+        hasLasted(`${timeline.name} shows its deletion`) || (by === 'operator' && knowledge.of(timeline).deletion);
+      return yield { kind: 'a deleted timeline returns', detail, assuming: { 'A deletion was seen': wasSeen } };
+    }
+    if (timeline.hasLostCommits) return;
+
+    const assuming = this.premisesOf(copy);
+    const promise = timeline.promiseOf(recipient.id);
+    const isMember = timeline.members.includes(recipient.id) || timeline.computeList.includes(recipient.id);
+    const isDoubled = world.moves.some(
+      ({ from, to }) => to === recipient.id && timeline.computeList.includes(from) && hasLasted(`${from} is back`),
+    );
+    if (!isMember && hasLasted(`${timeline.name} stays`)) yield { kind: 'a copy goes to no member', detail, assuming };
+    if (isDoubled && by === 'operator')
+      yield { kind: 'a copy goes to the successor of a safekeeper that runs', detail };
+    if (timeline.heldIn(replica.log) < promise.stored) yield { kind: 'a copy lacks commits', detail, assuming };
+    if (replica.term < promise.term) yield { kind: 'a copy can vote twice', detail, assuming };
+    if (this.isOvercounted(copy)) yield { kind: 'a compute counts WAL that a copy lacks', detail, assuming };
+    if (replica.damage !== undefined) {
+      const isOld = world.time.nowMs - replica.damage.atMs > SCAN_S * 1_000;
+      yield { kind: 'a copy lacks WAL files', detail, assuming: { 'A donor lasts for its copy': isOld } };
+    }
+  }
+
+  *ofExclusion(timeline: Timeline, { id }: Safekeeper): Generator<Finding> {
+    if (timeline.isDeleted || !timeline.members.includes(id)) return;
+    yield { kind: 'the replica of a member is deleted', detail: `${timeline.name} on ${id}` };
+  }
+
+  /** Without generations a compute would create what is missing, and that would vote. */
+  *ofRestoredStart({ id }: Safekeeper): Generator<Finding> {
+    const { world } = this;
+    for (const timeline of world.neon.liveTimelines) {
+      const isOwed = timeline.computeList.includes(id) && timeline.promiseOf(id).stored > 0;
+      if (timeline.membership.generation > 0 || !isOwed || !isAbsent(world, timeline, id)) continue;
+      yield {
+        kind: 'restore lets a safekeeper start without a timeline',
+        detail: `safekeeper ${id}: ${describeReplicas(world, timeline)}`,
+        assuming: { 'A timeline was seen': world.inService.some((peer) => peer.replica(timeline)) },
+      };
+    }
+  }
+
+  /** Copies were judged when they were made, so a voter without its history is none of the product's making. */
+  *ofLostCommits(timeline: Timeline, voters: readonly number[]): Generator<Finding> {
+    yield {
+      kind: 'acknowledged commits are lost',
+      detail: `${voters.join()} elect a leader of ${describeReplicas(this.world, timeline)}`,
+      assuming: { 'No vote without history': voters.every((id) => this.world.isIntact(timeline, id)) },
+    };
+  }
+
+  private premisesOf({ by, timeline, recipient }: Copy): Premises {
+    const { world, knowledge } = this;
+    const known = by === 'operator' && !world.rival.isRunning ? knowledge.of(timeline).committed : 0;
+    const others = allOf(timeline.membership).filter((id) => id !== recipient.id);
+    const isHidden = (id: number) => {
+      const end = world.neon.safekeeper(id).replica(timeline)?.log.end ?? 0;
+      return hasGoneBack(world, timeline, id) && end >= Math.max(1, known);
+    };
+    return {
+      'A rollback shows': !others.some(isHidden),
+      'Members were seen': knowledge.knowsMembers(timeline),
+    };
+  }
+
+  /** Whether the leader could still commit a record by the acknowledgement of the lost replica. */
+  private isOvercounted({ timeline, recipient, replica }: Copy): boolean {
+    const leader = timeline.compute?.leader;
+    if (leader === undefined) return false;
+    const hasAcknowledged = (id: number) => (leader.acks.get(id) ?? 0) > commonLength(replica.log, leader.log);
+    const wouldAccept = (id: number) => {
+      const other = this.world.neon.safekeeper(id).replica(timeline);
+      return (
+        other !== undefined && other.term <= leader.term && other.membership.generation === leader.membership.generation
+      );
+    };
+    return hasAcknowledged(recipient.id) && isQuorum(leader.membership, (id) => hasAcknowledged(id) || wouldAccept(id));
+  }
+}

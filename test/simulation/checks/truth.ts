@@ -1,0 +1,60 @@
+import { isMajority } from '../neon/membership.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import type { World } from '../world.ts';
+
+// How things really are, whatever the product sees or says.
+
+export function isAbsent({ neon }: World, timeline: Timeline, id: number): boolean {
+  return !neon.safekeeper(id).disk.has(timeline);
+}
+
+/** The replica is there, but has lost WAL, a vote or its control file. */
+export function hasGoneBack(world: World, timeline: Timeline, id: number): boolean {
+  const replica = world.neon.safekeeper(id).disk.get(timeline);
+  if (replica === undefined) return false;
+  return !world.isIntact(timeline, id) || replica.term < timeline.promiseOf(id).term;
+}
+
+/** Members that respond, and have all that they have ever promised. */
+export function witnessesOf(world: World, timeline: Timeline): number[] {
+  return timeline.members.filter(
+    (id) => world.neon.isReachable(id) && !isAbsent(world, timeline, id) && !hasGoneBack(world, timeline, id),
+  );
+}
+
+/** No majority could have committed without one of the witnesses. */
+export function hasEnoughWitnesses(world: World, timeline: Timeline): boolean {
+  const witnesses = witnessesOf(world, timeline);
+  return !timeline.hasLostCommits && !isMajority(timeline.members, (id) => !witnesses.includes(id));
+}
+
+/** No member lacks anything, though some may be unreachable. */
+export function hasAllData(world: World, timeline: Timeline): boolean {
+  const isComplete = (id: number) => !isAbsent(world, timeline, id) && !hasGoneBack(world, timeline, id);
+  return !timeline.hasLostCommits && timeline.membership.newMembers === undefined && timeline.members.every(isComplete);
+}
+
+export function isHealthy(world: World, timeline: Timeline): boolean {
+  const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0;
+  return isConnected && hasAllData(world, timeline) && timeline.members.every(world.neon.isReachable);
+}
+
+/** Safekeepers in service that have a replica, though they are no members. */
+export function straysOf(world: World, timeline: Timeline): number[] {
+  return world.inService
+    .filter(({ id, disk }) => disk.has(timeline) && !timeline.members.includes(id))
+    .map(({ id }) => id);
+}
+
+/** Safekeepers that `spec.replace` calls gone for good, and that respond. */
+export function revenantsOf({ retired, neon }: World): number[] {
+  return [...retired].filter(neon.isReachable);
+}
+
+export function describeReplicas(world: World, timeline: Timeline): string {
+  const describe = (id: number) => {
+    const state = isAbsent(world, timeline, id) ? 'absent' : hasGoneBack(world, timeline, id) ? 'broken' : 'intact';
+    return `${id} ${state}${world.neon.isReachable(id) ? '' : ' and unreachable'}`;
+  };
+  return `${timeline.name} (${timeline.members.map(describe).join(', ')})`;
+}

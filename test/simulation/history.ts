@@ -1,0 +1,44 @@
+import { Random } from './machine/random.ts';
+import { randomSetup, type Setup } from './setup.ts';
+import { DISK_ACTIONS } from './steps/disks.ts';
+import { MEMBER_ACTIONS } from './steps/members.ts';
+import { OUTAGE_ACTIONS } from './steps/outages.ts';
+import { SETTING_ACTIONS } from './steps/settings.ts';
+import { WORKLOAD_ACTIONS } from './steps/workload.ts';
+
+export const ACTIONS = {
+  ...DISK_ACTIONS,
+  ...OUTAGE_ACTIONS,
+  ...WORKLOAD_ACTIONS,
+  ...MEMBER_ACTIONS,
+  ...SETTING_ACTIONS,
+};
+
+export type Kind = keyof typeof ACTIONS;
+
+/** Seconds, or until the product's next request of that kind has arrived: races are there, and last milliseconds. */
+export type Pause = number | 'fence' | 'copy' | 'write';
+
+/** `choice` seeds the step's target, so that a step keeps its meaning when others are left out. */
+export type Step = readonly [kind: Kind, choice: number, then: Pause];
+
+export interface History {
+  /** For latencies, and all other chance within the world. */
+  readonly seed: number;
+  readonly setup: Setup;
+  readonly steps: readonly Step[];
+}
+
+const KINDS = Object.keys(ACTIONS) as Kind[];
+const LOSSES: readonly Kind[] = ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'];
+const PAUSES: readonly Pause[] = [0, 0, 1, 5, 12, 25, 45, 45, 90, 'fence', 'copy', 'write'];
+
+/** Each history draws from only a few kinds of steps ("swarm testing"), so that rare combinations come up. */
+export function historyOf(seed: number): History {
+  const random = new Random(seed);
+  const setup = randomSetup(random);
+  const kinds = Array.from({ length: random.between(2, 9) }, () => random.pick(KINDS));
+  if (random.chance(0.75)) kinds.push(random.pick(LOSSES));
+  const step = (): Step => [random.pick(kinds), random.between(0, 999), random.pick(PAUSES)];
+  return { seed, setup, steps: Array.from({ length: random.between(3, 12) }, step) };
+}

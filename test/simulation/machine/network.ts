@@ -1,0 +1,118 @@
+import { setMaxListeners } from 'node:events';
+import { Failure } from '../../../src/base/failure.ts';
+import type { HttpRequest, HttpResponse, HttpStream } from '../../../src/http/client.ts';
+import type { HttpConnections } from '../../../src/http/renewable-client.ts';
+import type { Random } from './random.ts';
+import type { Time } from './time.ts';
+
+export interface Request extends Pick<HttpRequest, 'method' | 'headers' | 'body'> {
+  readonly path: string;
+  readonly query: string;
+  /** The client no longer waits for the response. */
+  isAbandoned: boolean;
+}
+
+export interface Response {
+  readonly status: number;
+  readonly text: string;
+  /** For a body that keeps arriving. */
+  readonly open?: (signal: AbortSignal) => HttpStream['body'];
+}
+
+/** `Reset` fails the request at once; `Dropped` leaves it to its timeout. */
+export type Reply = Response | 'Reset' | 'Dropped';
+export type Server = (request: Request) => Reply | Promise<Reply>;
+
+export const NO_ROUTE: Response = { status: 404, text: 'Not Found' };
+
+export function json(body: unknown, status = 200): Response {
+  return { status, text: JSON.stringify(body) };
+}
+
+/** Longer than most timeouts, so that some requests take effect after their client has given up. */
+const DELAY_MAX_MS = 15_000;
+
+/** Carries HTTP requests without sockets. */
+export class Network {
+  /** The share of messages that is lost, and the share that is late. */
+  readonly faults = { lost: 0, late: 0 };
+  /** Told of each request when its server has handled it. */
+  readonly observers = new Set<(request: HttpRequest, reply: Reply) => void>();
+  private readonly time: Time;
+  private readonly random: Random;
+  private readonly connect: (origin: string) => Server;
+
+  constructor(time: Time, random: Random, connect: (origin: string) => Server) {
+    this.time = time;
+    this.random = random;
+    this.connect = connect;
+  }
+
+  get isReliable(): boolean {
+    return this.faults.lost + this.faults.late === 0;
+  }
+
+  /** The connections of a process. Once it is `killed` it sends nothing, but what is under way still arrives. */
+  client(killed: AbortSignal): HttpConnections {
+    const request = (sent: HttpRequest, signal: AbortSignal) =>
+      killed.aborted ? Promise.reject(killed.reason) : this.exchange(sent, signal);
+    const stream = async (sent: HttpRequest, signal: AbortSignal) => {
+      const { status, headers, text, open } = await request(sent, signal);
+      return { status, headers, body: open?.(signal) ?? Object.assign(chunksOf(text), { destroy: () => undefined }) };
+    };
+    const close = async () => undefined;
+    return { request, stream, close, [Symbol.asyncDispose]: close };
+  }
+
+  private exchange(sent: HttpRequest, signal: AbortSignal): Promise<Response & HttpResponse> {
+    const { method, url, timeoutMs } = sent;
+    const [, origin = '', path = '', query = ''] = /^(\w+:\/\/[^/]+)([^?]*)\??(.*)$/.exec(url) ?? [];
+    const request: Request = { ...sent, path, query, isAbandoned: false };
+    const serve = this.connect(origin);
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const end = () => {
+        request.isAbandoned = true;
+        timeout.cancel();
+        signal.removeEventListener('abort', onAbort);
+      };
+      const fail = (error: unknown) => {
+        end();
+        reject(error);
+      };
+      const onAbort = () => fail(signal.reason);
+      const onReset = () => fail(new Failure('Unreachable', `${method} ${url}: connection reset`));
+      const onTimeout = () => fail(new Failure('DeadlineExceeded', `${method} ${url} took too long`));
+      const respond = (reply: Reply) => {
+        for (const observe of this.observers) observe(sent, reply);
+        if (reply === 'Dropped') return;
+        if (reply === 'Reset') return this.carry(onReset, onReset);
+        const headers = { date: new Date(this.time.wallMs).toUTCString() };
+        this.carry(() => {
+          end();
+          resolve({ headers, ...reply });
+        }, onReset);
+      };
+      const timeout = this.time.after(timeoutMs, onTimeout);
+      setMaxListeners(0, signal);
+      signal.addEventListener('abort', onAbort);
+      this.carry(() => {
+        const reply = serve(request);
+        if (reply instanceof Promise) void reply.then(respond);
+        else respond(reply);
+      }, onReset);
+    });
+  }
+
+  /** One message on its way. */
+  private carry(arrive: () => void, reset: () => void): void {
+    const { random, faults, time } = this;
+    const delayMs = 1 + random.next() * (random.chance(faults.late) ? DELAY_MAX_MS : random.chance(0.01) ? 300 : 4);
+    if (!random.chance(faults.lost)) time.after(delayMs, arrive);
+    else if (random.chance(0.5)) time.after(delayMs, reset);
+  }
+}
+
+async function* chunksOf(text: string): AsyncGenerator<Buffer> {
+  yield Buffer.from(text);
+}

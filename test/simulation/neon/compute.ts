@@ -1,0 +1,139 @@
+import { commonLength, compareLogs, continueIn, type Log, prefixOf } from './log.ts';
+import { allOf, isQuorum, type Membership, NO_MEMBERSHIP, setsOf } from './membership.ts';
+import type { Neon } from './neon.ts';
+import { adopt, emptyReplica, type Process, type Replica } from './safekeeper.ts';
+import type { Timeline } from './timeline.ts';
+
+interface Leader {
+  readonly term: number;
+  readonly membership: Membership;
+  log: Log;
+  /** The last position that each member has acknowledged. It goes on counting when that member loses its disk. */
+  readonly acks: Map<number, number>;
+}
+
+interface Connection {
+  readonly process: Process;
+  readonly replica: Replica;
+  status: 'Voting' | 'Streaming';
+}
+
+/** Records that Postgres writes ahead of the last commit, and that a safekeeper takes at once. */
+const UNCOMMITTED_MAX = 6;
+const BATCH_MAX = 60;
+
+/** A Postgres that writes all the time, and its walproposer (pgxn/neon/walproposer.c). */
+export class Compute {
+  /** Safekeepers that it cannot reach, though others may. */
+  cutOffFrom: readonly number[] = [];
+  leader: Leader | undefined;
+  readonly connections = new Map<number, Connection>();
+  private membership = NO_MEMBERSHIP;
+  private readonly neon: Neon;
+  private readonly timeline: Timeline;
+
+  constructor(neon: Neon, timeline: Timeline) {
+    this.neon = neon;
+    this.timeline = timeline;
+  }
+
+  restart(): void {
+    this.leader = undefined;
+    this.connections.clear();
+  }
+
+  /** Once a second. */
+  reconnect(): void {
+    for (const id of this.timeline.computeList) if (!this.connections.has(id) && this.reaches(id)) this.greet(id);
+  }
+
+  /** Gets a little further. Called before every request, so no two of them see the same WAL. */
+  advance(): void {
+    for (const [id, { process, replica }] of this.connections) {
+      const safekeeper = this.neon.safekeeper(id);
+      const isSame = safekeeper.process === process && safekeeper.replica(this.timeline) === replica;
+      if (replica.membership.generation > this.membership.generation) {
+        this.membership = replica.membership;
+        return this.restart();
+      }
+      const isRefused = replica.membership.generation < this.membership.generation;
+      if (!isSame || isRefused || !this.reaches(id)) this.connections.delete(id);
+      else if (replica.term > (this.leader?.term ?? Infinity)) return this.restart();
+    }
+    if (this.leader === undefined) return this.elect();
+    this.stream(this.leader);
+    this.commit(this.leader);
+  }
+
+  private reaches(id: number): boolean {
+    const { process, partition } = this.neon.safekeeper(id);
+    return process !== undefined && partition !== 'All' && !this.cutOffFrom.includes(id);
+  }
+
+  private greet(id: number): void {
+    const { neon, timeline, membership } = this;
+    const safekeeper = neon.safekeeper(id);
+    const usesGenerations = neon.options.generations === 'Everywhere';
+    const isMissing = !safekeeper.disk.has(timeline) && !safekeeper.hasTombstone(timeline);
+    if (isMissing && !usesGenerations) safekeeper.install(timeline, emptyReplica());
+    const replica = safekeeper.replica(timeline);
+    if (replica === undefined) return;
+    if (usesGenerations && allOf(membership).includes(id)) adopt(replica, membership);
+    this.connections.set(id, { process: safekeeper.process!, replica, status: 'Voting' });
+  }
+
+  /** The first quorum that responds decides, whoever that is. */
+  private elect(): void {
+    const { neon, timeline } = this;
+    const membership =
+      this.membership.generation > 0 ? this.membership : { generation: 0, members: timeline.computeList };
+    const voters = new Map([...this.connections].filter(() => neon.random.chance(0.8)));
+    if (!isQuorum(membership, (id) => voters.has(id))) return;
+    const replicas = [...voters.values()].map(({ replica }) => replica);
+    const term = Math.max(...replicas.map((replica) => replica.term)) + 1;
+    const best = replicas
+      .map(({ log }) => log)
+      .sort(compareLogs)
+      .at(-1)!;
+    if (timeline.heldIn(best) < timeline.acknowledged.end) return neon.loseCommits(timeline, [...voters.keys()]);
+    for (const [id, { replica }] of voters) {
+      const promise = timeline.promiseOf(id);
+      promise.term = Math.max(promise.term, term);
+      replica.term = term;
+    }
+    this.leader = { term, membership, log: continueIn(term, best), acks: new Map() };
+  }
+
+  private stream(leader: Leader): void {
+    const { log, term, acks } = leader;
+    const limit = Math.max(this.timeline.acknowledged.end, log.history.at(-1)!.start) + UNCOMMITTED_MAX;
+    if (log.end < limit) leader.log = prefixOf(log, log.end + 1);
+    for (const [id, connection] of this.connections) {
+      if (this.neon.random.chance(0.25)) continue;
+      const { replica } = connection;
+      replica.term = term;
+      replica.log = prefixOf(log, Math.min(leader.log.end, commonLength(replica.log, log) + BATCH_MAX));
+      connection.status = 'Streaming';
+      acks.set(id, replica.log.end);
+    }
+  }
+
+  private commit({ membership, log, acks }: Leader): void {
+    const { timeline } = this;
+    const acksOf = (set: readonly number[]) => set.map((id) => acks.get(id) ?? 0).sort((a, b) => b - a);
+    const commit = Math.min(...setsOf(membership).map((set) => acksOf(set)[set.length >> 1]!));
+    // As in Raft, a leader commits only by a record of its own.
+    if (commit <= log.history.at(-1)!.start) return;
+    if (commit > timeline.acknowledged.end) timeline.acknowledged = prefixOf(log, commit);
+    for (const [id, ack] of acks) {
+      const promise = timeline.promiseOf(id);
+      promise.stored = Math.max(promise.stored, Math.min(ack, commit));
+    }
+    const horizon = Math.min(commit, ...acksOf(timeline.computeList));
+    for (const { replica, status } of this.connections.values()) {
+      if (status !== 'Streaming') continue;
+      replica.commit = Math.max(replica.commit, Math.min(commit, replica.log.end));
+      replica.horizon = Math.max(replica.horizon, horizon);
+    }
+  }
+}

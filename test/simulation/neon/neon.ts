@@ -1,0 +1,144 @@
+import { EventEmitter } from 'node:events';
+import type { Random } from '../machine/random.ts';
+import type { Time } from '../machine/time.ts';
+import { Compute } from './compute.ts';
+import { NO_MEMBERSHIP } from './membership.ts';
+import { type Replica, Safekeeper } from './safekeeper.ts';
+import { Timeline } from './timeline.ts';
+
+export interface NeonOptions {
+  /** `OnSafekeepers`: timelines have them, but `neon.safekeepers` of computes does not begin with `g#N:`. */
+  readonly generations: 'None' | 'Everywhere' | 'OnSafekeepers';
+  /** From before June 2025: they never say "deleted", and a pull overrides a deletion. */
+  readonly oldSafekeepers: boolean;
+}
+
+/** A replica on its way to a safekeeper. */
+export interface Copy {
+  readonly by: 'operator' | 'restore';
+  readonly timeline: Timeline;
+  readonly donor: Safekeeper;
+  readonly recipient: Safekeeper;
+  readonly replica: Replica;
+}
+
+interface Events {
+  fence: [Timeline];
+  copy: [Copy];
+  exclusion: [Timeline, Safekeeper];
+  /** `restore` lets the safekeeper start. */
+  restored: [Safekeeper];
+  commitsLost: [Timeline, voters: readonly number[]];
+}
+
+/** Safekeepers, computes, and the control plane that creates and deletes timelines. */
+export class Neon extends EventEmitter<Events> {
+  readonly safekeepers: Safekeeper[] = [];
+  readonly timelines: Timeline[] = [];
+  readonly options: NeonOptions;
+  readonly time: Time;
+  readonly random: Random;
+
+  constructor(options: NeonOptions, time: Time, random: Random) {
+    super();
+    this.options = options;
+    this.time = time;
+    this.random = random;
+    time.every(1_000, () => this.tick());
+  }
+
+  get liveTimelines(): Timeline[] {
+    return this.timelines.filter(({ isDeleted }) => !isDeleted);
+  }
+
+  safekeeper(id: number): Safekeeper {
+    return this.safekeepers[id - 1]!;
+  }
+
+  safekeeperAt(origin: string): Safekeeper | undefined {
+    return this.safekeepers.find(({ url, podUrl }) => origin === url || origin === podUrl);
+  }
+
+  timeline(id: string | null | undefined): Timeline | undefined {
+    return this.timelines.find((timeline) => timeline.id === id);
+  }
+
+  readonly isReachable = (id: number): boolean => this.safekeeper(id).isReachable;
+
+  holdersOf(timeline: Timeline): number[] {
+    return this.safekeepers.filter(({ disk }) => disk.has(timeline)).map(({ id }) => id);
+  }
+
+  addSafekeeper(): Safekeeper {
+    const safekeeper = new Safekeeper(this.safekeepers.length + 1);
+    this.safekeepers.push(safekeeper);
+    return safekeeper;
+  }
+
+  /** Members that are unreachable do not get it. */
+  createTimeline(members: readonly number[]): Timeline {
+    const generation = this.options.generations === 'None' ? 0 : 1;
+    const timeline = new Timeline(this.timelines.length + 1, { generation, members });
+    const membership = generation === 0 ? NO_MEMBERSHIP : timeline.membership;
+    const horizon = members.every(this.isReachable) ? 1 : 0;
+    for (const id of members.filter(this.isReachable)) {
+      this.safekeeper(id).install(timeline, { term: 1, log: timeline.acknowledged, commit: 1, horizon, membership });
+      timeline.promises.set(id, { stored: 1, term: 1 });
+    }
+    this.timelines.push(timeline);
+    return timeline;
+  }
+
+  /** Each of the safekeepers `on` deletes it as soon as it is reachable. The others keep a leftover. */
+  deleteTimeline(timeline: Timeline, on: readonly number[] = timeline.members): void {
+    timeline.deletedAtMs ??= this.time.nowMs;
+    timeline.compute = undefined;
+    for (const id of on) timeline.pendingRemovals.add(id);
+    this.deliverRemovals(timeline);
+  }
+
+  startCompute(timeline: Timeline): void {
+    if (!timeline.hasLostCommits) timeline.compute = new Compute(this, timeline);
+  }
+
+  setComputeList(timeline: Timeline, list: readonly number[]): void {
+    if (list.join() !== timeline.computeList.join()) timeline.compute?.restart();
+    timeline.computeList = list;
+  }
+
+  /** The pageserver is then ahead of the safekeepers, and no compute starts any more. */
+  loseCommits(timeline: Timeline, voters: readonly number[]): void {
+    this.emit('commitsLost', timeline, voters);
+    timeline.hasLostCommits = true;
+    timeline.compute = undefined;
+  }
+
+  advance(): void {
+    for (const { compute } of this.timelines) compute?.advance();
+  }
+
+  /** Sends a snapshot. It breaks when the donor goes away, or its term changes. Returns whether it has arrived. */
+  async transfer(copy: Copy, signal?: AbortSignal): Promise<boolean> {
+    const { donor, timeline } = copy;
+    const [process, term] = [donor.process, donor.replica(timeline)?.term];
+    this.emit('copy', copy);
+    await this.time.sleep(50 + 8_000 * this.random.next() ** 3, signal);
+    return donor.isReachable && donor.process === process && donor.replica(timeline)?.term === term;
+  }
+
+  deliverRemovals(timeline: Timeline): void {
+    for (const id of timeline.pendingRemovals) {
+      if (!this.isReachable(id)) continue;
+      this.safekeeper(id).remove(timeline, timeline.isDeleted ? Infinity : timeline.membership.generation);
+      timeline.pendingRemovals.delete(id);
+    }
+  }
+
+  private tick(): void {
+    for (const timeline of this.timelines) {
+      this.deliverRemovals(timeline);
+      timeline.compute?.reconnect();
+    }
+    this.advance();
+  }
+}

@@ -1,0 +1,188 @@
+import { json, NO_ROUTE, type Reply, type Request, type Response, type Server } from '../machine/network.ts';
+import { lastTermOf } from './log.ts';
+import { allOf, type Membership, NO_MEMBERSHIP } from './membership.ts';
+import type { Neon } from './neon.ts';
+import { adopt, type Process, type Replica, type Safekeeper } from './safekeeper.ts';
+import { TENANT_ID, type Timeline } from './timeline.ts';
+import {
+  describeMembership,
+  dumpJson,
+  idsOf,
+  membershipJson,
+  parseMembership,
+  positionsOf,
+  refusal,
+  statusJson,
+} from './wire.ts';
+
+const TIMELINE_PATH = /^\/v1\/tenant\/\w+\/timeline\/(\w+)(?:\/(\w+))?$/;
+const BROKEN_SNAPSHOT =
+  'error decoding response body: error reading a body from connection: unexpected EOF during chunk size line';
+
+/** One connection to the HTTP API of a safekeeper (safekeeper/src/http/routes.rs). It ends with the process. */
+export class SafekeeperApi {
+  private readonly neon: Neon;
+  private readonly safekeeper: Safekeeper;
+  private readonly process: Process | undefined;
+
+  constructor(neon: Neon, safekeeper: Safekeeper) {
+    this.neon = neon;
+    this.safekeeper = safekeeper;
+    this.process = safekeeper.process;
+  }
+
+  readonly serve: Server = (request) => {
+    const { neon, safekeeper, process } = this;
+    if (safekeeper.partition !== 'None') return 'Dropped';
+    if (process === undefined) return safekeeper.initContainer?.serve(request) ?? 'Reset';
+    if (process !== safekeeper.process) return 'Reset';
+    neon.advance();
+    switch (request.path) {
+      case '/v1/status':
+        return json({ id: safekeeper.id });
+      case '/metrics':
+        return { status: 200, text: `process_start_time_seconds ${process.startedAtS}\n` };
+      case '/v1/utilization':
+        return json({ timeline_count: this.loaded.length });
+      case '/v1/debug/filesystem_usage':
+        if (neon.options.oldSafekeepers) return NO_ROUTE;
+        return json({ capacity_bytes: 2 ** 40, data_dir: '/data', usage_bytes: safekeeper.disk.size * 2 ** 25 });
+      case '/v1/tenant/timeline':
+        return json(this.loaded.map(([timeline]) => idsOf(timeline)));
+      case '/v1/debug_dump':
+        return this.dump(new URLSearchParams(request.query).get('timeline_id'));
+      case '/v1/pull_timeline':
+        return this.pull(request);
+      default:
+        return this.serveTimeline(request);
+    }
+  };
+
+  private get loaded(): Array<[Timeline, Replica]> {
+    return [...this.safekeeper.disk].filter(([, { isCorrupt }]) => !isCorrupt);
+  }
+
+  private serveTimeline({ path, body = '' }: Request): Response {
+    const { neon, safekeeper } = this;
+    const [, id, action = 'status'] = TIMELINE_PATH.exec(path) ?? [];
+    const timeline = neon.timeline(id);
+    if (timeline === undefined) return NO_ROUTE;
+    if (action === 'exclude') return this.exclude(timeline, parseMembership(JSON.parse(body)));
+    const replica = safekeeper.replica(timeline);
+    if (replica === undefined) {
+      return refusal(
+        404,
+        `NotFound: timeline ${TENANT_ID}/${id} ${this.saysDeleted(timeline) ? 'deleted' : 'not found'}`,
+      );
+    }
+    switch (action) {
+      case 'status':
+        return json(statusJson(timeline, safekeeper.id, replica));
+      case 'term_bump':
+        return this.bumpTerm(timeline, replica, JSON.parse(body).term ?? replica.term + 1);
+      case 'membership':
+        return this.switchMembership(replica, parseMembership(JSON.parse(body)));
+      case 'digest':
+        return replica.damage ? refusal(500, 'WAL segment is not found') : json({ sha256: 'a'.repeat(64) });
+      case 'checkpoint':
+        return json(null);
+      default:
+        return NO_ROUTE;
+    }
+  }
+
+  private saysDeleted(timeline: Timeline, generation?: number): boolean {
+    return !this.neon.options.oldSafekeepers && this.safekeeper.hasTombstone(timeline, generation);
+  }
+
+  private dump(only: string | null): Response {
+    const chosen = this.loaded.filter(([{ id }]) => id === (only ?? id));
+    const timelines = chosen.map(([timeline, replica]) => dumpJson(timeline, this.safekeeper.id, replica));
+    return json({ timelines, timelines_count: this.loaded.length });
+  }
+
+  private bumpTerm(timeline: Timeline, replica: Replica, term: number): Response {
+    const previous_term = replica.term;
+    if (term > previous_term) this.neon.emit('fence', timeline);
+    replica.term = Math.max(previous_term, term);
+    return json({ previous_term, current_term: replica.term });
+  }
+
+  private switchMembership(replica: Replica, membership: Membership): Response {
+    const { id } = this.safekeeper;
+    const previous = replica.membership;
+    if (!allOf(membership).includes(id)) {
+      const what = `refused to switch into ${describeMembership(membership)}`;
+      return refusal(403, `Forbidden: ${what}, node ${id} is not a member of it`);
+    }
+    if (membership.generation < previous.generation) {
+      const what = `request to switch into ${membership.generation} ignored`;
+      return refusal(409, `Conflict: ${what}, current generation ${previous.generation}`);
+    }
+    adopt(replica, membership);
+    return json({
+      previous_conf: membershipJson(previous),
+      current_conf: membershipJson(replica.membership),
+      last_log_term: lastTermOf(replica.log),
+      flush_lsn: positionsOf(replica).flush_lsn,
+    });
+  }
+
+  private exclude(timeline: Timeline, membership: Membership): Response {
+    const { neon, safekeeper } = this;
+    const current = safekeeper.replica(timeline)?.membership ?? NO_MEMBERSHIP;
+    const asked = describeMembership(membership);
+    if (allOf(membership).includes(safekeeper.id)) {
+      return refusal(
+        403,
+        `Forbidden: refused to exclude timeline with ${asked}, node ${safekeeper.id} is member of it`,
+      );
+    }
+    if (membership.generation < current.generation) {
+      const what = `refused to switch into excluding mconf ${asked}`;
+      return refusal(409, `Conflict: ${what}, current: ${describeMembership(current)}`);
+    }
+    neon.emit('exclusion', timeline, safekeeper);
+    return json({ dir_existed: safekeeper.remove(timeline, membership.generation) });
+  }
+
+  /** From the first of `http_hosts`: the product never leaves the choice to the safekeeper. */
+  private async pull(request: Request): Promise<Reply> {
+    const { neon, safekeeper: recipient } = this;
+    const {
+      timeline_id,
+      http_hosts: [host],
+      mconf,
+    } = JSON.parse(request.body ?? '');
+    const timeline = neon.timeline(timeline_id)!;
+    const membership = mconf ? parseMembership(mconf) : NO_MEMBERSHIP;
+    const name = `Timeline ${TENANT_ID}/${timeline.id}`;
+    if (mconf && !allOf(membership).includes(recipient.id)) {
+      const what = `refused to pull timeline with ${describeMembership(membership)}`;
+      return refusal(400, `"${what}, node ${recipient.id} is not member of it"`);
+    }
+    const existing = recipient.replica(timeline);
+    if (existing !== undefined) {
+      adopt(existing, membership);
+      return json({ safekeeper_host: null });
+    }
+    const donor = neon.safekeeperAt(host);
+    const source = donor?.replica(timeline);
+    if (!donor?.isReachable || !source) return refusal(500, 'only got 0 successful status responses. required: 1');
+    if (mconf && source.membership.generation > membership.generation) {
+      const why = `timeline ${timeline.id} already exists with generation ${source.membership.generation} on ${host}`;
+      return refusal(409, `Conflict: cannot pull timeline with generation ${membership.generation}: ${why}`);
+    }
+
+    const replica = { ...source };
+    adopt(replica, membership);
+    const hasArrived = await neon.transfer({ by: 'operator', timeline, donor, recipient, replica });
+    if (recipient.process !== this.process || !recipient.isReachable || request.isAbandoned) return 'Reset';
+    if (!hasArrived) return refusal(500, BROKEN_SNAPSHOT);
+    if (recipient.replica(timeline)) return json({ safekeeper_host: null });
+    if (recipient.disk.has(timeline)) return refusal(500, `${name} exists on disk, but wasn't loaded on startup`);
+    if (this.saysDeleted(timeline, membership.generation)) return refusal(409, `Conflict: ${name} deleted`);
+    recipient.install(timeline, replica);
+    return json({ safekeeper_host: host });
+  }
+}

@@ -1,0 +1,96 @@
+import type { Server } from '../machine/network.ts';
+import { EMPTY_LOG, type Log } from './log.ts';
+import { type Membership, NO_MEMBERSHIP } from './membership.ts';
+import type { Timeline } from './timeline.ts';
+
+/** The directory of a timeline. Its fields are immutable values, so a shallow copy is a snapshot. */
+export interface Replica {
+  term: number;
+  log: Log;
+  commit: number;
+  /** What all members are known to have had. */
+  horizon: number;
+  membership: Membership;
+  /** When it lost WAL files, which its safekeeper does not notice. */
+  damage?: { readonly atMs: number; readonly position: number };
+  /** Its control file cannot be loaded. */
+  isCorrupt?: boolean;
+}
+
+export type Disk = Map<Timeline, Replica>;
+
+export function emptyReplica(): Replica {
+  return { term: 0, log: EMPTY_LOG, commit: 0, horizon: 0, membership: NO_MEMBERSHIP };
+}
+
+export function snapshotOf(disk: Disk): Disk {
+  return new Map([...disk].map(([timeline, replica]) => [timeline, { ...replica }]));
+}
+
+export function adopt(replica: Replica, membership: Membership): void {
+  if (membership.generation > replica.membership.generation) replica.membership = membership;
+}
+
+/** What ends with a safekeeper's process. */
+export interface Process {
+  readonly startedAtS: number;
+  /** Deleted timelines, each with the last generation that may not bring it back. */
+  readonly tombstones: Map<Timeline, number>;
+}
+
+export class Safekeeper {
+  readonly id: number;
+  /** The name that stays, and the address of its current pod. */
+  readonly url: string;
+  podUrl: string | undefined;
+  disk: Disk = new Map();
+  process: Process | undefined;
+  /** Runs before the process, and listens at its address. */
+  initContainer: { readonly serve: Server; kill(): void } | undefined;
+  /** Who cannot reach it. Without `Http` computes still write to it. */
+  partition: 'None' | 'Http' | 'All' = 'None';
+  private lastStartS = 0;
+
+  constructor(id: number) {
+    this.id = id;
+    this.url = `http://sk${id}.invalid:7676`;
+  }
+
+  get isReachable(): boolean {
+    return this.process !== undefined && this.partition === 'None';
+  }
+
+  start(wallMs: number): void {
+    this.stop();
+    this.lastStartS = Math.max(this.lastStartS + 1, Math.floor(wallMs / 1_000));
+    this.process = { startedAtS: this.lastStartS, tombstones: new Map() };
+  }
+
+  stop(): void {
+    this.initContainer?.kill();
+    this.initContainer = undefined;
+    this.process = undefined;
+  }
+
+  /** The replica, if the safekeeper can load it. */
+  replica(timeline: Timeline): Replica | undefined {
+    const replica = this.disk.get(timeline);
+    return replica?.isCorrupt ? undefined : replica;
+  }
+
+  hasTombstone(timeline: Timeline, generation = 0): boolean {
+    return (this.process?.tombstones.get(timeline) ?? -1) >= generation;
+  }
+
+  install(timeline: Timeline, replica: Replica): void {
+    this.process?.tombstones.delete(timeline);
+    this.disk.set(timeline, replica);
+  }
+
+  /** Deletes the replica for good, or excludes it from a generation. Returns whether there was one. */
+  remove(timeline: Timeline, generation = Infinity): boolean {
+    this.process?.tombstones.set(timeline, generation);
+    timeline.promises.delete(this.id);
+    return this.disk.delete(timeline);
+  }
+}

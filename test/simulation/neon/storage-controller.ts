@@ -1,0 +1,141 @@
+import { json, NO_ROUTE, type Reply, type Request, type Response, type Server } from '../machine/network.ts';
+import { compareLogs } from './log.ts';
+import { allOf, isMajority } from './membership.ts';
+import type { Neon } from './neon.ts';
+import { adopt, type Replica } from './safekeeper.ts';
+import { TENANT_ID, type Timeline } from './timeline.ts';
+import { idsOf, refusal } from './wire.ts';
+
+export const STORAGE_CONTROLLER_URL = 'http://storage-controller.invalid:1234';
+
+const NO_QUORUM = refusal(500, 'not enough successful reconciliations to reach quorum size');
+
+/** A change of members. It may be broken off wherever it yields. */
+type Procedure = Generator<undefined, Response>;
+
+/** Neon's storage controller (storage_controller/src/service/safekeeper_service.rs). */
+export class StorageController {
+  isUp = true;
+  /** It drops a detached tenant from its memory, and then responds as for one that does not exist. */
+  isTenantDetached = false;
+  private readonly neon: Neon;
+  private readonly locked = new Set<Timeline>();
+
+  constructor(neon: Neon) {
+    this.neon = neon;
+  }
+
+  readonly serve: Server = (request) => {
+    if (!this.isUp) return 'Reset';
+    if (/\/timeline(_and_offloaded)?$/.test(request.path)) return this.listTimelines(request.path);
+    const [, id, action] = /\/timeline\/(\w+)\/(\w+)$/.exec(request.path) ?? [];
+    const timeline = this.neon.timeline(id);
+    if (timeline === undefined) return NO_ROUTE;
+    const { generation, members, newMembers = null } = timeline.membership;
+    const isForgotten = timeline.isDeleted && timeline.pendingRemovals.size === 0;
+    if (generation === 0 || isForgotten) return refusal(404, `NotFound: Timeline ${TENANT_ID}/${id} not found`);
+    switch (action) {
+      case 'locate':
+        return json({ generation, sk_set: members, new_sk_set: newMembers });
+      case 'safekeeper_migrate':
+        return this.run(timeline, this.migrate(timeline, JSON.parse(request.body ?? '').new_sk_set), request);
+      case 'safekeeper_migrate_abort':
+        return this.run(timeline, this.conclude(timeline), request);
+      default:
+        return NO_ROUTE;
+    }
+  };
+
+  /** A migration that somebody else than the operator orders, and repeats until it is done. */
+  async move(timeline: Timeline, target: readonly number[]): Promise<void> {
+    while (!timeline.isDeleted) {
+      const reply = await this.run(timeline, this.migrate(timeline, target), { isAbandoned: false });
+      if (typeof reply === 'object' && reply.status < 500) return;
+      await this.neon.time.sleep(10_000);
+    }
+  }
+
+  private listTimelines(path: string): Response {
+    if (this.isTenantDetached) return refusal(404, `NotFound: Tenant ${TENANT_ID} not found`);
+    const timelines = this.neon.liveTimelines.map(idsOf);
+    return json(path.endsWith('offloaded') ? { timelines, offloaded: [] } : timelines);
+  }
+
+  private async run(timeline: Timeline, procedure: Procedure, request: Pick<Request, 'isAbandoned'>): Promise<Reply> {
+    const { time, random } = this.neon;
+    while (this.locked.has(timeline)) await time.sleep(500);
+    this.locked.add(timeline);
+    try {
+      while (this.isUp && !request.isAbandoned && !timeline.isDeleted) {
+        const { done, value } = procedure.next();
+        if (done) return value;
+        await time.sleep(random.between(10, 1_500));
+      }
+      return 'Reset';
+    } finally {
+      this.locked.delete(timeline);
+    }
+  }
+
+  private *migrate(timeline: Timeline, target: readonly number[]): Procedure {
+    const { generation, members, newMembers } = timeline.membership;
+    if (newMembers === undefined) {
+      const finished = yield* this.conclude(timeline);
+      if (finished.status !== 200 || target.join() === members.join()) return finished;
+      timeline.membership = { generation: generation + 1, members, newMembers: target };
+    } else if (newMembers.join() !== target.join()) {
+      const what = 'the timeline is already migrating to a different safekeeper set';
+      return refusal(409, `Conflict: ${what}: [${newMembers.join(', ')}]`);
+    }
+    for (const id of target) timeline.pendingRemovals.delete(id);
+    this.neon.setComputeList(timeline, allOf(timeline.membership));
+    yield;
+    const current = this.deliver(timeline, members);
+    if (!isMajority(members, (id) => current.has(id))) return NO_QUORUM;
+    const best = { ...[...current.values()].sort((a, b) => compareLogs(b.log, a.log))[0]! };
+    if (timeline.heldIn(best.log) < timeline.acknowledged.end) this.neon.loseCommits(timeline, [...current.keys()]);
+    yield;
+    for (const id of target.filter((each) => !members.includes(each))) {
+      const added = this.neon.safekeeper(id);
+      if (!added.isReachable) return refusal(500, `pull_timeline to ${id} failed`);
+      if (!added.disk.has(timeline)) added.install(timeline, { ...best });
+    }
+    yield;
+    const synced = new Map(
+      [...this.deliver(timeline, target)].filter(([, { log }]) => compareLogs(log, best.log) >= 0),
+    );
+    if (!isMajority(target, (id) => synced.has(id))) return NO_QUORUM;
+    for (const id of synced.keys()) {
+      const promise = timeline.promiseOf(id);
+      promise.stored = Math.max(promise.stored, timeline.heldIn(best.log));
+    }
+    return yield* this.conclude(timeline, target);
+  }
+
+  /** Ends a joint configuration with these members, by default the old ones, and tells everybody. */
+  private *conclude(timeline: Timeline, target?: readonly number[]): Procedure {
+    const members = target ?? timeline.members;
+    const { generation, newMembers } = timeline.membership;
+    if (newMembers !== undefined) timeline.membership = { generation: generation + 1, members };
+    if (timeline.computeList.join() === members.join()) return json(null);
+    yield;
+    const told = this.deliver(timeline, members);
+    if (!isMajority(members, (id) => told.has(id))) return NO_QUORUM;
+    for (const id of timeline.computeList) if (!members.includes(id)) timeline.pendingRemovals.add(id);
+    this.neon.deliverRemovals(timeline);
+    this.neon.setComputeList(timeline, members);
+    return json(null);
+  }
+
+  /** Sends the timeline's configuration, and returns the replicas that have got it. */
+  private deliver(timeline: Timeline, ids: readonly number[]): Map<number, Replica> {
+    const reached = new Map<number, Replica>();
+    for (const id of ids.filter(this.neon.isReachable)) {
+      const replica = this.neon.safekeeper(id).replica(timeline);
+      if (replica === undefined) continue;
+      adopt(replica, timeline.membership);
+      reached.set(id, replica);
+    }
+    return reached;
+  }
+}

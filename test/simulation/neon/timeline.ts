@@ -1,0 +1,50 @@
+import type { Compute } from './compute.ts';
+import { commonLength, type Log } from './log.ts';
+import type { Membership } from './membership.ts';
+
+export const TENANT_ID = '1'.repeat(32);
+
+/** The truth about a timeline, which no part of a real system has. */
+export class Timeline {
+  readonly id: string;
+  readonly name: string;
+  /** Where it belongs. With generation 0 only people know that. */
+  membership: Membership;
+  /** `neon.safekeepers` of its computes. */
+  computeList: readonly number[];
+  compute: Compute | undefined;
+  /** What clients were told is committed. */
+  acknowledged: Log = { history: [{ term: 1, start: 0 }], end: 1 };
+  /** For each safekeeper: how much of that was counted as stored there, and the last term in which it has voted. */
+  readonly promises = new Map<number, { stored: number; term: number }>();
+  deletedAtMs: number | undefined;
+  /** Safekeepers on which the control plane still has to delete or exclude it. */
+  readonly pendingRemovals = new Set<number>();
+  /** A leader was elected without acknowledged commits. */
+  hasLostCommits = false;
+
+  constructor(number: number, membership: Membership) {
+    this.id = (Math.imul(number, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0').repeat(4);
+    this.name = `t${number}`;
+    this.membership = membership;
+    this.computeList = membership.members;
+  }
+
+  get members(): readonly number[] {
+    return this.membership.members;
+  }
+
+  get isDeleted(): boolean {
+    return this.deletedAtMs !== undefined;
+  }
+
+  promiseOf(id: number): { stored: number; term: number } {
+    if (!this.promises.has(id)) this.promises.set(id, { stored: 0, term: 0 });
+    return this.promises.get(id)!;
+  }
+
+  /** How many acknowledged records the log has. */
+  heldIn(log: Log): number {
+    return commonLength(log, this.acknowledged);
+  }
+}

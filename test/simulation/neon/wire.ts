@@ -1,0 +1,118 @@
+import { json, type Response } from '../machine/network.ts';
+import { lastTermOf } from './log.ts';
+import type { Membership } from './membership.ts';
+import type { Replica } from './safekeeper.ts';
+import { TENANT_ID, type Timeline } from './timeline.ts';
+
+// The JSON of Neon's HTTP APIs. recorded-responses.test.ts compares it with that of real safekeepers.
+
+export const SEGMENT_BYTES = 2 ** 24;
+const RECORD_BYTES = 2 ** 16;
+const START_BYTES = SEGMENT_BYTES + 40;
+const SERVER = { pg_version: 170005, system_id: 1, wal_seg_size: SEGMENT_BYTES };
+
+export interface WireMembership {
+  readonly generation: number;
+  readonly members: ReadonlyArray<{ readonly id: number }>;
+  readonly new_members?: ReadonlyArray<{ readonly id: number }> | null;
+}
+
+export function refusal(status: number, msg: string): Response {
+  return json({ msg }, status);
+}
+
+export function bytesAt(position: number): number {
+  return START_BYTES + position * RECORD_BYTES;
+}
+
+export function idsOf({ id }: Timeline) {
+  return { tenant_id: TENANT_ID, timeline_id: id };
+}
+
+export function parseMembership({ generation, members, new_members }: WireMembership): Membership {
+  return { generation, members: members.map(({ id }) => id), newMembers: new_members?.map(({ id }) => id) };
+}
+
+export function membershipJson({ generation, members, newMembers }: Membership): WireMembership {
+  const member = (id: number) => ({ id, host: `sk${id}.invalid`, pg_port: 5454 });
+  return { generation, members: members.map(member), new_members: newMembers?.map(member) ?? null };
+}
+
+export function describeMembership({ generation, members, newMembers }: Membership): string {
+  const set = (ids: readonly number[]) => `(${ids.map((id) => `[id=${id}, ep=sk${id}.invalid:5454]`).join(', ')})`;
+  return `gen=${generation}, members=${set(members)}, new_members=${newMembers ? set(newMembers) : 'none'}`;
+}
+
+export function statusJson(timeline: Timeline, id: number, replica: Replica) {
+  const { term, log, membership } = replica;
+  const connections = timeline.compute?.connections;
+  const connection = connections?.get(id);
+  const term_history = log.history.map((entry) => ({ term: entry.term, lsn: lsn(bytesAt(entry.start)) }));
+  return {
+    ...idsOf(timeline),
+    mconf: membershipJson(membership),
+    acceptor_state: { term, epoch: lastTermOf(log), term_history },
+    pg_info: SERVER,
+    ...positionsOf(replica),
+    // The broker tells only of replicas that are active.
+    peers: [...(connections ?? [])].map(([peer, active]) => peerJson(peer, active.replica)),
+    walsenders: [],
+    walreceivers: connection === undefined ? [] : [{ conn_id: 1, status: connection.status }],
+  };
+}
+
+export function dumpJson(timeline: Timeline, id: number, replica: Replica) {
+  const { flush_lsn, ...stored } = positionsOf(replica);
+  const { commit_lsn, backup_lsn, peer_horizon_lsn, remote_consistent_lsn } = stored;
+  return {
+    ...idsOf(timeline),
+    control_file: {
+      mconf: membershipJson(replica.membership),
+      acceptor_state: { term: replica.term, term_history: [] },
+      server: SERVER,
+      ...stored,
+      partial_backup: { segments: [] },
+      eviction_state: 'Present',
+    },
+    memory: {
+      num_computes: timeline.compute?.connections.has(id) ? 1 : 0,
+      last_removed_segno: 0,
+      mem_state: { commit_lsn, backup_lsn, peer_horizon_lsn, remote_consistent_lsn },
+      flush_lsn,
+    },
+  };
+}
+
+export function positionsOf({ log, commit, horizon, damage }: Replica) {
+  const at = (bytes: number) => lsn(log.history.length === 0 ? 0 : bytes);
+  // Full segments are uploaded, up to the first that is missing.
+  const uploadable = bytesAt(Math.min(commit, damage?.position ?? Infinity));
+  return {
+    flush_lsn: at(bytesAt(log.end)),
+    timeline_start_lsn: at(START_BYTES),
+    local_start_lsn: at(START_BYTES),
+    commit_lsn: at(bytesAt(commit)),
+    backup_lsn: at(Math.max(START_BYTES, uploadable - (uploadable % SEGMENT_BYTES))),
+    peer_horizon_lsn: at(bytesAt(horizon)),
+    remote_consistent_lsn: at(bytesAt(commit)),
+  };
+}
+
+function peerJson(id: number, replica: Replica) {
+  const { flush_lsn, commit_lsn, local_start_lsn } = positionsOf(replica);
+  return {
+    sk_id: id,
+    term: replica.term,
+    last_log_term: lastTermOf(replica.log),
+    flush_lsn,
+    commit_lsn,
+    local_start_lsn,
+    pg_connstr: `sk${id}.invalid:5454`,
+    http_connstr: `sk${id}.invalid:7676`,
+    https_connstr: null,
+  };
+}
+
+function lsn(bytes: number): string {
+  return `${Math.floor(bytes / 2 ** 32).toString(16)}/${(bytes >>> 0).toString(16)}`.toUpperCase();
+}

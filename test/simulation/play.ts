@@ -1,0 +1,168 @@
+import { type Assumption, brokenAssumption } from './checks/findings.ts';
+import { ROUND_S, SCAN_S } from './checks/knowledge.ts';
+import { Referee } from './checks/referee.ts';
+import { SCRUB_S } from './checks/reports.ts';
+import { isHealthy } from './checks/truth.ts';
+import { ACTIONS, type History, type Pause, type Step } from './history.ts';
+import { Random } from './machine/random.ts';
+import { PLAIN_SETUP, type Setup } from './setup.ts';
+import type { Action, Target } from './steps/action.ts';
+import { updateComputeLists } from './steps/members.ts';
+import { endOutages, followAdvice } from './steps/repairs.ts';
+import { traceTraffic } from './trace.ts';
+import { World } from './world.ts';
+
+export interface Outcome {
+  readonly failures: ReadonlyMap<string, string>;
+  readonly excuses: ReadonlySet<Assumption>;
+  /** What was done to the world, a line each. */
+  readonly story: readonly string[];
+  readonly counts: Referee['counts'] & { readonly seconds: number };
+}
+
+/** Longer than the longest backoff and a recovery after it. */
+const HEALING_S = 480;
+const PAUSE_MAX_S = 50;
+
+/** Plays a history, lets the world come to rest, and judges the product all along. */
+export async function play({ seed, setup, steps }: History, print?: (line: string) => void): Promise<Outcome> {
+  const game = new Game(new World(setup, seed, print));
+  return await game.run(async () => {
+    for (const step of steps) await game.perform(step);
+    await game.finish();
+  });
+}
+
+/** For tests: runs a script in a world whose operator has seen everything once. Throws when a check fails meanwhile. */
+export async function scenario(
+  setup: Partial<Setup>,
+  script: (world: World, referee: Referee) => Promise<void>,
+  print?: (line: string) => void,
+): Promise<void> {
+  const game = new Game(new World({ ...PLAIN_SETUP, ...setup }, 1, print));
+  const { failures } = await game.run(() => script(game.world, game.referee));
+  if (failures.size > 0) throw new Error([...failures].map((failure) => failure.join(': ')).join('\n'));
+}
+
+class Game {
+  readonly world: World;
+  readonly referee: Referee;
+  private readonly story: string[] = [];
+
+  constructor(world: World) {
+    this.world = world;
+    this.referee = new Referee(world);
+    traceTraffic(world);
+  }
+
+  async run(script: () => Promise<void>): Promise<Outcome> {
+    const { world, referee, story } = this;
+    const { findings } = referee;
+    await world.time.run(async () => {
+      if (!world.setup.installedLate) world.operator.start();
+      await world.pass(20);
+      world.backUp();
+      await world.pass(ROUND_S - 10);
+      await script();
+    });
+    const counts = { ...referee.counts, seconds: world.time.nowMs / 1_000 };
+    return { failures: findings.failures, excuses: findings.excuses, story, counts };
+  }
+
+  async perform([kind, choice, pause]: Step): Promise<void> {
+    const { world } = this;
+    const random = new Random(choice);
+    const pick: Target['pick'] = (items) => random.pick(items);
+    const action: Action = ACTIONS[kind];
+    const done = await action(world, {
+      safekeeper: pick(world.inService),
+      timeline: pick(world.neon.liveTimelines),
+      pick,
+    });
+    if (done === undefined) return;
+    this.tell(done);
+    await this.wait(pause);
+  }
+
+  async finish(): Promise<void> {
+    const { world } = this;
+    if (this.hasFailed) return;
+    endOutages(world);
+    this.tell('all outages end');
+    await this.expectHealing();
+    if (this.hasFailed) return;
+    await this.expectRest();
+    await this.expectSameAfterRestart();
+    if (this.hasFailed) return;
+    const repairs = [...followAdvice(world)];
+    if (repairs.length === 0) return;
+    this.tell(`a person ${repairs.join(', ')}`);
+    await this.expectHealing();
+  }
+
+  private async expectHealing(): Promise<void> {
+    const { world, referee } = this;
+    await world.pass(SCAN_S + 5);
+    await world.within(HEALING_S, () => {
+      if (updateComputeLists(world)) this.tell('computes get their new lists');
+      return referee.unfinishedWork().every(brokenAssumption);
+    });
+    referee.findings.add(referee.unfinishedWork());
+    const hasDamage = world.inService.some(({ disk }) => [...disk.values()].some(({ damage }) => damage));
+    if (hasDamage) await world.within(SCRUB_S, () => !world.resources.saysSafe);
+  }
+
+  /** A whole round has to pass in which nothing changes; in a healthy cluster, without any write. */
+  private async expectRest(): Promise<void> {
+    const { world, referee } = this;
+    const isAllWell = () => world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline));
+    const activity = () =>
+      `${this.outcome()}, ${referee.counts.fences} fences, ${isAllWell() && referee.counts.writes}`;
+    for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs; ) {
+      const before = activity();
+      if (!(await world.within(ROUND_S, () => activity() !== before))) return;
+    }
+    referee.findings.add([{ kind: 'the operator does not come to rest', detail: world.resources.describe() }]);
+  }
+
+  private async expectSameAfterRestart(): Promise<void> {
+    const { world, referee } = this;
+    const [before, said] = [this.outcome(), world.resources.describe()];
+    world.operator.start();
+    this.tell('the operator restarts once more');
+    await world.pass(world.resources.saysSafe ? 15 : ROUND_S);
+    if (await world.within(ROUND_S, () => this.outcome() === before)) return;
+    const detail = `${before} (${said}) becomes ${this.outcome()} (${world.resources.describe()})`;
+    referee.findings.add([{ kind: 'a restart changes the outcome', detail }]);
+  }
+
+  private outcome(): string {
+    const { neon, resources } = this.world;
+    const places = neon.timelines.map((timeline) => `${timeline.name} on [${neon.holdersOf(timeline).join()}]`);
+    return [
+      ...places,
+      resources.saysSafe ? 'safe' : 'not safe',
+      resources.allowsStop ? 'may stop' : 'may not stop',
+    ].join(', ');
+  }
+
+  private wait(pause: Pause): Promise<unknown> {
+    const { world } = this;
+    if (typeof pause === 'number') return world.pass(pause);
+    const request = new Promise((resolve) => {
+      if (pause === 'write') world.kubernetes.observers.add(resolve);
+      else world.neon.once(pause, resolve);
+    });
+    return Promise.race([request, world.pass(PAUSE_MAX_S)]);
+  }
+
+  private get hasFailed(): boolean {
+    return this.referee.findings.failures.size > 0;
+  }
+
+  private tell(what: string): void {
+    this.story.push(`${(this.world.time.nowMs / 1_000).toFixed(1).padStart(7)} s  ${what}`);
+    this.world.trace?.(`>>> ${what}`);
+    this.referee.noteDisturbance();
+  }
+}

@@ -1,0 +1,77 @@
+import type { SafekeeperClusterStatus } from '../../../src/api/cluster-status.ts';
+import { API_VERSION, CLUSTER_RESOURCE, TIMELINE_RESOURCE, timelineObjectName } from '../../../src/api/names.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../../src/api/resources.ts';
+import { findCondition } from '../../../src/kube/reporting/conditions.ts';
+import type { Kubernetes } from '../machine/kubernetes.ts';
+import { TENANT_ID, type Timeline } from '../neon/timeline.ts';
+
+const NAME = 'main';
+
+/** The custom resources, as a person reads and edits them. */
+export class Resources {
+  private readonly kubernetes: Kubernetes;
+
+  constructor(kubernetes: Kubernetes, spec: object) {
+    this.kubernetes = kubernetes;
+    const { plural, kind } = CLUSTER_RESOURCE;
+    kubernetes.put(plural, { apiVersion: API_VERSION, kind, metadata: { name: NAME }, spec });
+  }
+
+  get spec(): SafekeeperCluster['spec'] {
+    return this.cluster.spec;
+  }
+
+  get status(): SafekeeperClusterStatus {
+    return this.cluster.status ?? {};
+  }
+
+  get saysSafe(): boolean {
+    return findCondition(this.status.conditions, 'Ready')?.status === 'True';
+  }
+
+  /** By the status, or by the PodDisruptionBudget. */
+  get allowsStop(): boolean {
+    const budget = this.kubernetes.list('poddisruptionbudgets')[0]?.spec as { maxUnavailable: number } | undefined;
+    return budget === undefined ? this.status.maintenance?.allowed === true : budget.maxUnavailable > 0;
+  }
+
+  /** A merge patch of the cluster's spec. */
+  edit(spec: object): void {
+    this.kubernetes.patch(CLUSTER_RESOURCE.plural, NAME, { spec });
+  }
+
+  objectOf(timeline: Timeline): SafekeeperTimeline | undefined {
+    return this.kubernetes.get(TIMELINE_RESOURCE.plural, nameOf(timeline)) as SafekeeperTimeline | undefined;
+  }
+
+  /** A merge patch of the timeline's spec. Creates the object if there is none. */
+  editObject(timeline: Timeline, spec: object): void {
+    const { plural, kind } = TIMELINE_RESOURCE;
+    const name = nameOf(timeline);
+    const identity = { clusterRef: { name: NAME }, tenantId: TENANT_ID, timelineId: timeline.id };
+    this.kubernetes.patch(plural, name, {
+      apiVersion: API_VERSION,
+      kind,
+      metadata: { name },
+      spec: { ...identity, ...spec },
+    });
+  }
+
+  deleteObject(timeline: Timeline): void {
+    this.kubernetes.delete(TIMELINE_RESOURCE.plural, nameOf(timeline));
+  }
+
+  /** What the operator says about the timeline, or about the cluster. */
+  describe(timeline?: Timeline): string {
+    const { state, message } = (timeline && this.objectOf(timeline)?.status) ?? this.status;
+    return `${state}: ${message}`;
+  }
+
+  private get cluster(): SafekeeperCluster {
+    return this.kubernetes.get(CLUSTER_RESOURCE.plural, NAME) as unknown as SafekeeperCluster;
+  }
+}
+
+function nameOf({ id }: Timeline): string {
+  return timelineObjectName(NAME, { tenantId: TENANT_ID, timelineId: id });
+}

@@ -1,0 +1,56 @@
+import type { Random } from './machine/random.ts';
+import type { NeonOptions } from './neon/neon.ts';
+
+export const INVENTORIES = ['All', 'UnderReplicated', 'None'] as const;
+
+/** A world before anything has happened to it. */
+export interface Setup extends NeonOptions {
+  readonly safekeepers: number;
+  /** Of each timeline, if there are that many safekeepers. */
+  readonly members: 3 | 5;
+  readonly timelines: number;
+  /** So many of them have a compute. */
+  readonly busy: number;
+  readonly inventory: (typeof INVENTORIES)[number];
+  readonly source: 'List' | 'Pods';
+  readonly storageController: boolean;
+  readonly witnesses: 'All' | 'Quorum';
+  readonly fencing: 'Always' | 'WhenIdle';
+  /** The operator starts only after the first things have gone wrong. */
+  readonly installedLate: boolean;
+}
+
+/** The default of scripts, and what a failing history is shrunk towards. */
+export const PLAIN_SETUP: Setup = {
+  safekeepers: 3,
+  members: 3,
+  timelines: 1,
+  busy: 0,
+  storageController: false,
+  generations: 'None',
+  oldSafekeepers: false,
+  inventory: 'All',
+  source: 'List',
+  witnesses: 'All',
+  fencing: 'Always',
+  installedLate: false,
+};
+
+export function randomSetup(random: Random): Setup {
+  const generations = random.pick(['None', 'None', 'None', 'Everywhere', 'Everywhere', 'Everywhere', 'OnSafekeepers']);
+  const safekeepers = random.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5]);
+  return {
+    safekeepers,
+    members: safekeepers === 5 ? random.pick([3, 5, 5]) : 3,
+    timelines: random.between(1, 3),
+    busy: random.pick([0, 1, 1, 2]),
+    storageController: random.chance(generations === 'Everywhere' ? 0.7 : 0.15),
+    generations,
+    oldSafekeepers: generations === 'None' && random.chance(0.2),
+    inventory: random.pick(INVENTORIES),
+    source: random.pick(['List', 'Pods']),
+    witnesses: random.chance(0.2) ? 'Quorum' : 'All',
+    fencing: random.chance(0.2) ? 'WhenIdle' : 'Always',
+    installedLate: random.chance(0.08),
+  };
+}

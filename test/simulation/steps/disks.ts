@@ -1,0 +1,83 @@
+import type { Actions } from './action.ts';
+
+export const DISK_ACTIONS = {
+  wipe(world, { safekeeper }) {
+    world.wipe(safekeeper);
+    return `safekeeper ${safekeeper.id} starts with an empty disk`;
+  },
+
+  wipeAndRestore(world, { safekeeper }) {
+    if (world.inService.length === 1) return;
+    world.wipeAndRestore(safekeeper);
+    return `safekeeper ${safekeeper.id} loses its disk, and restore runs`;
+  },
+
+  /** The reason for the fence. */
+  async wipeAhead(world, { safekeeper, timeline }) {
+    const { compute, computeList } = timeline;
+    if (compute === undefined) return;
+    compute.cutOffFrom = computeList.filter((id) => id !== safekeeper.id);
+    await world.pass(3);
+    compute.cutOffFrom = computeList;
+    world.wipe(safekeeper);
+    return `safekeeper ${safekeeper.id} alone gets WAL of ${timeline.name} and loses its disk; the compute is cut off`;
+  },
+
+  /** The reason for the witness bound, and for the choice of the donor. */
+  async wipeWhileOneLags(world, { safekeeper, timeline, pick }) {
+    const lagging = pick(timeline.members.filter((id) => id !== safekeeper.id));
+    if (timeline.compute === undefined || lagging === undefined) return;
+    timeline.compute.cutOffFrom = [lagging];
+    await world.pass(5);
+    timeline.compute = undefined;
+    world.wipe(safekeeper);
+    return `safekeeper ${lagging} misses the last commits of ${timeline.name}; ${safekeeper.id} loses its disk`;
+  },
+
+  loseReplica(world, { safekeeper, timeline }) {
+    if (!safekeeper.process || !safekeeper.disk.delete(timeline)) return;
+    world.restart(safekeeper);
+    return `safekeeper ${safekeeper.id} starts without ${timeline.name}`;
+  },
+
+  storm(world) {
+    const running = world.inService.filter(({ process }) => process !== undefined);
+    const losses = world.neon.liveTimelines.flatMap((timeline, index) => {
+      const safekeeper = running[index];
+      if (!safekeeper?.disk.delete(timeline)) return [];
+      world.restart(safekeeper);
+      return `safekeeper ${safekeeper.id} starts without ${timeline.name}`;
+    });
+    return losses.join(', ') || undefined;
+  },
+
+  damageWal(world, { safekeeper, timeline }) {
+    const replica = safekeeper.replica(timeline);
+    if (!safekeeper.process || !replica?.commit) return;
+    replica.damage ??= { atMs: world.time.nowMs, position: replica.commit };
+    return `safekeeper ${safekeeper.id} loses WAL files of ${timeline.name}`;
+  },
+
+  corruptControlFile(world, { safekeeper, timeline }) {
+    const replica = safekeeper.replica(timeline);
+    if (!safekeeper.process || !replica) return;
+    replica.isCorrupt = true;
+    world.restart(safekeeper);
+    return `safekeeper ${safekeeper.id} starts, and cannot load ${timeline.name}`;
+  },
+
+  backUp(world) {
+    world.backUp();
+    return 'all volumes are backed up';
+  },
+
+  rollBack(world, { safekeeper }) {
+    world.rollBack(safekeeper);
+    return `safekeeper ${safekeeper.id} starts from its backup`;
+  },
+
+  rollBackAll(world) {
+    for (const safekeeper of world.inService) world.rollBack(safekeeper);
+    return 'all safekeepers start from their backups';
+  },
+} satisfies Actions;

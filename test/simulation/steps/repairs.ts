@@ -1,0 +1,58 @@
+import { hasGoneBack } from '../checks/truth.ts';
+import type { World } from '../world.ts';
+import { bringBack } from './outages.ts';
+
+/** Everything runs and is reachable again. What has happened to the data stays. */
+export function endOutages(world: World): void {
+  const { neon, operator } = world;
+  world.kubernetes.isUp = true;
+  world.storageController.isUp = true;
+  Object.assign(world.network.faults, { lost: 0, late: 0 });
+  Object.assign(world.clockErrorsMs, { operator: 0, restore: 0 });
+  world.resources.edit({ paused: false, auth: null, recovery: { mode: 'Automatic' } });
+  for (const safekeeper of world.inService) bringBack(world, safekeeper);
+  for (const { compute } of neon.timelines) if (compute) compute.cutOffFrom = [];
+  world.rival.kill();
+  if (!operator.isRunning) operator.start();
+}
+
+/** Does what docs/troubleshooting.md leaves to a person, short of accepting a loss. Yields what it has done. */
+export function* followAdvice(world: World): Generator<string> {
+  const { neon, resources, retired, unlisted } = world;
+  if (resources.status.state === 'StormBrake') {
+    resources.edit({ recovery: { maxLost: '100%', maxUnavailable: '100%' } });
+    yield 'releases the storm brake';
+  }
+  for (const safekeeper of neon.safekeepers) {
+    const { id } = safekeeper;
+    if (retired.has(id) && safekeeper.process) {
+      world.deletePod(safekeeper);
+      yield `stops safekeeper ${id}`;
+    } else if (unlisted.has(id) && !retired.has(id)) {
+      world.setListed(safekeeper, true);
+      bringBack(world, safekeeper);
+      yield `brings safekeeper ${id} back`;
+    } else if (safekeeper.initContainer) {
+      world.letStart(safekeeper);
+      yield `lets safekeeper ${id} start`;
+    }
+  }
+  for (const timeline of neon.liveTimelines) {
+    const strays = world.inService.filter(
+      ({ id, disk }) => disk.has(timeline) && !timeline.computeList.includes(id) && !timeline.members.includes(id),
+    );
+    const broken = world.inService.filter(({ id, disk }) => disk.has(timeline) && hasGoneBack(world, timeline, id));
+    for (const safekeeper of new Set([...strays, ...broken])) {
+      safekeeper.disk.delete(timeline);
+      world.restart(safekeeper);
+      yield `moves ${timeline.name} away on safekeeper ${safekeeper.id}`;
+    }
+    if (
+      world.setup.generations === 'None' &&
+      (strays.length > 0 || (!resources.saysSafe && neon.safekeepers.length !== 3))
+    ) {
+      resources.editObject(timeline, { members: timeline.computeList });
+      yield `declares the members of ${timeline.name}`;
+    }
+  }
+}

@@ -1,0 +1,197 @@
+import { Kubernetes } from './machine/kubernetes.ts';
+import { Network, type Server } from './machine/network.ts';
+import { Random } from './machine/random.ts';
+import { Time } from './machine/time.ts';
+import { Neon } from './neon/neon.ts';
+import { SafekeeperApi } from './neon/safekeeper-api.ts';
+import { type Disk, type Safekeeper, snapshotOf } from './neon/safekeeper.ts';
+import { STORAGE_CONTROLLER_URL, StorageController } from './neon/storage-controller.ts';
+import type { Timeline } from './neon/timeline.ts';
+import type { Host } from './product/host.ts';
+import { KUBERNETES_URL, Operator } from './product/operator.ts';
+import { Resources } from './product/resources.ts';
+import { Restore } from './product/restore.ts';
+import type { Setup } from './setup.ts';
+
+const POD_LABELS = { app: 'safekeeper' };
+
+/** Neon on Kubernetes, and the product that looks after it. */
+export class World {
+  readonly setup: Setup;
+  readonly time = new Time();
+  readonly kubernetes = new Kubernetes(this.time);
+  readonly network: Network;
+  readonly neon: Neon;
+  readonly storageController: StorageController;
+  readonly resources: Resources;
+  readonly operator: Operator;
+  /** A second operator, whose lease has run out unnoticed. */
+  readonly rival: Operator;
+  readonly clockErrorsMs = { operator: 0, rival: 0, restore: 0 };
+  /** Snapshots of the safekeepers' volumes. */
+  readonly backups = new Map<Safekeeper, Disk>();
+  /** Safekeepers that people have given up, and those that they have taken out of the SafekeeperCluster. */
+  readonly retired = new Set<number>();
+  readonly unlisted = new Set<number>();
+  /** Stacks of errors that the product did not expect. */
+  readonly bugs: string[] = [];
+  readonly trace: ((line: string) => void) | undefined;
+  private readonly random: Random;
+  /** Safekeepers whose `restore` has not finished, so that it runs again before their next start. */
+  private readonly restoring = new Set<Safekeeper>();
+  private podCount = 0;
+
+  constructor(setup: Setup, seed: number, print?: (line: string) => void) {
+    this.setup = setup;
+    this.trace = print && ((line) => print(`${(this.time.nowMs / 1_000).toFixed(2).padStart(8)} ${line}`));
+    this.random = new Random(seed).fork();
+    this.network = new Network(this.time, this.random.fork(), (origin) => this.connect(origin));
+    this.neon = new Neon(setup, this.time, this.random.fork());
+    this.storageController = new StorageController(this.neon);
+    this.operator = new Operator(this.hostOf('operator'), 'operator');
+    this.rival = new Operator(this.hostOf('rival'), 'rival');
+    for (let count = 0; count < setup.safekeepers; count++) this.restart(this.neon.addSafekeeper());
+    for (let count = 0; count < setup.timelines; count++) this.neon.createTimeline(this.placement(count));
+    for (const timeline of this.neon.timelines.slice(0, setup.busy)) this.neon.startCompute(timeline);
+    this.resources = new Resources(this.kubernetes, {
+      ...this.source(),
+      ...(setup.storageController && { storageController: { url: STORAGE_CONTROLLER_URL } }),
+      inventory: { timelines: setup.inventory },
+      recovery: { unknownTimeout: '60s', witnesses: setup.witnesses, fencing: setup.fencing },
+    });
+  }
+
+  /** The safekeepers in the SafekeeperCluster that are meant to run. */
+  get inService(): Safekeeper[] {
+    return this.neon.safekeepers.filter(({ id }) => !this.retired.has(id) && !this.unlisted.has(id));
+  }
+
+  /** Entries of `spec.replace` and `spec.drain`. */
+  get moves(): Array<{ readonly from: number; readonly to: number }> {
+    const { replace = [], drain = [] } = this.resources?.spec ?? {};
+    return [...replace, ...drain].map((move) => ({ from: move.safekeeper, to: 'by' in move ? move.by : move.to }));
+  }
+
+  /** Members for a new timeline: they take turns. */
+  placement(turn: number): number[] {
+    const ids = this.inService.map(({ id }) => id).filter((id) => !this.moves.some(({ from }) => from === id));
+    const count = Math.min(this.setup.members, this.setup.safekeepers);
+    return ids.filter((_, index) => (index + turn) % ids.length < count);
+  }
+
+  /** Whether the safekeeper has all acknowledged WAL that was counted as stored there, in files that it can read. */
+  isIntact(timeline: Timeline, id: number): boolean {
+    const replica = this.neon.safekeeper(id).replica(timeline);
+    if (replica === undefined || replica.damage !== undefined) return false;
+    return timeline.heldIn(replica.log) >= Math.max(1, timeline.promiseOf(id).stored);
+  }
+
+  pass(seconds: number): Promise<void> {
+    return this.time.sleep(seconds * 1_000);
+  }
+
+  /** Waits for the condition, and returns whether it came true in time. */
+  async within(seconds: number, condition: () => boolean): Promise<boolean> {
+    for (let left = seconds; left > 0 && !condition(); left--) await this.pass(1);
+    return condition();
+  }
+
+  addSafekeeper(): Safekeeper {
+    const added = this.neon.addSafekeeper();
+    this.restart(added);
+    this.resources.edit(this.source());
+    return added;
+  }
+
+  /** Adds it to the SafekeeperCluster, or takes it out. */
+  setListed({ id }: Safekeeper, isListed: boolean): void {
+    if (isListed) this.unlisted.delete(id);
+    else this.unlisted.add(id);
+    this.resources.edit(this.source());
+  }
+
+  /** Starts it in a new pod, with this disk. */
+  restart(safekeeper: Safekeeper, disk = safekeeper.disk): void {
+    this.deletePod(safekeeper);
+    if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
+    safekeeper.disk = disk;
+    this.createPod(safekeeper);
+    if (this.restoring.has(safekeeper)) void this.runRestore(safekeeper);
+    else safekeeper.start(this.time.wallMs);
+  }
+
+  wipe(safekeeper: Safekeeper): void {
+    this.restart(safekeeper, new Map());
+  }
+
+  /** Loses the disk of a safekeeper that has `restore` as its init container. */
+  wipeAndRestore(safekeeper: Safekeeper): void {
+    safekeeper.disk = new Map();
+    this.restoring.add(safekeeper);
+    this.restart(safekeeper);
+  }
+
+  /** Ends the wait of its `restore`. */
+  letStart(safekeeper: Safekeeper): void {
+    this.restoring.delete(safekeeper);
+    safekeeper.start(this.time.wallMs);
+  }
+
+  backUp(): void {
+    for (const safekeeper of this.inService) this.backups.set(safekeeper, snapshotOf(safekeeper.disk));
+  }
+
+  rollBack(safekeeper: Safekeeper): void {
+    this.restart(safekeeper, snapshotOf(this.backups.get(safekeeper) ?? new Map()));
+  }
+
+  deletePod(safekeeper: Safekeeper): void {
+    safekeeper.stop();
+    safekeeper.podUrl = undefined;
+    this.kubernetes.delete('pods', `safekeeper-${safekeeper.id}`);
+  }
+
+  private createPod(safekeeper: Safekeeper): void {
+    if (this.setup.source !== 'Pods') return;
+    const podIP = `192.0.2.${++this.podCount}`;
+    safekeeper.podUrl = `http://${podIP}:7676`;
+    this.kubernetes.put('pods', {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: `safekeeper-${safekeeper.id}`, labels: POD_LABELS },
+      spec: { nodeName: `node-${safekeeper.id}`, containers: [{ name: 'safekeeper' }] },
+      status: { phase: 'Running', podIP, podIPs: [{ ip: podIP }] },
+    });
+  }
+
+  private async runRestore(safekeeper: Safekeeper): Promise<void> {
+    const restore = new Restore(this.neon, safekeeper);
+    safekeeper.initContainer = restore;
+    const mayStart = await restore.run(this.hostOf('restore'), {
+      peerUrls: this.inService.filter((peer) => peer !== safekeeper).map(({ url }) => url),
+      storageControllerUrl: this.setup.storageController ? STORAGE_CONTROLLER_URL : undefined,
+    });
+    if (!mayStart) return;
+    this.neon.emit('restored', safekeeper);
+    this.letStart(safekeeper);
+  }
+
+  private source(): object {
+    if (this.setup.source === 'Pods') return { discovery: { pods: { selector: { matchLabels: POD_LABELS } } } };
+    const listed = this.neon.safekeepers.filter(({ id }) => !this.unlisted.has(id));
+    return { safekeepers: listed.map(({ id, url }) => ({ id, url })) };
+  }
+
+  private connect(origin: string): Server {
+    if (origin === KUBERNETES_URL) return this.kubernetes.serve;
+    if (origin === STORAGE_CONTROLLER_URL) return this.storageController.serve;
+    const safekeeper = this.neon.safekeeperAt(origin);
+    return safekeeper === undefined ? () => 'Reset' : new SafekeeperApi(this.neon, safekeeper).serve;
+  }
+
+  private hostOf(name: keyof World['clockErrorsMs']): Host {
+    const { network, trace } = this;
+    const clock = this.time.clock(() => this.clockErrorsMs[name]);
+    return { network, clock, trace, random: this.random.fork(), onBug: (stack) => void this.bugs.push(stack) };
+  }
+}
