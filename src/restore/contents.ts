@@ -10,7 +10,6 @@ import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { readSmallFile, writeFileDurably } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import { type FollowedEntry, followLinks } from '../disk/follow-links.ts';
-import { PID_FILE_NAME } from '../disk/pid-lock.ts';
 import {
   formatTenantTimelineId,
   isCanonicalId,
@@ -19,19 +18,14 @@ import {
   type TenantId,
   type TenantTimelineId,
 } from '../domain/ids.ts';
+import { CONTROL_FILE_NAME } from '../safekeeper/control-file/control-file-codec.ts';
 
-/** Entries that an empty data directory may have. */
-const IGNORED = new Set([
-  'lost+found',
-  'aquota.group',
-  'aquota.user',
-  TEMP_DIRECTORY_NAME,
-  SAFEKEEPER_ID_FILE_NAME,
-  PID_FILE_NAME,
-  QUARANTINE_DIRECTORY_NAME,
-]);
-/** Our own files, and hidden ones: storage systems show their snapshots as .snapshot, which nobody can remove. */
-const IGNORED_NAMES = /^safekeeper-operator\.|^safekeeper\.id\.partial$|^\./;
+/** Entries of an empty data directory that may look like data. */
+const IGNORED = new Set(['lost+found', TEMP_DIRECTORY_NAME, SAFEKEEPER_ID_FILE_NAME, QUARANTINE_DIRECTORY_NAME]);
+/** Files that mark the directory of a safekeeper, a timeline, Postgres or a pageserver. */
+const DATA_MARKERS = new Set([SAFEKEEPER_ID_FILE_NAME, CONTROL_FILE_NAME, 'PG_VERSION', 'pageserver.toml']);
+/** Levels of directories in which they are searched. */
+const MARKER_DEPTH = 2;
 
 /**
  * What a restore covers, as its mark in the data directory stores it: everything that belongs here, or the digest of a
@@ -53,7 +47,7 @@ export type Contents =
   /** An earlier restore was interrupted or incomplete, and has to continue. */
   | { readonly kind: 'Unfinished'; readonly scope: Scope }
   | { readonly kind: 'Timelines'; readonly count: number }
-  /** There are no timelines, but foreign files. */
+  /** There are no timelines, but other data: probably it is the wrong directory. */
   | { readonly kind: 'Foreign'; readonly names: readonly string[] };
 
 /** Throws a Failure `DiskFailed` when the directory cannot be read. */
@@ -66,7 +60,10 @@ export async function readContents(files: FileSystem, dataDirectory: string): Pr
     const count = (await listTimelinesOf(files, dataDirectory, tenants)).length;
     if (count > 0) return { kind: 'Timelines', count };
     const known = new Set<string>(tenants);
-    const foreign = entries.map(({ name }) => name).filter((name) => !known.has(name) && !isIgnored(name));
+    const foreign: string[] = [];
+    for (const entry of entries.filter(({ name }) => !known.has(name) && !IGNORED.has(name))) {
+      if (await holdsData(files, dataDirectory, entry, MARKER_DEPTH)) foreign.push(entry.name);
+    }
     return foreign.length === 0 ? { kind: 'Empty' } : { kind: 'Foreign', names: foreign.sort() };
   });
 }
@@ -117,6 +114,20 @@ export async function markFinished(files: FileSystem, dataDirectory: string): Pr
   });
 }
 
-function isIgnored(name: string): boolean {
-  return IGNORED.has(name) || IGNORED_NAMES.test(name);
+/** Anything else on a new volume is from an image or a provisioner, and safekeepers ignore it. */
+async function holdsData(
+  files: FileSystem,
+  parent: string,
+  { name, kind }: FollowedEntry,
+  depth: number,
+): Promise<boolean> {
+  if (DATA_MARKERS.has(name) || parseTenantId(name) !== undefined) return true;
+  // Storage systems show old states of the volume in .snapshot, which nobody can remove.
+  if (kind !== 'Directory' || depth === 0 || name.startsWith('.')) return false;
+  const path = join(parent, name);
+  // A provisioner's directory may be for root alone.
+  for (const entry of await files.list(path).catch(() => [])) {
+    if (await holdsData(files, path, entry, depth - 1)) return true;
+  }
+  return false;
 }

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -9,7 +9,18 @@ import { verdictOf } from '../../src/restore/outcome.ts';
 import { startTestAgent } from '../agent/test-agent.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import { faultyFileSystem, systemError } from '../transfer/faulty-file-system.ts';
-import { directoryOf, filesOf, OWN_ID, place, run, startPeer, temporaryData, TIMELINES, walOf } from './harness.ts';
+import {
+  directoryOf,
+  filesOf,
+  OWN_ID,
+  place,
+  run,
+  startPeer,
+  temporaryData,
+  TENANT,
+  TIMELINES,
+  walOf,
+} from './harness.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
 const SOURCE = fileURLToPath(new URL('killed-restore.ts', import.meta.url));
@@ -49,16 +60,16 @@ describe('a restore changes nothing', () => {
     });
   });
 
-  test('in a directory with foreign files, unless --missing is given', async () => {
+  test('above a data directory, unless --missing is given', async () => {
     using data = temporaryData();
-    writeFileSync(join(data.path, 'notes.txt'), 'mine');
+    mkdirSync(join(data.path, 'sk', TENANT), { recursive: true });
     await using first = await startPeer(1, [FIRST]);
     await using second = await startPeer(2, [FIRST]);
     await expect(run(data.path, [first, second])).rejects.toMatchObject({
       reason: 'DirectoryNotEmpty',
-      message: expect.stringContaining('it holds notes.txt; move that away') as string,
+      message: expect.stringContaining('it holds sk, which looks like') as string,
     });
-    expect(readdirSync(data.path).sort()).toEqual(['notes.txt', 'safekeeper.pid']);
+    expect(readdirSync(data.path).sort()).toEqual(['safekeeper.pid', 'sk']);
     expect(verdictOf((await run(data.path, [first, second], { mode: 'Missing' })).summary)).toBe('Everything');
   });
 
@@ -182,4 +193,14 @@ test('a process killed at any step leaves whole timelines only, and the next run
     expect(readdirSync(join(data.path, 'tmp'))).toEqual([]);
   }
   expect(killed).toBeGreaterThan(3);
+});
+
+test('a new volume may hold files of an image or a provisioner, which stay', async () => {
+  using data = temporaryData();
+  mkdirSync(join(data.path, 'logs'));
+  for (const name of ['README', 'logs/start.log']) writeFileSync(join(data.path, name), 'theirs');
+  await using first = await startPeer(1, [FIRST]);
+  await using second = await startPeer(2, [FIRST]);
+  expect(verdictOf((await run(data.path, [first, second])).summary)).toBe('Everything');
+  expect(readdirSync(data.path)).toEqual(expect.arrayContaining(['README', 'logs', TENANT]));
 });
