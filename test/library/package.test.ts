@@ -35,7 +35,7 @@ test('the example of docs/library.md has the types that it needs', () => {
   expect(status, stdout).toBe(0);
 });
 
-test('the example finds a lost replica, and keeps a copy of it', async () => {
+test('the example finds a lost replica, and copies that of the donor, whichever safekeeper comes first', async () => {
   const prepare = async (dataDirectory: string) =>
     void (await placeTimeline(dataDirectory, {
       snapshot: 'resident_partial',
@@ -46,7 +46,7 @@ test('the example finds a lost replica, and keeps a copy of it', async () => {
   await using second = await startTestAgent({ id: 2, prepare });
   await using wiped = await startTestAgent({ id: 3 });
   writeFileSync(join(project, 'example.js'), (await transform(EXAMPLE, { loader: 'ts' })).code);
-  const { stdout } = await run(process.execPath, 'example.js', first.url, second.url, wiped.url);
+  const { stdout } = await run(process.execPath, 'example.js', wiped.url, first.url, second.url);
   expect(stdout.split('\n')).toEqual([
     `${TIMELINE}: Restore. Safekeeper 3 lost its replica; safekeeper 1 has the most advanced one.`,
     expect.stringMatching(new RegExp(`^${TIMELINE}\\.tar: [1-9]\\d* segments, up to 0/[0-9A-F]+$`)),
