@@ -24,7 +24,7 @@ export class Failure extends Error {
 export function describeError(error: unknown): string {
   const parts: string[] = [];
   for (let current = error, depth = 0; current !== undefined && depth < 8; depth++) {
-    const text = printable(describeOne(current).replaceAll(/\s*\n\s*/g, ' '));
+    const text = printable(describeOne(current).replaceAll(/\s+/g, (space) => (space.includes('\n') ? ' ' : space)));
     if (text !== '' && !parts.some((part) => part.includes(text))) parts.push(text);
     current = current instanceof Error ? current.cause : undefined;
   }

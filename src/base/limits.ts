@@ -41,6 +41,8 @@ export const limits = {
   credentialRecheckMs: 1_000,
   credentialFileBytesMax: 1024 * 1024,
   credentialFilesMax: 64,
+  /** The most recently used tokens, which are hidden in all output. */
+  secretsRememberedMax: 256,
   /** Time for a pipe to deliver a token, key or certificate. */
   credentialPipeTimeoutMs: 60_000,
   /** How often a cluster's Secrets and ConfigMaps are checked for changes. After a refusal they are read at once. */

@@ -1,12 +1,12 @@
 import { destination, pino, type Logger } from 'pino';
+import { printableOutput } from './printable.ts';
 
 export type { Logger } from 'pino';
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
 /**
- * Writes JSON lines to standard error. Messages are constant, variable parts are fields, and fields with the names of
- * secrets are redacted.
+ * Writes JSON lines to standard error. Messages are constant, variable parts are fields, and secrets are redacted.
  */
 export function createLogger(level: LogLevel): Logger {
   return pino(
@@ -15,6 +15,7 @@ export function createLogger(level: LogLevel): Logger {
       base: null,
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
+      hooks: { streamWrite: printableOutput },
       redact: [
         'token',
         '*.token',

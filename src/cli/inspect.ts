@@ -17,7 +17,7 @@ import { InspectJson } from './inspect/inspect-json.ts';
 import { remoteJson, remoteLines } from './inspect/remote-report.ts';
 import { InspectTable } from './inspect/inspect-table.ts';
 import type { InspectTotals, InspectView } from './inspect/inspect-view.ts';
-import { openOutput } from './process/output.ts';
+import { openOutput, print } from './process/output.ts';
 import { ownCommand } from './process/own-command.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { openStretchChecker, STRETCH_THREADS } from './inspect/stretch-checker.ts';
@@ -129,7 +129,7 @@ async function inspectRemote(
   const id = { tenantId, timelineId };
   const wal = await readRemoteWal(storage, id, stopSignal());
   const text = json ? remoteJson(id, wal) : remoteLines(id, storage.description, wal).join('\n');
-  process.stdout.write(`${text}\n`);
+  print(process.stdout, `${text}\n`);
   return wal.endLsn === undefined ? 1 : 0;
 }
 

@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { version } from '../../package.json';
+import { printableOutput } from '../base/printable.ts';
 import { EXIT, exitCodeOf, finalText } from './process/errors.ts';
 import { type Example, helpCommand, withExamples } from './process/help.ts';
 
@@ -77,6 +78,7 @@ const EXAMPLES: readonly Example[] = [
 
 function withCommonOptions(program: Command): Command {
   program.version(version).showHelpAfterError('(add --help for the accepted forms)').exitOverride();
+  program.configureOutput({ outputError: (text, write) => write(printableOutput(withoutSecretArgument(text))) });
   program.configureHelp({
     subcommandTerm: (command) => `${command.name()} ${command.usage()}`,
     // On a usual terminal there are 38 columns beside the longest option.
@@ -87,6 +89,13 @@ function withCommonOptions(program: Command): Command {
     command.option('--debug', 'show where an error happened in the program, and its causes');
   }
   return program.helpCommand(false).addCommand(helpCommand(program));
+}
+
+/** Commander quotes a refused argument, in which nobody can tell where a password ends. */
+function withoutSecretArgument(error: string): string {
+  return error.replace(/(?<=argument|value) '.*'(?= is invalid)/s, (quoted) =>
+    /@|(secret|password|token|key)\w*\s*=/i.test(quoted) ? '' : quoted,
+  );
 }
 
 async function execute(program: Command, argv: readonly string[]): Promise<number> {

@@ -13,6 +13,7 @@ import type { RestoreOptions } from '../restore/restore-options.ts';
 import { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 import { TransferRegistry } from '../transfer/transfer-progress.ts';
 import { openIncoming, openOutgoing } from './options/agent-credentials.ts';
+import { print } from './process/output.ts';
 import { canRedraw } from './terminal/output.ts';
 import { badUsage, EXIT, exitCodeOf as exitCodeOfError, finalText } from './process/errors.ts';
 import { asRefusal, interrupted } from './process/refusals.ts';
@@ -149,18 +150,18 @@ async function tell(
   if (result.kind === 'NotNeeded') {
     const { timelines, departed } = result;
     const text = `There are ${timelines} timelines already: nothing was looked for (--missing does).`;
-    if (view.isTerminal) process.stdout.write(`${[text, ...describeDeparted(departed)].join('\n')}\n`);
+    if (view.isTerminal) print(process.stdout, `${[text, ...describeDeparted(departed)].join('\n')}\n`);
     else printJson({ result: 'NotNeeded', timelines, departed });
     return EXIT.done;
   }
   const { summary } = result;
-  if (view.isTerminal) process.stdout.write(`${summaryLines(summary).join('\n')}\n`);
-  else process.stdout.write(`${summaryJson(summary)}\n`);
+  if (view.isTerminal) print(process.stdout, `${summaryLines(summary).join('\n')}\n`);
+  else print(process.stdout, `${summaryJson(summary)}\n`);
   return exitCodeOf(summary, flags.onPartial);
 }
 
 function printJson(fields: Readonly<Record<string, unknown>>): void {
-  process.stdout.write(`${JSON.stringify(fields)}\n`);
+  print(process.stdout, `${JSON.stringify(fields)}\n`);
 }
 
 /** Its token is not the safekeepers'. */

@@ -5,6 +5,7 @@ import { limits } from '../base/limits.ts';
 import { type ConnectionOptions, Connections } from './connections.ts';
 import { type Download, download, hostOf } from './download.ts';
 import { explainConnection } from './explain-connection.ts';
+import { redactResponse, redactStream, rememberCredentials } from './quoted-token.ts';
 import type { RefusesAddress } from './refused-address.ts';
 import { type SocketReader, SocketReaders } from './socket-reader.ts';
 import { requestWhole } from './whole-answer.ts';
@@ -49,6 +50,8 @@ export interface HttpStream {
 
 interface ResponseData extends HttpStream {
   readonly body: Dispatcher.ResponseData['body'];
+  /** The one that was sent. */
+  readonly token: string | undefined;
 }
 
 export interface HttpClientOptions extends ConnectionOptions {
@@ -96,11 +99,13 @@ export class HttpClient implements AsyncDisposable {
     try {
       const bodyBytesMax = request.bodyBytesMax ?? limits.statusBodyBytesMax;
       const attempt = (token: string | undefined) =>
-        this.connections.send(
-          request.method,
-          (dispatcher) => requestWhole(dispatcher, optionsOf(request, token), bodyBytesMax, deadline.signal),
-          deadline.signal,
-        );
+        this.connections
+          .send(
+            request.method,
+            (dispatcher) => requestWhole(dispatcher, optionsOf(request, token), bodyBytesMax, deadline.signal),
+            deadline.signal,
+          )
+          .then((response) => redactResponse(response, token));
       if (request.isSentOnce === true) return await attempt(await this.currentToken(deadline.signal));
       return await this.withToken(attempt, () => undefined, deadline.signal);
     } catch (cause) {
@@ -128,7 +133,7 @@ export class HttpClient implements AsyncDisposable {
           { url: new URL(get.url), headers: headersOf(get, token), sockets: this.downloads },
           deadline.signal,
           signal,
-        );
+        ).then((response) => redactStream(response, token));
       const drop = async ({ body }: Download) => body.destroy();
       return await this.withToken(attempt, drop, deadline.signal);
     } catch (cause) {
@@ -169,12 +174,12 @@ export class HttpClient implements AsyncDisposable {
     if (deadline.signal.aborted) abort();
     else deadline.signal.addEventListener('abort', abort, { once: true });
     try {
-      const response = await this.send(connections, request, controller.signal);
+      const { token, ...response } = await this.send(connections, request, controller.signal);
       signal.addEventListener('abort', abort, { once: true });
       // An error of a body that nobody reads must not end the process. Readers still get it.
       response.body.on('error', () => undefined);
       response.body.once('close', () => signal.removeEventListener('abort', abort));
-      return response;
+      return redactStream(response, token);
     } catch (cause) {
       throw this.asFailure(request, cause, controller.signal);
     } finally {
@@ -193,7 +198,7 @@ export class HttpClient implements AsyncDisposable {
         (dispatcher) => dispatcher.request({ ...optionsOf(request, token), signal }),
         signal,
       );
-      return { status, headers, body };
+      return { status, headers, body, token };
     };
     return await this.withToken(attempt, ({ body }) => body.dump(), signal);
   }
@@ -239,5 +244,7 @@ function optionsOf(request: HttpRequest, token: string | undefined): Dispatcher.
 }
 
 function headersOf({ headers }: HttpRequest, token: string | undefined): Record<string, string | string[]> {
-  return { ...headers, ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) };
+  const all = { ...headers, ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) };
+  rememberCredentials(all);
+  return all;
 }

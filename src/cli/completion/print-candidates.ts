@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { print } from '../process/output.ts';
 import { complete } from './candidates.ts';
 import { objectNames } from './object-names.ts';
 
@@ -9,5 +10,5 @@ const DIRECTIVES = { files: ':0', nothing: ':4' } as const;
 export async function printCandidates(program: Command, words: readonly string[]): Promise<void> {
   const { candidates, files } = await complete(program, words, objectNames);
   const lines = candidates.map(({ value, description }) => (description === '' ? value : `${value}\t${description}`));
-  process.stdout.write(`${[...lines, files ? DIRECTIVES.files : DIRECTIVES.nothing].join('\n')}\n`);
+  print(process.stdout, `${[...lines, files ? DIRECTIVES.files : DIRECTIVES.nothing].join('\n')}\n`);
 }

@@ -1,3 +1,4 @@
+import { printableOutput } from '../../base/printable.ts';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
 import { explainFinding } from '../../inspect/explain-finding.ts';
@@ -20,7 +21,9 @@ export class InspectJson implements InspectView {
   }
 
   async timeline(report: TimelineReport): Promise<void> {
-    await this.write(`${this.count++ === 0 ? '' : ','}\n${stringifyLosslessJson(timelineToJson(report))}`);
+    await this.write(
+      `${this.count++ === 0 ? '' : ','}\n${printableOutput(stringifyLosslessJson(timelineToJson(report)))}`,
+    );
   }
 
   async end(report: DirectoryReport, totals: InspectTotals): Promise<void> {
@@ -41,7 +44,7 @@ export class InspectJson implements InspectView {
         elapsed_ms: Math.round(totals.elapsedMs),
       },
     };
-    await this.write(`\n],${stringifyLosslessJson(rest).slice(1)}\n`);
+    await this.write(`\n],${printableOutput(stringifyLosslessJson(rest)).slice(1)}\n`);
   }
 }
 

@@ -1,3 +1,4 @@
+import { printable } from '../../base/printable.ts';
 import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
 import type { Member } from '../../domain/membership.ts';
@@ -185,7 +186,7 @@ function visible(text: string): string {
 
 function isControl(letter: string): boolean {
   const code = letter.codePointAt(0) ?? 0;
-  return code < 0x20 || (code >= 0x7f && code < 0xa0) || (code >= 0x200e && code <= 0x202e);
+  return printable(letter) !== letter || (code >= 0x200e && code <= 0x202e);
 }
 
 function hex(letter: string): string {

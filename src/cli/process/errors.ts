@@ -1,4 +1,5 @@
 import { describeError, errorCode, Failure, firstError } from '../../base/failure.ts';
+import { printableOutput } from '../../base/printable.ts';
 
 /** Exit codes. */
 export const EXIT = { done: 0, failed: 1, usage: 2, refused: 3, partly: 4 } as const;
@@ -31,7 +32,7 @@ export function oneOrAll(errors: readonly unknown[]): unknown {
 export function errorText(error: unknown, isDebug: boolean): string {
   const first = firstError(error);
   const text = describeError(first);
-  return isDebug ? [text, ...stacks(first)].join('\n') : text;
+  return isDebug ? printableOutput([text, ...stacks(first)].join('\n')) : text;
 }
 
 /** The same for the terminal of a command that ends with the error. */

@@ -1,4 +1,10 @@
 import { once } from 'node:events';
+import { printableOutput } from '../../base/printable.ts';
+
+/** Writes text without colours, which may quote a server or a file. */
+export function print(stream: NodeJS.WritableStream, text: string): void {
+  stream.write(printableOutput(text));
+}
 
 /** A stream that is written as fast as its reader reads. */
 export interface Output {

@@ -11,6 +11,7 @@ import {
   namespaceOf,
 } from '../options/kube-options.ts';
 import { withExamples } from '../process/help.ts';
+import { print } from '../process/output.ts';
 import { collectReport } from './collect.ts';
 import { formatReport, type Section } from './format.ts';
 
@@ -42,9 +43,9 @@ async function report(flags: ReportFlags): Promise<void> {
   await using client = new KubeClient(access, interactiveRuntime());
   const sections = await collectReport(client, namespace, new AbortController().signal);
   const text = formatReport(sections, now);
-  if (file === STDOUT) process.stdout.write(text);
+  if (file === STDOUT) print(process.stdout, text);
   else await write(file, text);
-  process.stderr.write(summary(file === STDOUT ? 'The report' : file, sections));
+  print(process.stderr, summary(file === STDOUT ? 'The report' : file, sections));
 }
 
 /** Never replaces a file, because it may be a report that cannot be repeated. */

@@ -1,3 +1,5 @@
+import { printableOutput } from '../../base/printable.ts';
+
 /** A part of a report. */
 export interface Section {
   /** One word. */
@@ -21,5 +23,5 @@ export function withoutSecrets(text: string): string {
 
 export function formatReport(sections: readonly Section[], time: string): string {
   const parts = sections.map(({ title, about, text }) => `\n==== ${title}: ${about}\n\n${text.trimEnd()}\n`);
-  return withoutSecrets(`Report on safekeepers, ${time}\n${parts.join('')}`);
+  return printableOutput(withoutSecrets(`Report on safekeepers, ${time}\n${parts.join('')}`));
 }

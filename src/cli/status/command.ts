@@ -17,6 +17,7 @@ import {
   type NamespaceFlags,
   namespaceOf,
 } from '../options/kube-options.ts';
+import { print } from '../process/output.ts';
 import { ownCommand } from '../process/own-command.ts';
 import { stopSignal } from '../process/stop-signal.ts';
 import { parseTargets } from '../objects/targets.ts';
@@ -145,7 +146,7 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
   const [seen, notices] = await Promise.all([reading, operators.look()]);
   const overview = { ...seen, notices };
   if (overview.clusters.length + overview.timelines.length === 0) {
-    process.stderr.write(`${nothingFound(scope.namespace)}\n`);
+    print(process.stderr, `${nothingFound(scope.namespace)}\n`);
     warn(notices);
   } else {
     const { columns, rows } = process.stdout.isTTY ? sizeOf(process.stdout) : NO_TERMINAL;
@@ -161,7 +162,7 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
 
 /** For outputs whose format has no place for notices. */
 function warn(notices: readonly OperatorNotice[]): void {
-  for (const notice of notices) process.stderr.write(`${describeNotice(notice, systemClock.wallTimeMs())}\n`);
+  for (const notice of notices) print(process.stderr, `${describeNotice(notice, systemClock.wallTimeMs())}\n`);
 }
 
 async function watch(

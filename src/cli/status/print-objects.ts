@@ -1,6 +1,7 @@
 import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { Failure } from '../../base/failure.ts';
+import { printableOutput } from '../../base/printable.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { oneOrAll } from '../process/errors.ts';
 import { type FoundObject, listObjects } from '../objects/objects.ts';
@@ -112,5 +113,6 @@ function onRestart(): never {
 
 /** Writes as fast as the reader reads. */
 async function write(text: string): Promise<void> {
-  if (!process.stdout.write(text)) await new Promise((onDrain) => process.stdout.once('drain', onDrain));
+  if (!process.stdout.write(printableOutput(text)))
+    await new Promise((onDrain) => process.stdout.once('drain', onDrain));
 }

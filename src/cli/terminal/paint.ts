@@ -1,4 +1,5 @@
 import { createColors } from 'picocolors';
+import { printable } from '../../base/printable.ts';
 import type { Line, Style } from './line.ts';
 import type { Environment, Output } from './output.ts';
 
@@ -23,7 +24,7 @@ export function createPainter(output: Output, environment: Environment): Painter
     red,
     cyan,
   };
-  return (line) => line.map(({ text, style }) => (text === '' ? '' : styles[style](text))).join('');
+  return (line) => line.map(({ text, style }) => (text === '' ? '' : styles[style](printable(text)))).join('');
 }
 
 function wantsColors(output: Output, { NO_COLOR, FORCE_COLOR, TERM }: Environment): boolean {

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
+import { printable } from '../../base/printable.ts';
 import type { TransferMeter } from '../../transfer/transfer-progress.ts';
 import { formatBytes } from './quantities.ts';
 import { canRedraw, type Environment, type Output, sizeOf } from './output.ts';
@@ -31,7 +32,7 @@ export function createTransferView(output: Output, environment: Environment, clo
   const show = () => {
     if (redraws) {
       const line = formatLine(state, clock.monotonicMs() - startedMs);
-      output.write(`\r${line.slice(0, sizeOf(output).columns - 1)}${ERASE_LINE_END}`);
+      output.write(`\r${printable(line).slice(0, sizeOf(output).columns - 1)}${ERASE_LINE_END}`);
     } else {
       const { bytes, segments, totalBytes, waitsFor } = state;
       log.info({ bytes, segments, totalBytes, waitsFor }, 'in progress');
@@ -61,7 +62,7 @@ export function createTransferView(output: Output, environment: Environment, clo
     },
     done: (sentence, message, fields) => {
       end();
-      if (redraws) output.write(`${sentence}\n`);
+      if (redraws) output.write(`${printable(sentence)}\n`);
       else log.info(fields, message);
     },
     [Symbol.dispose]: end,

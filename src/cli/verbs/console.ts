@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import { printableOutput } from '../../base/printable.ts';
 
 /** Output and questions of a command. */
 export interface Console {
@@ -20,8 +21,8 @@ interface Streams {
 /** Asks on standard error, and only when standard input is a terminal. */
 export function processConsole({ stdin, stdout, stderr }: Streams): Console {
   return {
-    print: (line) => void stdout.write(`${line}\n`),
-    warn: (line) => void stderr.write(`${line}\n`),
+    print: (line) => void stdout.write(`${printableOutput(line)}\n`),
+    warn: (line) => void stderr.write(`${printableOutput(line)}\n`),
     ask: stdin.isTTY === true ? (question) => ask(stdin, stderr, question) : undefined,
   };
 }
@@ -45,7 +46,7 @@ function ask(input: Readable, output: Writable, question: string): Promise<strin
       output.write('\n');
       resolve(undefined);
     });
-    prompt.question(question, (answer) => {
+    prompt.question(printableOutput(question), (answer) => {
       resolve(answer.trim());
       prompt.removeAllListeners('close');
       prompt.close();

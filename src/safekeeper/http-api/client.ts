@@ -1,6 +1,7 @@
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
+import { printable } from '../../base/printable.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
 import type { Membership } from '../../domain/membership.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
@@ -290,6 +291,6 @@ function readTimelineAnswer(timeline: TenantTimelineId, response: HttpResponse):
 }
 
 function describeRefusal(response: HttpResponse): string {
-  const message = parseErrorMessage(response.text) ?? response.text.slice(0, 200);
+  const message = printable(parseErrorMessage(response.text) ?? response.text.slice(0, 200));
   return `answered ${response.status}${message === '' ? '' : `: ${message}`}`;
 }

@@ -4,7 +4,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { startDeadline } from '../../../base/deadline.ts';
 import { describeError } from '../../../base/failure.ts';
 import type { Logger } from '../../../base/log.ts';
-import type { HttpClientOptions, HttpRequest, HttpSender, HttpStream, TokenSource } from '../../../http/client.ts';
+import type { HttpClientOptions, HttpSender, TokenSource } from '../../../http/client.ts';
 import { type OpenHttp, RenewableHttpClient } from '../../../http/renewable-client.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import type { ObjectName } from '../../../kube/object.ts';
@@ -59,8 +59,8 @@ export class ClusterConnection implements AsyncDisposable {
     this.options = options;
     this.toSafekeepers = new RenewableHttpClient(options.openHttp);
     this.toStorageController = new RenewableHttpClient(options.openHttp);
-    this.safekeepers = withoutSecrets(this.toSafekeepers, () => this.applied?.credentials);
-    this.storageController = withoutSecrets(this.toStorageController, () => this.applied?.credentials);
+    this.safekeepers = this.toSafekeepers;
+    this.storageController = this.toStorageController;
   }
 
   /** Reads what the settings refer to; {@link apply} puts it to use. Throws when the API server does not answer. */
@@ -164,41 +164,6 @@ export class ClusterConnection implements AsyncDisposable {
 const PROBE_CONNECTIONS = 8;
 /** More than there are migrations, which may take a minute each. */
 const CONTROLLER_CONNECTIONS = 12;
-
-/** Servers may quote what they refuse, and their messages appear in logs and statuses. */
-function withoutSecrets(http: HttpSender, credentials: () => Credentials | undefined): HttpSender {
-  /** The token may be replaced meanwhile, so both are hidden. */
-  const hide = (before: Credentials | undefined, text: string) =>
-    [before, credentials()]
-      .flatMap((known) => [known?.token, known?.storageControllerToken])
-      .filter((secret) => secret !== undefined)
-      .reduce((rest, secret) => rest.replaceAll(secret, '[token]'), text);
-  return {
-    request: async (request: HttpRequest, signal: AbortSignal) => {
-      const before = credentials();
-      const response = await http.request(request, signal);
-      return response.status < 400 ? response : { ...response, text: hide(before, response.text) };
-    },
-    stream: async (request: HttpRequest, signal: AbortSignal) => {
-      const before = credentials();
-      const stream = await http.stream(request, signal);
-      return stream.status < 400 ? stream : { ...stream, body: rewritten(stream.body, (text) => hide(before, text)) };
-    },
-  };
-}
-
-/** Rewrites an error's body as a whole, up to the size worth reading. */
-function rewritten(body: HttpStream['body'], rewrite: (text: string) => string): HttpStream['body'] {
-  async function* read(): AsyncGenerator<Buffer> {
-    let text = '';
-    for await (const chunk of body) {
-      text += chunk.toString('utf8');
-      if (text.length > limits.errorBodyBytesMax) break;
-    }
-    yield Buffer.from(rewrite(text));
-  }
-  return Object.assign(read(), { destroy: (error?: Error) => body.destroy(error) });
-}
 
 function sameReferences(a: CredentialSettings | undefined, b: CredentialSettings): boolean {
   return a !== undefined && referenceKey(a) === referenceKey(b);

@@ -1,0 +1,50 @@
+import { limits } from '../base/limits.ts';
+import { redact, rememberSecret } from '../base/secrets.ts';
+
+// Servers may quote what they refuse. Their errors are cleaned here, before anybody shortens or stores them.
+
+interface Streamed<Chunk> {
+  readonly status: number;
+  readonly body: AsyncIterable<Chunk> & { destroy(error?: Error): void };
+}
+
+/** Hiding a placeholder like `x` would garble the messages by which errors are recognized. */
+const TOKEN_LENGTH_MIN = 8;
+const SECRET_HEADER = /^(authorization|x-amz-security-token)$/i;
+
+/** Keeps the credentials of a request out of all later output. Signatures are valid only once, and are left out. */
+export function rememberCredentials(headers: Readonly<Record<string, unknown>>): void {
+  for (const [name, value] of Object.entries(headers)) {
+    const secret = SECRET_HEADER.test(name) ? /^(?:Bearer |Basic )?(\S+)$/.exec(String(value))?.[1] : undefined;
+    if (secret !== undefined) rememberSecret(secret);
+  }
+}
+
+export function redactResponse<Whole extends { readonly status: number; readonly text: string }>(
+  response: Whole,
+  token: string | undefined,
+): Whole {
+  return response.status < 300 ? response : { ...response, text: redactError(response.text, token) };
+}
+
+export function redactStream<Stream extends Streamed<Uint8Array>>(
+  stream: Stream,
+  token: string | undefined,
+): Stream | (Omit<Stream, 'body'> & Streamed<Buffer>) {
+  if (stream.status < 300) return stream;
+  async function* read(): AsyncGenerator<Buffer> {
+    const decoder = new TextDecoder();
+    let text = '';
+    for await (const chunk of stream.body) {
+      text += decoder.decode(chunk, { stream: true });
+      if (text.length > limits.errorBodyBytesMax) break;
+    }
+    yield Buffer.from(redactError(text, token));
+  }
+  return { ...stream, body: Object.assign(read(), { destroy: (error?: Error) => stream.body.destroy(error) }) };
+}
+
+function redactError(text: string, token: string | undefined): string {
+  const isSecret = token !== undefined && token.length >= TOKEN_LENGTH_MIN;
+  return redact((isSecret ? text.replaceAll(token, '[token]') : text).slice(0, limits.errorBodyBytesMax));
+}
