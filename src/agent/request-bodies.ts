@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { describeError, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
+import { withoutUserInfo } from '../base/secrets.ts';
 import type { TenantTimelineId } from '../domain/ids.ts';
 import type { Lsn } from '../domain/lsn.ts';
 import type { Membership } from '../domain/membership.ts';
@@ -38,10 +39,18 @@ export interface PullBody extends TenantTimelineId {
 }
 
 /** A configuration that is stored in a control file must be short enough to be read again. */
-const shortMembershipField = membershipField.refine(
-  ({ members, newMembers }) => isShort(members) && isShort(newMembers ?? []),
-  `must have at most ${limits.pullHostsMax} members`,
-);
+const shortMembershipField = membershipField
+  .refine(
+    ({ members, newMembers }) => isShort(members) && isShort(newMembers ?? []),
+    `must have at most ${limits.pullHostsMax} members`,
+  )
+  .refine(
+    ({ members, newMembers }) =>
+      [...members, ...(newMembers ?? [])].every(
+        ({ host }) => Buffer.byteLength(host) <= limits.controlFileStringBytesMax,
+      ),
+    `must have hosts of at most ${limits.controlFileStringBytesMax} bytes`,
+  );
 
 const createSchema = z.object({
   tenant_id: tenantIdField,
@@ -89,7 +98,7 @@ export function parsePullBody(text: string): PullBody {
   return {
     tenantId: body.tenant_id,
     timelineId: body.timeline_id,
-    httpHosts: body.http_hosts,
+    httpHosts: body.http_hosts.map(withoutUserInfo),
     membership: body.mconf ?? undefined,
     ignoreTombstone: body.ignore_tombstone ?? false,
   };

@@ -118,12 +118,14 @@ export class BinaryWriter {
 
   string(value: string): void {
     const sizeBytes = Buffer.byteLength(value, 'utf8');
+    requireLoadable(sizeBytes, limits.controlFileStringBytesMax, 'bytes in a text');
     this.u64(BigInt(sizeBytes));
     const at = this.reserve(sizeBytes);
     this.buffer.write(value, at, 'utf8');
   }
 
   list<Item>(items: readonly Item[], writeItem: (item: Item) => void): void {
+    requireLoadable(items.length, limits.controlFileListItemsMax, 'items in a list');
     this.u64(BigInt(items.length));
     for (const item of items) writeItem(item);
   }
@@ -153,6 +155,11 @@ export class BinaryWriter {
     }
     return at;
   }
+}
+
+/** Nothing is written that the reader would refuse. */
+export function requireLoadable(count: number, max: number, what: string): void {
+  if (count > max) throw invalid(`${count} ${what} cannot be stored, at most ${max}`);
 }
 
 /** No retry: somebody has to replace the file. */

@@ -1,7 +1,7 @@
 import { crc32c } from '@node-rs/crc32';
 import { limits } from '../../base/limits.ts';
 import { INVALID_GENERATION } from '../../domain/membership.ts';
-import { BinaryReader, BinaryWriter, invalid } from './control-file-binary.ts';
+import { BinaryReader, BinaryWriter, invalid, requireLoadable } from './control-file-binary.ts';
 import type { ControlFile } from './control-file.ts';
 import {
   readVersion1,
@@ -79,6 +79,7 @@ export function encodeControlFile(file: ControlFile): Buffer {
     writeVersion10(writer, file);
   }
   writer.u32(crc32c(writer.bytes()));
+  requireLoadable(writer.bytes().length, limits.controlFileBytesMax, 'bytes');
   return writer.bytes();
 }
 
