@@ -18,6 +18,8 @@ export const COMMON: TestUserConfig = {
   expect: { poll: { timeout: PATIENCE_MS, interval: 50 } },
 };
 
+/** A project that has no number of its own follows `--maxWorkers`. */
+const PROJECT = { maxWorkers: 0 };
 const isolated = filesWithOwnProcess(import.meta.dirname);
 
 export default defineConfig({
@@ -26,8 +28,11 @@ export default defineConfig({
   test: {
     ...COMMON,
     projects: [
-      { extends: true, test: { name: 'shared', include: ['test/**/*.test.ts'], exclude: isolated, isolate: false } },
-      { extends: true, test: { name: 'isolated', include: isolated } },
+      {
+        extends: true,
+        test: { ...PROJECT, name: 'shared', include: ['test/**/*.test.ts'], exclude: isolated, isolate: false },
+      },
+      { extends: true, test: { ...PROJECT, name: 'isolated', include: isolated } },
     ],
     // vitest.real.config.ts has those.
     exclude: ['test/**/*.real.test.ts'],
