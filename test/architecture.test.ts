@@ -77,7 +77,7 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     objects: ['process', 'terminal'],
     completion: ['objects', 'options', 'process', 'terminal'],
     status: ['completion', 'objects', 'options', 'process', 'terminal'],
-    'status-page': ['status', 'terminal'],
+    'status-page': ['status', 'objects', 'terminal'],
     verbs: ['status', 'completion', 'objects', 'options', 'process', 'terminal'],
     report: ['status', 'objects', 'options', 'process'],
     restore: ['options', 'process', 'terminal'],

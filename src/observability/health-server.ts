@@ -11,7 +11,7 @@ export interface HealthOptions {
   /** These fail while the process cannot do its work yet. */
   readonly readiness: Readonly<Record<string, HealthCheck>>;
   /** Further pages by path. */
-  readonly pages?: Readonly<Record<string, () => Promise<Page>>>;
+  readonly pages?: Readonly<Record<string, (query: URLSearchParams) => Promise<Page>>>;
 }
 
 export interface Page {
@@ -23,7 +23,7 @@ export interface Page {
 
 /** Serves GET /metrics, /healthz and /readyz. The probes list every check, like those of the API server. */
 export function createHealthHandler(options: HealthOptions): RequestListener {
-  const pages: Readonly<Record<string, () => Page | Promise<Page>>> = {
+  const pages: Readonly<Record<string, (query: URLSearchParams) => Page | Promise<Page>>> = {
     '/metrics': async () => ({
       status: 200,
       contentType: options.registry.contentType,
@@ -42,13 +42,20 @@ export function createHealthHandler(options: HealthOptions): RequestListener {
     const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
     if (page === undefined) send(plain(404, 'not found: there are /metrics, /healthz and /readyz\n'));
     else if (request.method !== 'GET' && request.method !== 'HEAD') send(plain(405, 'only GET and HEAD\n'));
-    else Promise.resolve(page()).then(send, () => send(plain(500, 'the metrics could not be collected\n')));
+    else
+      Promise.resolve(page(queryOf(request.url ?? ''))).then(send, () =>
+        send(plain(500, 'the metrics could not be collected\n')),
+      );
   };
 }
 
 /** Not by `URL`, which throws for `//`: an error here would end the operator. Proxies may send the whole address. */
 function pathOf(target: string): string {
   return target.replace(/^https?:\/\/[^/?#]*/i, '').replace(/[?#].*$/s, '') || '/';
+}
+
+function queryOf(target: string): URLSearchParams {
+  return new URLSearchParams(/\?[^#]*/.exec(target)?.[0]);
 }
 
 function plain(status: number, text: string): Page {

@@ -2,7 +2,7 @@ import { API_VERSION } from '../../src/api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../src/api/resources.ts';
 import type { HistoryEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../src/api/timeline-status.ts';
 import type { OperatorNotice } from '../../src/cli/status/operator-notice.ts';
-import type { Overview } from '../../src/cli/status/overview.ts';
+import { type Overview, overviewOf, WorstTimelines } from '../../src/cli/status/overview.ts';
 import type { ViewContext } from '../../src/cli/status/view-context.ts';
 import { WorstOf } from '../../src/cli/status/worst.ts';
 import { UNICODE_GLYPHS } from '../../src/cli/terminal/glyphs.ts';
@@ -212,16 +212,8 @@ export function viewContext(change: Partial<ViewContext> = {}): ViewContext {
 }
 
 export function overview(clusters: SafekeeperCluster[], timelines: SafekeeperTimeline[], limit = 20): Overview {
-  const [worstClusters, worstTimelines] = [
-    new WorstOf<SafekeeperCluster>(limit),
-    new WorstOf<SafekeeperTimeline>(limit),
-  ];
+  const [worstClusters, worstTimelines] = [new WorstOf<SafekeeperCluster>(limit), new WorstTimelines(limit)];
   for (const cluster of clusters) worstClusters.add(cluster);
   for (const timeline of timelines) worstTimelines.add(timeline);
-  return {
-    clusters: worstClusters.worst(),
-    clusterCounts: worstClusters.counts,
-    timelines: worstTimelines.worst(),
-    timelineCounts: worstTimelines.counts,
-  };
+  return overviewOf(worstClusters, worstTimelines);
 }

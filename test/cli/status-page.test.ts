@@ -1,33 +1,39 @@
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
-import type { SafekeeperCluster, SafekeeperTimeline } from '../../src/api/resources.ts';
+import { expect, test } from 'vitest';
+import { QUESTIONS, viewCluster } from '../../src/cli/status/model/cluster.ts';
+import { reportLines } from '../../src/cli/status/report.ts';
 import { html } from '../../src/cli/status-page/html.ts';
+import { listPage } from '../../src/cli/status-page/list-page.ts';
 import { statusPage } from '../../src/cli/status-page/page.ts';
-import { readJsonFixture } from '../support/fixtures.ts';
+import { pageContext } from '../../src/cli/status-page/page-data.ts';
+import { timelinePage } from '../../src/cli/status-page/timeline-page.ts';
+import { CHROMIUM, framed, runChromium } from '../support/chromium.ts';
 import {
   absentNotice,
   clusterObject,
+  NOW_MS,
   overview,
-  proposedStatus,
-  pullingStatus,
   quorumLostStatus,
   REDUNDANT,
   redundantStatus,
+  timelineIdOf,
   timelineObject,
-  viewContext,
 } from './status-objects.ts';
+import { dataOf, healthy, lostDisk, outage, type Scene } from './status-scenes.ts';
 
 const HOSTILE = '<script>alert(1)</script><img src=x onerror="alert(2)">';
 
-function page(clusters: SafekeeperCluster[], timelines: SafekeeperTimeline[], notices = []): string {
-  return statusPage(
-    { ...overview(clusters, timelines, 200), notices },
-    viewContext({ width: Infinity, showNamespace: true, isContextNamespace: false }),
-  );
-}
+const context = pageContext(NOW_MS);
+const page = (scene: Scene) => statusPage(dataOf(scene).overview, context);
+const list = (scene: Scene, query: Record<string, string>) => listPage(dataOf(scene), new URLSearchParams(query));
+const details = (scene: Scene) => timelinePage(scene.timelines[0]!, dataOf(scene).overview, context);
+const textOf = (markup: string) =>
+  markup
+    .replaceAll(/<[^>]*>/g, ' ')
+    .replaceAll(/\s+/g, ' ')
+    .trim();
+const rowsOf = (markup: string) =>
+  [...markup.matchAll(/<th scope="row">.*?<\/tr>/gs)].map(([row]) => textOf(row.replace(/<small>.*?<\/small>/s, '')));
+const gone = (name: string): Scene => ({ ...outage(1), timelines: [timelineObject(name, quorumLostStatus())] });
 
 test('inserted values are text', () => {
   expect(html`<b title="${'"&\u001b[31m'}">${HOSTILE}</b>`.markup).toBe(
@@ -36,96 +42,101 @@ test('inserted values are text', () => {
   );
 });
 
-test('the worst objects come first, with their message and a command that helps', () => {
-  const text = page(
-    [clusterObject('main', REDUNDANT)],
-    [
-      timelineObject('fine', redundantStatus()),
-      timelineObject('copying', pullingStatus()),
-      timelineObject('waiting', proposedStatus()),
-      timelineObject('gone', quorumLostStatus()),
-    ],
-  );
-  const places = ['neon/gone', 'neon/waiting', 'neon/copying', 'neon/fine'].map((name) => text.indexOf(name));
-  expect(places.every((place) => place > 0)).toBe(true);
-  expect(places).toEqual(places.toSorted((a, b) => a - b));
-  expect(text).toContain('4 timelines: 1 without a quorum, 1 waiting for you, 1 at risk, 1 redundant');
-  expect(text).toMatch(/<code>kubectl safekeepers force-donor gone -n neon.*<\/code>/);
+test('10,000 timelines are a row for each trouble, the worst first', () => {
+  const text = page(lostDisk(10_000));
+  expect(rowsOf(text)).toEqual([
+    '✖ billing ApprovalNeeded Present Lost Present',
+    '▲ 2 timelines Pulling Present Restoring Present',
+    '▲ 4,997 timelines Queued Present Lost Present',
+    '● 5,000 timelines Redundant Present Present Present',
+  ]);
+  expect(text.length).toBeLessThan(15_000);
 });
 
-test('replaced safekeepers show their progress, and computes their new list', () => {
-  const cluster = clusterObject('main', REDUNDANT);
-  const replacements = [
-    { safekeeper: 3, by: 4, timelines: 1_000, copied: 812, waiting: 2 },
-    { safekeeper: 1, by: 5, timelines: 10, copied: 10, waiting: 0 },
-    { safekeeper: 7, by: 8, timelines: 10, copied: 9, waiting: 0, problem: 'safekeeper 8 does not exist' },
-    { safekeeper: 2, by: 6, timelines: 0, copied: 0, waiting: 0 },
-  ];
-  const replacement = {
-    safekeepers: [3],
-    hasMoved: true,
-    computeHasList: false,
-    neonSafekeepers: 'sk-1:5454,sk-4:5454',
-  };
+test('timelines without objects are counted', () => {
+  expect(rowsOf(page({ ...lostDisk(14), timelines: [] })).map((row) => row.split(' Counted')[0])).toEqual([
+    '✖ 1 timeline Blocked',
+    '▲ 6 timelines Degraded',
+    '● 7 timelines Redundant',
+  ]);
+});
+
+test('timelines without a cluster are shown', () => {
+  expect(rowsOf(statusPage(overview([], gone('a').timelines), context))).toEqual(['✖ a QuorumLost Present Lost Lost']);
+});
+
+test('terminal and page give the same answers', () => {
+  for (const scene of [healthy(2), lostDisk(14), outage(8), gone('a')]) {
+    const seen = dataOf(scene).overview;
+    const terminal = reportLines(seen, context)
+      .flat()
+      .map(({ text }) => text)
+      .join('');
+    const { answers } = viewCluster(scene.cluster, seen, context);
+    const texts = QUESTIONS.map((question) => answers[question]).flatMap(({ verdict, notes }) => [
+      verdict,
+      ...notes.flatMap(({ text = '', command = '' }) => [text, command]),
+    ]);
+    for (const output of [terminal, textOf(page(scene))])
+      expect(texts.filter((text) => !output.includes(text))).toEqual([]);
+  }
+});
+
+test('a list has pages, and finds names and ids', () => {
+  const scene = healthy(250);
+  const count = (query: Record<string, string>) => list(scene, query).match(/<li>/g)?.length ?? 0;
+  expect(['1', '3', '99', '-1', 'x'].map((page) => count({ page }))).toEqual([100, 50, 50, 100, 100]);
+  expect(['safe-24', ` ${timelineIdOf('safe-7').toUpperCase()}`, '.*'].map((q) => count({ q }))).toEqual([11, 1, 0]);
+  expect(list(scene, { group: 'healed' })).toContain('No timeline is in this state any more.');
+});
+
+test('the details of a timeline have the command that accepts a loss, after its cost', () => {
+  expect(textOf(details(gone('a')))).toContain('bytes of WAL (16.0 MiB): kubectl safekeepers force-donor a -n neon');
+});
+
+test('computes that need their new list have a row, and the value is behind it', () => {
+  const replacement = { safekeepers: [3], hasMoved: true, computeHasList: false, neonSafekeepers: 'sk-4:5454' };
   const timelines = [
-    timelineObject('moved', { ...redundantStatus(), replacement }),
+    timelineObject('moved', { ...redundantStatus(), replacement: { ...replacement, problem: 'it is busy' } }),
     timelineObject('told', { ...redundantStatus(), replacement: { ...replacement, computeHasList: true } }),
-    timelineObject('stuck', { ...pullingStatus(), replacement: { ...replacement, hasMoved: false, problem: HOSTILE } }),
   ];
-  const text = page([{ ...cluster, status: { ...cluster.status, replacements } }], timelines);
-  expect(text).toContain('812 of 1,000 timelines copied, 2 computes need their new list');
-  expect(text).toContain('all 10 timelines copied<');
-  expect(text).toContain('no timeline has begun to move');
-  expect(text).toContain('9 of 10 timelines copied; held up: safekeeper 8 does not exist');
-  expect(text.match(/neon\.safekeepers = /g)).toHaveLength(1);
-  expect(text).toContain('and 1 more');
-  expect(text).toContain('does not change its safekeepers: &lt;script&gt;');
+  const scene = { ...healthy(2), timelines };
+  expect(rowsOf(page(scene))[0]).toContain('moved Redundant, compute needs its new list');
+  for (const text of [list(scene, {}), details(scene)]) expect(text.match(/sk-4:5454/g)).toHaveLength(1);
+  expect(details(scene)).toContain('does not change its safekeepers: it is busy');
 });
 
-test('no text of a resource becomes markup', () => {
-  const status = { ...quorumLostStatus(), message: HOSTILE };
-  const text = page([clusterObject(HOSTILE, REDUNDANT)], [timelineObject(HOSTILE, status)], []);
-  expect(text).toContain('&lt;script&gt;');
-  expect(text.match(/<(script|img)/g)).toBeNull();
+test('no text of a resource or a search becomes markup', () => {
+  const timelines = [timelineObject(HOSTILE, { ...quorumLostStatus(), message: HOSTILE }, { cluster: HOSTILE })];
+  const scene = { cluster: clusterObject(HOSTILE, REDUNDANT), timelines };
+  for (const text of [page(scene), details(scene), list(scene, { q: HOSTILE })]) {
+    expect(text).toContain('&lt;script&gt;');
+    expect(text.match(/<(script|img)/g)).toBeNull();
+  }
 });
 
 test('a cluster without an operator is reported first', () => {
-  const text = page([clusterObject('main', REDUNDANT)], [], [absentNotice()]);
-  expect(text.indexOf('No operator manages')).toBeGreaterThan(0);
-  expect(text.indexOf('No operator manages')).toBeLessThan(text.indexOf('<h2>Clusters'));
+  const text = statusPage({ ...dataOf(healthy(1)).overview, notices: [absentNotice()] }, context);
+  expect(textOf(text.split('<main>')[1] ?? '')).toMatch(/^No operator manages/);
 });
 
-const browser = ['chromium', 'google-chrome'].find((name) => spawnSync(name, ['--version']).status === 0);
+if (CHROMIUM === undefined) console.warn('SKIPPED: chromium is not on the PATH, so the status page was not laid out');
 
-describe.skipIf(browser === undefined)('in a real browser (chromium)', () => {
-  test.each([390, 1200])('no line is wider than a window of %i pixels', (width) => {
-    const objects = readJsonFixture('status-demo.json') as Array<SafekeeperCluster | SafekeeperTimeline>;
-    const clusters = objects.filter((object): object is SafekeeperCluster => object.kind === 'SafekeeperCluster');
-    const timelines = objects.filter((object): object is SafekeeperTimeline => object.kind === 'SafekeeperTimeline');
-    const directory = mkdtempSync(join(tmpdir(), 'status-page-'));
-    try {
-      // A frame gets the requested width; a headless window may not become that narrow.
-      const frame = `<body style="margin:0"><iframe id="page" style="border:0;width:${width}px;height:3000px"></iframe><script>
-        const frame = document.getElementById('page');
-        frame.srcdoc = ${JSON.stringify(page(clusters, timelines)).replaceAll('</', '<\\/')};
-        frame.onload = () => { document.title = 'width ' + frame.contentDocument.documentElement.scrollWidth; };
-      </script>`;
-      writeFileSync(join(directory, 'frame.html'), frame);
-      const flags = [
-        '--headless',
-        '--disable-gpu',
-        '--disable-quic',
-        '--no-first-run',
-        '--disable-background-networking',
-      ];
-      if (process.getuid?.() === 0) flags.push('--no-sandbox');
-      const args = [...flags, '--disable-component-update', '--disable-sync', `--user-data-dir=${directory}/user`];
-      const run = spawnSync(browser ?? '', [...args, '--dump-dom', `file://${directory}/frame.html`], {
-        encoding: 'utf8',
-      });
-      expect(run.stdout, run.stderr).toContain(`<title>width ${width}</title>`);
-    } finally {
-      rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
-    }
-  });
-});
+test.skipIf(CHROMIUM === undefined)(
+  'on a phone and a laptop the answers are on the first screen, and nothing is too wide',
+  async () => {
+    const long = gone('main-7c1f0e8a-4f2a9b1c7d3e8056a1b94c0e62d7f385');
+    const pages = [page(lostDisk(10_000)), page(outage(14)), page(long), details(long), list(long, {})];
+    const frames = pages.flatMap((each) => [framed(each, 390, 844), framed(each, 1280, 720)]);
+    const script = `onload = () => {
+    document.title = [...document.querySelectorAll('iframe')].map(({ contentDocument: page, height }) => {
+      const isWide = [...page.querySelectorAll('html, .panel, .cell, article')].some((box) => box.scrollWidth > box.clientWidth);
+      const isLow = page.querySelector('.answers')?.getBoundingClientRect().bottom > height;
+      return isWide ? 'wide' : isLow ? 'low' : 'fits';
+    });
+    document.body.remove();
+  }`;
+    const dump = await runChromium(`${frames.join('')}<script>${script}</script>`, '--dump-dom');
+    expect(/<title>(.*?)</.exec(dump)?.[1]?.split(',')).toEqual(frames.map(() => 'fits'));
+  },
+);

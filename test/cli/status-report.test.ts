@@ -148,7 +148,9 @@ describe('the report', () => {
     const cluster = clusterObject('main', PULLING);
     const seen = (holding: number) => {
       const maintenance = { allowed: holding === 0, holding, heldBy: ['shop'].slice(0, holding) };
-      return report(overview([{ ...cluster, status: { ...cluster.status, maintenance } }], [])).join('\n');
+      return report(overview([{ ...cluster, status: { ...cluster.status, maintenance } }], []), { width: 159 }).join(
+        '\n',
+      );
     };
     expect(seen(1)).toContain('Stop no other safekeeper now: 1 timeline has no replica to spare.');
     expect(seen(0)).not.toContain('Stop no other');
@@ -168,7 +170,7 @@ describe('the report', () => {
       expect(report(overview([], [each])).at(-1)).toBe('       → kubectl safekeepers resume skt/a -n neon');
     }
     const cluster = { ...clusterObject('main', REDUNDANT), metadata: { ...own.metadata, name: 'main', annotations } };
-    expect(report(overview([cluster], [])).at(-1)).toBe('  → kubectl safekeepers resume skc/main -n neon');
+    expect(report(overview([cluster], [])).at(-1)).toBe('    → kubectl safekeepers resume skc/main -n neon');
     // Shown with the cluster, once for all its timelines.
     expect(report(overview([], [timelineObject('a', paused('the cluster'))])).slice(2)).toEqual(['● 3/3  a']);
     const lost = { ...pullingStatus(), conditions: conditions({ ...PULLING, Paused: ['True', 'Paused'] }) };
@@ -287,6 +289,13 @@ describe('objects that are not shown', () => {
     ...Array.from({ length: 5 }, (_, index) => timelineObject(`pulling-${index}`, pullingStatus())),
   ];
 
+  test('are in the line of their trouble, which is shown in full once', () => {
+    const lines = report(overview([], many(), 3));
+    expect(lines[1]).toBe('  5 timelines  Pulling  safekeeper 2 Lost');
+    expect(lines.filter((line) => line.includes('At risk: '))).toHaveLength(1);
+    expect(lines).toContain('▲ 2/3  pulling-2  Pulling  25%, 5.0 MiB/s, 30s left');
+  });
+
   test('are counted by severity', () => {
     const lines = report(overview([], many(), 3));
     expect(lines[0]).toBe('35 timelines: 5 at risk, 30 redundant');
@@ -314,7 +323,7 @@ describe('on a terminal of 24 rows', () => {
     const seen = overview([clusterObject('main', PULLING)], [...crowd(redundantStatus()), troubled().timelines[3]!]);
     const lines = report(seen, {}, HEIGHT);
     expect(lines).toHaveLength(HEIGHT);
-    expect(lines.slice(9, 15)).toEqual([
+    expect(lines.slice(10, 16)).toEqual([
       '▲ 2/3  pulling  Pulling',
       '       At risk: Restoring safekeeper 2 from safekeeper 1.',
       '       1  Present  ██████████  0/4F00028',
@@ -322,7 +331,7 @@ describe('on a terminal of 24 rows', () => {
       '       3  Present  ██████░░░░  0/3F00028  −16.0 MiB',
       '● 3/3  t10',
     ]);
-    expect(lines.at(-1)).toBe('and 8 more timelines: 8 redundant');
+    expect(lines.at(-1)).toBe('and 9 more timelines: 9 redundant');
   });
 
   test.each([

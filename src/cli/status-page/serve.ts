@@ -1,24 +1,31 @@
 import { createHash } from 'node:crypto';
+import { TIMELINE_RESOURCE } from '../../api/names.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
+import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
 import type { Page } from '../../observability/health-server.ts';
+import { getOrNothing } from '../objects/objects.ts';
 import { OperatorWatch } from '../status/operator-watch.ts';
 import { readOverview } from '../status/read-overview.ts';
-import { UNICODE_GLYPHS } from '../terminal/glyphs.ts';
+import { listPage } from './list-page.ts';
+import { pageContext, type PageData, TimelineIndex } from './page-data.ts';
 import { problemPage, statusPage } from './page.ts';
 import { STYLE } from './style.ts';
+import { timelinePage } from './timeline-page.ts';
 
-/** Timelines that are shown; the others are counted. */
-const LIMIT = 200;
-/** Age up to which a page is reused, so that many readers do not burden the API server. */
+const CLUSTERS_MAX = 1_000;
+/** Time for which one read serves all pages, so that many readers do not burden the API server. */
 const FRESH_MS = 5_000;
+/** Single timelines that are read in that time. */
+const DETAILS_MAX = 20;
 const READ_TIMEOUT_MS = 30_000;
 
 /** Allows only the page's own style: no scripts, no frames, no external resources. */
 const HEADERS = {
-  'content-security-policy': `default-src 'none'; style-src 'sha256-${createHash('sha256').update(STYLE).digest('base64')}'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
+  'content-security-policy': `default-src 'none'; style-src 'sha256-${createHash('sha256').update(STYLE).digest('base64')}'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'`,
   'cache-control': 'no-store',
   'referrer-policy': 'no-referrer',
   'x-content-type-options': 'nosniff',
@@ -33,45 +40,97 @@ export function statusPages(
   clock: Clock,
   namespace: string | undefined,
   signal: AbortSignal,
-): () => Promise<Page> {
-  const watch = new OperatorWatch(client, clock, namespace);
-  let last: { readonly page: Promise<Page>; endedAtMs: number | undefined } | undefined;
-  const read = async (): Promise<Page> => {
-    using deadline = startDeadline(READ_TIMEOUT_MS, 'reading the custom resources', signal);
+): (query: URLSearchParams) => Promise<Page> {
+  const reader = new Reader(client, clock, namespace, signal);
+  return async (query) => {
     try {
-      const scope = { namespace, targets: { kinds: [], named: [] }, isWide: true };
-      const options = { limit: LIMIT, transform: <Kept>(timeline: Kept) => timeline, commands: [] };
-      // Reading may take two attempts with seconds between them, so the page shows the last result.
-      void watch.look().catch(() => undefined);
-      const overview = await readOverview(client, scope, options, deadline.signal);
-      const text = statusPage(
-        { ...overview, notices: watch.notices },
-        {
-          width: Number.POSITIVE_INFINITY,
-          glyphs: UNICODE_GLYPHS,
-          nowMs: clock.wallTimeMs(),
-          isDetailed: () => false,
-          showNamespace: namespace === undefined,
-          isContextNamespace: false,
-          program: 'kubectl safekeepers',
-          connectionArguments: '',
-          rateOf: () => undefined,
-        },
-      );
-      return page(200, text);
+      return await route(reader, query);
     } catch (error) {
-      return page(503, problemPage(`The Kubernetes API cannot be read: ${describeError(error)}`));
+      return page(503, problemPage(`The Kubernetes API cannot be read: ${describeError(error)}`, clock.wallTimeMs()));
     }
   };
-  return async () => {
-    const isStale = last?.endedAtMs !== undefined && clock.monotonicMs() - last.endedAtMs > FRESH_MS;
-    if (last === undefined || isStale) {
-      const next: NonNullable<typeof last> = { page: read(), endedAtMs: undefined };
-      void next.page.then(() => (next.endedAtMs = clock.monotonicMs()));
-      last = next;
+}
+
+async function route(reader: Reader, query: URLSearchParams): Promise<Page> {
+  const data = await reader.all();
+  const { overview, index, nowMs } = data;
+  const context = pageContext(nowMs);
+  const problem = (status: number, text: string) => page(status, problemPage(text, nowMs));
+  if (query.has('q') || query.has('group')) return page(200, listPage(data, query));
+  if (query.has('timeline')) {
+    // Only what was listed, which keeps readers within the operator's namespace.
+    const entry = index.get(query.get('timeline') ?? '');
+    const timeline = entry === undefined ? undefined : await reader.timeline(entry.key);
+    if (timeline === 'TooMany') return problem(429, 'Too many timelines were opened at once. This page tries again.');
+    if (timeline === undefined) return problem(404, 'There is no such SafekeeperTimeline.');
+    return page(200, timelinePage(timeline, overview, context));
+  }
+  const chosen = overview.clusters.find((cluster) => keyOf(cluster) === query.get('cluster'));
+  if (query.has('cluster') && chosen === undefined) return problem(404, 'There is no such SafekeeperCluster.');
+  return page(200, statusPage(overview, context, chosen));
+}
+
+/** Shares its reads, failed ones too, and keeps nothing while nobody looks. */
+class Reader {
+  private readonly client: KubeClient;
+  private readonly clock: Clock;
+  private readonly namespace: string | undefined;
+  private readonly signal: AbortSignal;
+  private readonly watch: OperatorWatch;
+  private readonly timelines = new Map<ObjectKey, Promise<SafekeeperTimeline | undefined>>();
+  private data: Promise<PageData> | undefined;
+
+  constructor(client: KubeClient, clock: Clock, namespace: string | undefined, signal: AbortSignal) {
+    this.client = client;
+    this.clock = clock;
+    this.namespace = namespace;
+    this.signal = signal;
+    this.watch = new OperatorWatch(client, clock, namespace);
+  }
+
+  all(): Promise<PageData> {
+    this.data ??= this.readAll().finally(() => void this.forgetLater());
+    return this.data;
+  }
+
+  async timeline(key: ObjectKey): Promise<SafekeeperTimeline | 'TooMany' | undefined> {
+    if (!this.timelines.has(key)) {
+      if (this.timelines.size >= DETAILS_MAX) return 'TooMany';
+      this.timelines.set(key, this.readTimeline(key));
     }
-    return await last.page;
-  };
+    return await this.timelines.get(key);
+  }
+
+  private async readAll(): Promise<PageData> {
+    using deadline = startDeadline(READ_TIMEOUT_MS, 'reading the custom resources', this.signal);
+    const index = new TimelineIndex();
+    const transform = (timeline: SafekeeperTimeline) => {
+      index.add(timeline);
+      return timeline;
+    };
+    const scope = { namespace: this.namespace, targets: { kinds: [], named: [] } };
+    // Reading may take two attempts with seconds between them, so the page shows the last result.
+    void this.watch.look().catch(() => undefined);
+    const overview = await readOverview(
+      this.client,
+      scope,
+      { limit: CLUSTERS_MAX, transform, commands: [] },
+      deadline.signal,
+    );
+    return { overview: { ...overview, notices: this.watch.notices }, index, nowMs: this.clock.wallTimeMs() };
+  }
+
+  private async readTimeline(key: ObjectKey): Promise<SafekeeperTimeline | undefined> {
+    using deadline = startDeadline(READ_TIMEOUT_MS, 'reading the timeline', this.signal);
+    const { namespace = '', name } = nameOf(key);
+    return await getOrNothing<SafekeeperTimeline>(this.client, TIMELINE_RESOURCE, { namespace, name }, deadline.signal);
+  }
+
+  private async forgetLater(): Promise<void> {
+    await this.clock.sleep(FRESH_MS, this.signal).catch(() => undefined);
+    this.data = undefined;
+    this.timelines.clear();
+  }
 }
 
 function page(status: number, text: string): Page {

@@ -1,29 +1,35 @@
 import { CLUSTER_NAMES } from '../../api/names.ts';
 import { readPause } from '../../api/pause.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
-import type { Line } from '../terminal/line.ts';
 import { formatBytes } from '../terminal/quantities.ts';
 import type { ViewContext } from './view-context.ts';
-import { wrapBehind, wrapCommand } from './wrap.ts';
+
+/** A sentence, a command, or a sentence and the command that follows from it. */
+export interface Advice {
+  readonly text?: string;
+  readonly command?: string;
+}
 
 /** Commands that help an object, with their cost. Its message has other advice. */
-export function adviceLines(
-  object: SafekeeperTimeline | SafekeeperCluster,
-  indent: string,
-  context: ViewContext,
-): Line[] {
-  const { name, namespace } = object.metadata;
-  const where = `${context.isContextNamespace ? '' : ` -n ${namespace}`}${context.connectionArguments}`;
-  const command = (words: string) =>
-    wrapCommand(`${indent}${context.glyphs.todo} `, `${context.program} ${words}${where}`, 'cyan', context);
+export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context: ViewContext): Advice[] {
+  const note = (verb: string) => ({ command: commandFor(object, `${verb}${object.metadata.name}`, context) });
   const isCluster = object.kind === CLUSTER_NAMES.kind;
   const proposal = isCluster ? undefined : object.status?.proposal;
   const loss = `This gives up ${describeLoss(proposal?.walLostBytes)}:`;
   return [
-    ...(proposal?.forced === true ? wrapBehind(indent, loss, 'red', context) : []),
-    ...(proposal === undefined ? [] : command(`${proposal.forced ? 'force-donor' : 'approve'} ${name}`)),
-    ...(isPausedItself(object, context.nowMs) ? command(`resume ${isCluster ? 'skc' : 'skt'}/${name}`) : []),
+    ...(proposal === undefined ? [] : [proposal.forced ? { text: loss, ...note('force-donor ') } : note('approve ')]),
+    ...(isPausedItself(object, context.nowMs) ? [note(`resume ${isCluster ? 'skc' : 'skt'}/`)] : []),
   ];
+}
+
+/** A command line that reaches the object's namespace. */
+export function commandFor(
+  { metadata }: SafekeeperTimeline | SafekeeperCluster,
+  words: string,
+  context: ViewContext,
+): string {
+  const namespace = context.isContextNamespace ? '' : ` -n ${metadata.namespace}`;
+  return `${context.program} ${words}${namespace}${context.connectionArguments}`;
 }
 
 /** Whether the object itself is paused. A timeline may also be paused by its cluster. */

@@ -1,107 +1,57 @@
-import type { SafekeeperCluster } from '../../api/resources.ts';
-import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
-import { findCondition } from '../../kube/reporting/conditions.ts';
-import { keyOf } from '../../kube/object.ts';
 import { printable } from '../../base/printable.ts';
 import { type Line, padEnd, padStart, plain, shortenName, span } from '../terminal/line.ts';
-import { ageOf } from '../terminal/quantities.ts';
-import { adviceLines } from './advice.ts';
-import { describeReplacement } from './replacement-line.ts';
-import { describeCounts, formatCount, NO_COUNTS, severityMark, severityOf, severityStyle } from './severity.ts';
-import { unseenMessage } from './unseen.ts';
+import type { Answer } from './model/answer.ts';
+import { type ClusterView, type Question, QUESTIONS, type SafekeeperView } from './model/cluster.ts';
+import { severityMark, severityStyle } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
-import { wrapBehind } from './wrap.ts';
-
-type SafekeeperEntry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
+import { factsBehind, noteLines, wrapBehind } from './wrap.ts';
 
 const INDENT = '  ';
 const GAP = '  ';
-const FINE = 'ok';
 /** A shorter URL would be useless. */
 const URL_WIDTH_MIN = 12;
 
-/** The state of a cluster in one sentence. */
-export function clusterHead(cluster: SafekeeperCluster, context: ViewContext): Line[] {
-  const severity = severityOf(cluster);
+const LABELS: Readonly<Record<Question, string>> = {
+  commits: 'Can commit:',
+  maintenance: 'May stop one:',
+  work: 'Under way:',
+  todo: 'To do:',
+};
+const LABEL_WIDTH = LABELS.maintenance.length + 1;
+
+/** A cluster in full, with only the verdicts of its answers, and in one sentence: the longest form first. */
+export function clusterForms(view: ClusterView, context: ViewContext): Line[][] {
+  const { key, severity, message, answers, counts } = view;
   const mark = span(`${severityMark(severity, context.glyphs)} `, severityStyle(severity));
-  const message = cluster.status?.message ?? unseenMessage(cluster, context.nowMs);
-  return [[mark, plain('cluster '), span(keyOf(cluster), 'bold')], ...wrapBehind(INDENT, message, 'plain', context)];
+  const head = [[mark, plain('cluster '), span(key, 'bold')], ...wrapBehind(INDENT, message, 'plain', context)];
+  const safekeepers = safekeeperLines(view.safekeepers, context);
+  const verdicts = QUESTIONS.map((question) => `${LABELS[question]} ${answers[question].verdict}`);
+  const brief = factsBehind([plain(INDENT)], verdicts, GAP, severityStyle(severity), context);
+  const full = [
+    ...(counts === undefined ? [] : wrapBehind(INDENT, counts, 'dim', context)),
+    ...QUESTIONS.flatMap((question) => answerLines(LABELS[question], answers[question], context)),
+  ];
+  return [[...head, ...safekeepers, ...full], [...head, ...safekeepers, ...brief], [...head, ...brief], head];
 }
 
-/** The same with its safekeepers, the number of its timelines, and how to end a pause. */
-export function clusterLines(cluster: SafekeeperCluster, context: ViewContext): Line[] {
-  const { conditions, safekeepers = [], timelines, maintenance, replacements = [] } = cluster.status ?? {};
-  const paused = findCondition(conditions, 'Paused');
+function answerLines(label: string, { style, verdict, notes }: Answer, context: ViewContext): Line[] {
+  const lead = INDENT + padEnd(label, LABEL_WIDTH);
+  const hasCommands = notes.some(({ command }) => command !== undefined);
+  const sentences = [`${verdict}.`, ...(hasCommands ? [] : notes.map(({ text }) => text))];
   return [
-    ...clusterHead(cluster, context),
-    ...(paused?.status === 'True' && paused.message !== ''
-      ? wrapBehind(INDENT, paused.message, 'yellow', context)
-      : []),
-    ...safekeeperLines(safekeepers, context),
-    ...timelinesLines(timelines, context),
-    ...replacements.flatMap((replacement) => {
-      const { safekeeper, by } = replacement;
-      const text = `${safekeeper} is replaced by ${by}: ${describeReplacement(replacement)}`;
-      return wrapBehind(INDENT, text, 'plain', context);
-    }),
-    ...maintenanceLines(maintenance, context),
-    ...adviceLines(cluster, INDENT, context),
+    ...wrapBehind(lead, sentences.join(' '), style, context),
+    ...(hasCommands ? noteLines(INDENT + GAP, notes, 'plain', context) : []),
   ];
 }
 
-function safekeeperLines(safekeepers: readonly SafekeeperEntry[], context: ViewContext): Line[] {
-  const idWidth = Math.max(0, ...safekeepers.map(({ id }) => String(id).length));
-  const countWidth = Math.max(0, ...safekeepers.map((entry) => countText(entry).length));
-  const troubles = safekeepers.map((entry) => troubleOf(entry, context.nowMs) || FINE);
-  const factsWidth =
-    ' timelines'.length + countWidth + Math.max(0, ...troubles.map((text) => text.length)) + 3 * GAP.length;
-  const urlWidth = Math.min(
-    Math.max(0, ...safekeepers.map(({ url }) => url.length)),
-    Math.max(URL_WIDTH_MIN, context.width - INDENT.length - idWidth - factsWidth),
-  );
-  return safekeepers.map((entry, index) => {
-    const url = padEnd(shortenName(printable(entry.url), urlWidth, context.glyphs.ellipsis), urlWidth);
-    const trouble = troubles[index] ?? FINE;
-    return [
-      plain(
-        [
-          INDENT + padStart(String(entry.id), idWidth),
-          url,
-          `${padStart(countText(entry), countWidth)} timelines`,
-          '',
-        ].join(GAP),
-      ),
-      span(trouble, trouble === FINE ? 'green' : 'red'),
-    ];
+function safekeeperLines(safekeepers: readonly SafekeeperView[], context: ViewContext): Line[] {
+  const widest = (field: keyof SafekeeperView) => Math.max(0, ...safekeepers.map((each) => String(each[field]).length));
+  const [idWidth, countWidth] = [widest('id'), widest('timelines')];
+  const free = context.width - INDENT.length - idWidth - countWidth - widest('state') - 3 * GAP.length;
+  const urlWidth = Math.min(widest('url'), Math.max(URL_WIDTH_MIN, free));
+  return safekeepers.map(({ id, url, timelines, state, style }) => {
+    const address = padEnd(shortenName(printable(url), urlWidth, context.glyphs.ellipsis), urlWidth);
+    const columns = [padStart(String(id), idWidth), address, padStart(timelines, countWidth)];
+    return [plain(INDENT + columns.join(GAP) + GAP), span(state, style)];
   });
-}
-
-function countText({ timelines }: SafekeeperEntry): string {
-  return timelines === undefined ? '?' : formatCount(timelines);
-}
-
-function troubleOf({ reachable, lost = 0, lastSeen }: SafekeeperEntry, nowMs: number): string {
-  const age = ageOf(lastSeen, nowMs);
-  const silent = age === undefined ? 'unreachable' : `unreachable, seen ${age} ago`;
-  return [...(reachable ? [] : [silent]), ...(lost > 0 ? [`${formatCount(lost)} lost`] : [])].join(', ');
-}
-
-/** The operator's counts, which include timelines without an object. */
-function timelinesLines(counts: SafekeeperClusterStatus['timelines'], context: ViewContext): Line[] {
-  if (counts === undefined) return [];
-  const { total, redundant, degraded, recovering, blocked } = counts;
-  const parts = [
-    describeCounts({ ...NO_COUNTS, Redundant: redundant }),
-    ...(degraded > 0 ? [`${formatCount(degraded)} degraded`] : []),
-    ...(recovering > 0 ? [`${formatCount(recovering)} recovering`] : []),
-    ...(blocked > 0 ? [`${formatCount(blocked)} blocked`] : []),
-  ].filter((part) => part !== '');
-  return wrapBehind(INDENT, `${formatCount(total)} timelines known: ${parts.join(', ') || 'none'}`, 'dim', context);
-}
-
-function maintenanceLines(maintenance: SafekeeperClusterStatus['maintenance'], context: ViewContext): Line[] {
-  if (maintenance === undefined || maintenance.allowed) return [];
-  const { holding } = maintenance;
-  const whose = holding === 1 ? '1 timeline has' : `${formatCount(holding)} timelines have`;
-  return wrapBehind(INDENT, `Stop no other safekeeper now: ${whose} no replica to spare.`, 'yellow', context);
 }

@@ -12,8 +12,8 @@ import { oneOrAll } from '../process/errors.ts';
 import { explained } from '../objects/objects.ts';
 import type { TargetKind } from '../objects/targets.ts';
 import { ObservedKubeClient } from './observed-client.ts';
-import type { Overview } from './overview.ts';
-import { lookUp, overviewOf } from './read-overview.ts';
+import { type Overview, overviewOf, WorstTimelines } from './overview.ts';
+import { lookUp } from './read-overview.ts';
 import {
   clusterKeyOf,
   clustersFollow,
@@ -92,7 +92,7 @@ export class LiveStore implements AsyncDisposable {
 
   /** The worst `limit` objects of each kind. */
   overview(limit: number): Overview {
-    const timelines = new WorstOf<SafekeeperTimeline>(limit, (timeline) => isNamed(this.scope, timeline));
+    const timelines = new WorstTimelines(limit, (timeline) => isNamed(this.scope, timeline));
     const clusterKeys = new Set<string>();
     for (const timeline of this.timelines.store.values()) {
       if (!includesTimeline(this.scope, timeline)) continue;

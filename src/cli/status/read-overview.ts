@@ -5,7 +5,7 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { oneOrAll } from '../process/errors.ts';
 import { findObjects, type FoundObject, listObjects, notFound } from '../objects/objects.ts';
 import { listTimelines } from '../objects/selector.ts';
-import type { Overview } from './overview.ts';
+import { type Overview, overviewOf, WorstTimelines } from './overview.ts';
 import {
   clusterKeyOf,
   clustersFollow,
@@ -50,7 +50,7 @@ export async function readOverview(
 }
 
 function overviewOfTimelines(found: readonly FoundObject[], { limit, transform }: ReadOptions): Overview {
-  const timelines = new WorstOf<SafekeeperTimeline>(limit, () => true);
+  const timelines = new WorstTimelines(limit, () => true);
   for (const { kind, object } of found) if (kind === 'timeline') timelines.add(transform(object));
   return overviewOf(new WorstOf<SafekeeperCluster>(limit), timelines);
 }
@@ -61,7 +61,7 @@ async function readListed(
   options: ReadOptions,
   signal: AbortSignal,
 ): Promise<Overview> {
-  const fresh = () => new WorstOf<SafekeeperTimeline>(options.limit, (timeline) => isNamed(scope, timeline));
+  const fresh = () => new WorstTimelines(options.limit, (timeline) => isNamed(scope, timeline));
   let timelines = fresh();
   const clusterKeys = new Set<string>();
   if (wants(scope, 'timeline')) {
@@ -114,13 +114,4 @@ export async function lookUp(
     for (const each of found) byKey.set(`${each.kind}/${each.object.metadata.name}`, each);
   }
   return { found: [...byKey.values()], missing };
-}
-
-export function overviewOf(clusters: WorstOf<SafekeeperCluster>, timelines: WorstOf<SafekeeperTimeline>): Overview {
-  return {
-    clusters: clusters.worst(),
-    clusterCounts: clusters.counts,
-    timelines: timelines.worst(),
-    timelineCounts: timelines.counts,
-  };
 }

@@ -1,10 +1,13 @@
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { clipLine, type Line } from '../terminal/line.ts';
-import { clusterHead, clusterLines } from './cluster-lines.ts';
-import { asKnown, noticeLines } from './operator-notice.ts';
+import { clusterForms } from './cluster-lines.ts';
+import { viewCluster } from './model/cluster.ts';
+import { groupKeyOf } from './model/groups.ts';
+import { countOf } from './model/words.ts';
+import { noticeLines } from './operator-notice.ts';
 import type { Overview } from './overview.ts';
 import { describeCounts, formatCount, type SeverityCounts, severityOf } from './severity.ts';
-import { timelineLine, timelineLines } from './timeline-lines.ts';
+import { groupLines, timelineLine, timelineLines } from './timeline-lines.ts';
 import type { ViewContext } from './view-context.ts';
 import { leftOut, totalOf } from './worst.ts';
 import { wrapBehind } from './wrap.ts';
@@ -16,6 +19,9 @@ const CLUSTER_ROOM_MIN = 3;
 const EMPTY_LINES = 2;
 /** Lines that count what is not shown, on a terminal of usual width. */
 const COUNT_LINES = 1;
+/** Groups of equal timelines that are listed, and their largest share of a picture. */
+const GROUPS_MAX = 10;
+const GROUPS_SHARE = 1 / 8;
 
 /**
  * Shows notices, then the clusters, then the timelines, the worst first. No line exceeds the context's width. In a
@@ -30,16 +36,16 @@ export function reportLines(overview: Overview, context: ViewContext, height = U
 }
 
 function objectLines(overview: Overview, context: ViewContext, height: number): Line[] {
-  const { clusters, clusterCounts, timelines, timelineCounts, notices = [] } = overview;
-  const summary = totalOf(timelineCounts) === 0 ? [] : wrapBehind('', summaryText(timelineCounts), 'bold', context);
+  const { clusters, clusterCounts, timelines, timelineCounts } = overview;
+  const summary = totalOf(timelineCounts) === 0 ? [] : summaryLines(overview, context, height);
+  const repeated = repeatedOf(timelines, context);
   const room = height - summary.length - EMPTY_LINES;
   const clusterPart = part(
     {
       what: 'clusters',
       objects: clusters,
       counts: clusterCounts,
-      full: (cluster) => clusterLines(asKnown(cluster, notices), context),
-      short: (cluster) => clusterHead(asKnown(cluster, notices), context),
+      forms: (cluster) => clusterForms(viewCluster(cluster, overview, context), context),
     },
     context,
     timelines.length === 0 ? height : clusterRoom(overview, context, room),
@@ -49,8 +55,10 @@ function objectLines(overview: Overview, context: ViewContext, height: number): 
       what: 'timelines',
       objects: timelines,
       counts: timelineCounts,
-      full: (timeline) => timelineLines(timeline, context),
-      short: (timeline) => [timelineLine(timeline, context)],
+      forms: (timeline) => [
+        ...(repeated.has(timeline) ? [] : [timelineLines(timeline, context)]),
+        [timelineLine(timeline, context)],
+      ],
     },
     context,
     room - clusterPart.length,
@@ -71,12 +79,12 @@ interface Part<T> {
   /** The worst first. */
   readonly objects: readonly T[];
   readonly counts: SeverityCounts;
-  readonly full: (object: T) => Line[];
-  readonly short: (object: T) => Line[];
+  /** The longest first. */
+  readonly forms: (object: T) => Line[][];
 }
 
 function part<T extends SafekeeperCluster | SafekeeperTimeline>(
-  { what, objects, counts, full, short }: Part<T>,
+  { what, objects, counts, forms }: Part<T>,
   context: ViewContext,
   room: number,
 ): Line[] {
@@ -86,18 +94,27 @@ function part<T extends SafekeeperCluster | SafekeeperTimeline>(
   let shown = 0;
   for (const object of objects) {
     const left = room - lines.length - (shown + 1 === totalOf(counts) ? 0 : countLength);
-    const all = full(object);
-    const block = all.length <= left ? all : short(object);
-    if (block.length > left) break;
+    const block = forms(object).find((form) => form.length <= left);
+    if (block === undefined) break;
     lines.push(...block);
     shown++;
   }
   return [...lines, ...notShown(what, leftOut(counts, objects.slice(0, shown)), context, isPicture)];
 }
 
-function summaryText(counts: SeverityCounts): string {
-  const total = totalOf(counts);
-  return `${formatCount(total)} ${total === 1 ? 'timeline' : 'timelines'}: ${describeCounts(counts)}`;
+/** The counts, and a line for each kind of trouble if several timelines share one. */
+function summaryLines({ timelineCounts, groups }: Overview, context: ViewContext, height: number): Line[] {
+  const text = `${countOf(totalOf(timelineCounts), 'timeline')}: ${describeCounts(timelineCounts)}`;
+  const troubled = groups.filter(({ severity }) => severity !== 'Redundant');
+  const listed = troubled.some(({ count }) => count > 1) ? Math.max(0, Math.min(GROUPS_MAX, height * GROUPS_SHARE)) : 0;
+  return [...wrapBehind('', text, 'bold', context), ...groupLines(troubled.slice(0, listed))];
+}
+
+/** Timelines with the same trouble as one before them. One line is enough for these. */
+function repeatedOf(timelines: readonly SafekeeperTimeline[], context: ViewContext): Set<SafekeeperTimeline> {
+  const troubled = timelines.filter((timeline) => severityOf(timeline) !== 'Redundant');
+  const firsts = new Set(new Map(troubled.toReversed().map((timeline) => [groupKeyOf(timeline), timeline])).values());
+  return new Set(troubled.filter((timeline) => !firsts.has(timeline) && !context.isDetailed(timeline)));
 }
 
 function notShown(what: string, counts: SeverityCounts, context: ViewContext, isPicture: boolean): Line[] {

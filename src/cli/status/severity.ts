@@ -1,27 +1,42 @@
 import { assertNever } from '../../base/assert.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { leadingReason } from '../../domain/conditions.ts';
+import { quorumSize } from '../../domain/membership.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Style } from '../terminal/line.ts';
 import type { Glyphs } from '../terminal/glyphs.ts';
 
 /**
- * How much attention an object needs, the worst first: acknowledged commits may be lost, a person is needed, redundancy
- * is missing, it was not read yet, all is well.
+ * How much attention an object needs, the worst first: acknowledged commits may be lost, commits have stopped, a
+ * person is needed, redundancy is missing, it was not read yet, all is well.
  */
-export const SEVERITIES = ['QuorumLost', 'NeedsYou', 'AtRisk', 'Unseen', 'Redundant'] as const;
+export const SEVERITIES = ['QuorumLost', 'Unavailable', 'NeedsYou', 'AtRisk', 'Unseen', 'Redundant'] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
-/** Depends only on the conditions. */
-export function severityOf({ status }: SafekeeperTimeline | SafekeeperCluster): Severity {
+export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Severity {
   let worst: Severity = 'Unseen';
   // In one pass, because a picture checks up to 100,000 timelines.
-  for (const { type, status: value } of status?.conditions ?? []) {
+  for (const { type, status: value } of object.status?.conditions ?? []) {
     if (type === 'QuorumIntact' && value === 'False') return 'QuorumLost';
     if (type === 'Stalled' && value === 'True') worst = 'NeedsYou';
     else if (type === 'Ready' && value !== 'Unknown' && worst === 'Unseen')
       worst = value === 'True' ? 'Redundant' : 'AtRisk';
   }
-  return worst;
+  return worst !== 'Redundant' && isUnavailable(object) ? 'Unavailable' : worst;
+}
+
+/** Whether commits have probably stopped. Earlier operators write no such condition: then only plain cases count. */
+export function isUnavailable(object: SafekeeperTimeline | SafekeeperCluster): boolean {
+  const available = findCondition(object.status?.conditions, 'Available');
+  if (available !== undefined) return available.status === 'False';
+  if (findCondition(object.status?.conditions, 'Ready')?.status !== 'False') return false;
+  if (object.kind === 'SafekeeperCluster') {
+    const { safekeepers = [] } = object.status ?? {};
+    return safekeepers.filter(({ reachable }) => reachable).length < Math.min(2, safekeepers.length);
+  }
+  const { replicas = [] } = object.status ?? {};
+  const presentCount = replicas.filter(({ state }) => state === 'Present').length;
+  return replicas.some(({ state }) => state === 'Unreachable') && presentCount < quorumSize(replicas.length);
 }
 
 /** Reason of the most relevant condition. */
@@ -32,6 +47,7 @@ export function reasonOf({ status }: SafekeeperTimeline | SafekeeperCluster): st
 export function severityStyle(severity: Severity): Style {
   switch (severity) {
     case 'QuorumLost':
+    case 'Unavailable':
     case 'NeedsYou':
       return 'red';
     case 'AtRisk':
@@ -48,6 +64,7 @@ export function severityStyle(severity: Severity): Style {
 export function severityMark(severity: Severity, glyphs: Glyphs): string {
   switch (severity) {
     case 'QuorumLost':
+    case 'Unavailable':
     case 'NeedsYou':
       return glyphs.needsYou;
     case 'AtRisk':
@@ -64,10 +81,18 @@ export function severityMark(severity: Severity, glyphs: Glyphs): string {
 /** Number of objects by severity. */
 export type SeverityCounts = Readonly<Record<Severity, number>>;
 
-export const NO_COUNTS: SeverityCounts = { QuorumLost: 0, NeedsYou: 0, AtRisk: 0, Unseen: 0, Redundant: 0 };
+export const NO_COUNTS: SeverityCounts = {
+  QuorumLost: 0,
+  Unavailable: 0,
+  NeedsYou: 0,
+  AtRisk: 0,
+  Unseen: 0,
+  Redundant: 0,
+};
 
 const COUNT_WORDS: Readonly<Record<Severity, string>> = {
   QuorumLost: 'without a quorum',
+  Unavailable: 'unable to commit',
   NeedsYou: 'waiting for you',
   AtRisk: 'at risk',
   Unseen: 'not read yet',

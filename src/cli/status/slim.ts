@@ -36,6 +36,7 @@ export function slimTimeline(timeline: SafekeeperTimeline): SafekeeperTimeline {
     status: {
       ...(status.redundancy === undefined ? {} : { redundancy: status.redundancy }),
       ...(conditions === undefined ? {} : { conditions }),
+      ...lastRecovery(status),
     },
   };
 }
@@ -44,8 +45,13 @@ export function slimCluster(cluster: SafekeeperCluster): SafekeeperCluster {
   return { ...cluster, metadata: slimMetadata(cluster.metadata) };
 }
 
-function slimStatus({ history: _history, ...status }: SafekeeperTimelineStatus): SafekeeperTimelineStatus {
-  return status;
+function slimStatus(status: SafekeeperTimelineStatus): SafekeeperTimelineStatus {
+  return { ...status, ...lastRecovery(status) };
+}
+
+/** The last recoveries of all timelines show how fast a queue moves. */
+function lastRecovery({ history }: SafekeeperTimelineStatus): SafekeeperTimelineStatus {
+  return history === undefined ? {} : { history: history.slice(0, 1) };
 }
 
 function slimMetadata(metadata: ObjectMetadata): ObjectMetadata {

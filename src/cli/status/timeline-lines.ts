@@ -1,7 +1,5 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { HistoryEntry, RecoveryEntry, ReplicaEntry } from '../../api/timeline-status.ts';
-import { formatLsn } from '../../domain/lsn.ts';
-import { findCondition } from '../../kube/reporting/conditions.ts';
 import { keyOf } from '../../kube/object.ts';
 import { printable } from '../../base/printable.ts';
 import {
@@ -16,14 +14,22 @@ import {
   span,
   widthOf,
 } from '../terminal/line.ts';
-import { adviceLines, isPausedItself } from './advice.ts';
-import { ageOf, formatAge, formatBytes } from '../terminal/quantities.ts';
+import { adviceOf } from './advice.ts';
+import { describeFaults, type TimelineGroup } from './model/groups.ts';
+import {
+  describeHistory,
+  describeState,
+  messagesOf,
+  replicaFacts,
+  replicaMessage,
+  stateStyle,
+} from './model/timeline.ts';
+import { countOf } from './model/words.ts';
 import { describeRecovery, recoveryBar, summarizeProgress } from './recovery-line.ts';
-import { reasonOf, type Severity, severityMark, severityOf, severityStyle } from './severity.ts';
-import { unseenMessage } from './unseen.ts';
+import { type Severity, severityMark, severityOf, severityStyle } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
 import { fullCells, type ReplicaPosition, replicaPositions } from './wal-bars.ts';
-import { factsBehind, wrapBehind } from './wrap.ts';
+import { factsBehind, noteLines, wrapBehind } from './wrap.ts';
 
 const REDUNDANCY_WIDTH = 5;
 const INDENT = ' '.repeat(7);
@@ -40,21 +46,17 @@ export function timelineLines(timeline: SafekeeperTimeline, context: ViewContext
   const severity = severityOf(timeline);
   const status = timeline.status ?? {};
   const head = headLines(timeline, severity, context);
-  const paused = findCondition(status.conditions, 'Paused');
-  // A pause of the cluster is shown with the cluster.
   const isDetailed = context.isDetailed(timeline);
-  const showsPause = paused?.status === 'True' && (isDetailed || isPausedItself(timeline, context.nowMs));
-  if (severity === 'Redundant' && !showsPause && !isDetailed) return head;
+  const messages = messagesOf(timeline, context);
+  if (severity === 'Redundant' && messages.length === 0 && !isDetailed) return head;
   const ids = [`tenant ${timeline.spec.tenantId},`, `timeline ${timeline.spec.timelineId}`];
-  const messages = severity === 'Redundant' ? [] : [status.message ?? unseenMessage(timeline, context.nowMs)];
-  if (showsPause && paused.message !== '') messages.push(paused.message);
   return [
     ...head,
     ...(isDetailed ? factsBehind([plain(INDENT)], ids, ' ', 'dim', context) : []),
     ...messages.flatMap((text) => wrapBehind(INDENT, text, 'plain', context)),
     ...replicaLines(timeline, isDetailed, context),
     ...(isDetailed ? (status.history ?? []).flatMap((entry) => historyLines(entry, context)) : []),
-    ...adviceLines(timeline, INDENT, context),
+    ...noteLines(INDENT, adviceOf(timeline, context), 'red', context),
   ];
 }
 
@@ -65,7 +67,7 @@ export function timelineLine(timeline: SafekeeperTimeline, context: ViewContext)
   const key = keyOf(timeline);
   const recovery = timeline.status?.recovery;
   const progress = recovery === undefined ? '' : summarizeProgress(recovery, context.rateOf(key, recovery));
-  const facts = severity === 'Redundant' ? '' : [reasonText(timeline), progress].join('  ').trimEnd();
+  const facts = severity === 'Redundant' ? '' : [printable(describeState(timeline)), progress].join('  ').trimEnd();
   const room = context.width - INDENT.length - (facts === '' ? 0 : widthOf(facts) + 2);
   const name = context.showNamespace ? key : timeline.metadata.name;
   return [
@@ -85,16 +87,23 @@ function headLines(timeline: SafekeeperTimeline, severity: Severity, context: Vi
   const name = context.showNamespace ? keyOf(timeline) : timeline.metadata.name;
   const start = startOf(timeline, severity, context);
   const room = context.width - INDENT.length;
-  const reason = span(reasonText(timeline), style);
+  const reason = span(printable(describeState(timeline)), style);
   const fits = widthOf(name) + 2 + widthOf(reason.text) <= room;
   if (fits) return [[start, span(name, 'bold'), plain('  '), reason]];
   const [first = [], ...rest] = wrapBehind(INDENT, name, 'bold', context);
   return [[start, ...first.slice(1)], ...rest, [plain(INDENT), reason]];
 }
 
-function reasonText(timeline: SafekeeperTimeline): string {
-  const isPaused = findCondition(timeline.status?.conditions, 'Paused')?.status === 'True';
-  return `${printable(reasonOf(timeline))}${isPaused ? ', paused' : ''}`;
+/** `  9,988 timelines  Queued  safekeeper 2 Lost` */
+export function groupLines(groups: readonly TimelineGroup[]): Line[] {
+  const hasSeveralClusters = groups.some(({ cluster }) => cluster !== groups[0]?.cluster);
+  const countWidth = Math.max(0, ...groups.map(({ count }) => countOf(count, 'timeline ', 'timelines').length));
+  const stateWidth = Math.max(0, ...groups.map(({ example }) => widthOf(describeState(example))));
+  return groups.map(({ count, example, severity, cluster }) => [
+    plain(`  ${padStart(countOf(count, 'timeline ', 'timelines'), countWidth)}  `),
+    span(padEnd(printable(describeState(example)), stateWidth), severityStyle(severity)),
+    plain(`  ${describeFaults(example)}${hasSeveralClusters ? ` in ${cluster}` : ''}`.trimEnd()),
+  ]);
 }
 
 function startOf({ status }: SafekeeperTimeline, severity: Severity, { glyphs }: ViewContext): Span {
@@ -144,42 +153,26 @@ function replicaStart({ safekeeperId, state }: ReplicaEntry, idWidth: number, st
 }
 
 function replicaLine(start: Line, position: ReplicaPosition, isDetailed: boolean, context: ViewContext): Line[] {
-  const { entry, flushLsn, lagBytes } = position;
-  const { glyphs, nowMs } = context;
+  const { entry, lagBytes } = position;
+  const { glyphs } = context;
   const cells = barCells(context);
   const full = fullCells(lagBytes, cells);
   const bar: Line = [
     span(glyphs.full.repeat(full), stateStyle(entry.state)),
     span(glyphs.empty.repeat(cells - full), 'dim'),
   ];
-  const lostFor = ageOf(entry.lostSince, nowMs);
-  const lag = lagBytes === undefined || lagBytes === 0n ? '' : `${glyphs.minus}${formatBytes(Number(lagBytes))}`;
-  const facts = [
-    flushLsn === undefined ? '' : formatLsn(flushLsn),
-    lag,
-    lostFor === undefined ? '' : `lost for ${lostFor}`,
-    isDetailed && entry.term !== undefined ? `term ${entry.term}` : '',
-    isDetailed && entry.commitLsn !== undefined ? `committed ${entry.commitLsn}` : '',
-    isDetailed && entry.observedAt !== undefined ? `as of ${ageOf(entry.observedAt, nowMs)} ago` : '',
-  ].filter((fact) => fact !== '');
-  const lines = behindBar([...start, ...bar], facts, '  ', 'plain', context);
-  // The message of a lost replica would only repeat that it is lost.
-  if (entry.message === undefined || entry.state === 'Lost') return lines;
-  return [...lines, ...wrapBehind(REPLICA_INDENT, entry.message, 'dim', context)];
+  const lines = behindBar([...start, ...bar], replicaFacts(position, isDetailed, context), '  ', 'plain', context);
+  const message = replicaMessage(entry);
+  return message === undefined ? lines : [...lines, ...wrapBehind(REPLICA_INDENT, message, 'dim', context)];
 }
 
 function historyLines(entry: HistoryEntry, context: ViewContext): Line[] {
-  const { recipient, donor, duration, fencing, forced, outcome, startedAt } = entry;
-  const why = entry.message === undefined ? '' : `: ${entry.message}`;
-  const how = `${forced ? 'forced, ' : ''}fenced ${fencing === 'ByTerms' ? 'by terms' : 'by grace'}`;
-  const when = Number.isNaN(Date.parse(startedAt)) ? '' : `, ${formatAge(context.nowMs - Date.parse(startedAt))} ago`;
-  const text = `${outcome} ${recipient} from ${donor} in ${duration}${when}, ${how}${why}`;
-  return wrapBehind(INDENT, text, outcome === 'Failed' ? 'yellow' : 'dim', context);
-}
-
-function stateStyle(state: ReplicaEntry['state']) {
-  if (state === 'Present') return 'green';
-  return state === 'Unreachable' || state === 'Unknown' ? 'yellow' : 'red';
+  return wrapBehind(
+    INDENT,
+    describeHistory(entry, context.nowMs),
+    entry.outcome === 'Failed' ? 'yellow' : 'dim',
+    context,
+  );
 }
 
 function barCells({ width }: ViewContext): number {

@@ -1,6 +1,7 @@
 import { printable } from '../../base/printable.ts';
 import { shellWordsOf } from '../../base/shell.ts';
 import { type Line, lineWidth, plain, type Style, span, wrapWords } from '../terminal/line.ts';
+import type { Advice } from './advice.ts';
 import type { ViewContext } from './view-context.ts';
 
 /** Ends a line of a shell command that goes on. */
@@ -34,4 +35,11 @@ export function factsBehind(
   const indent = [plain(' '.repeat(lineWidth(lead)))];
   const lines = wrapWords(facts, gap, Math.max(1, width - lineWidth(lead)));
   return lines.map((line, index) => [...(index === 0 ? lead : indent), span(line, style)]);
+}
+
+export function noteLines(indent: string, notes: readonly Advice[], style: Style, context: ViewContext): Line[] {
+  return notes.flatMap(({ text, command }) => [
+    ...(text === undefined ? [] : wrapBehind(indent, text, style, context)),
+    ...(command === undefined ? [] : wrapCommand(`${indent}${context.glyphs.todo} `, command, 'cyan', context)),
+  ]);
 }

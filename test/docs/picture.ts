@@ -1,0 +1,11 @@
+// `make picture`: the status page of made-up objects, for the README.
+import { resolve } from 'node:path';
+import { statusPage } from '../../src/cli/status-page/page.ts';
+import { pageContext } from '../../src/cli/status-page/page-data.ts';
+import { dataOf, lostDisk } from '../cli/status-scenes.ts';
+import { runChromium } from '../support/chromium.ts';
+
+const { overview, nowMs } = dataOf(lostDisk(240));
+const path = resolve(import.meta.dirname, '../../docs/status-page.webp');
+const size = ['--window-size=1200,660', '--force-device-scale-factor=1.5'];
+await runChromium(statusPage(overview, pageContext(nowMs)), ...size, `--screenshot=${path}`);
