@@ -67,7 +67,7 @@ model: node_modules/.installed
 simulate: node_modules/.installed
 	@node --max-semi-space-size=64 --import tsx test/simulation/simulate.ts
 
-## mutants: change the recovery rules in small ways, and list what test/domain does not notice (FILE=src/domain/fence.ts for one file; an hour in all)
+## mutants: change src/domain in small ways, and list what test/domain does not notice (FILE=src/domain/fence.ts for one file; hours in all)
 mutants: test-tools
 	@test -d node_modules/@stryker-mutator/vitest-runner || npm install --no-save --no-audit --no-fund --loglevel=error \
 	  @stryker-mutator/core@9.6.1 @stryker-mutator/vitest-runner@9.6.1
@@ -108,4 +108,8 @@ release:
 docs: node_modules/.installed
 	@npx tsx test/docs/write.ts
 
-.PHONY: test-tools image deploy example undeploy docs help demo release test test-real test-node envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
+## picture: render docs/status-page.webp, the README's picture (needs chromium)
+picture: node_modules/.installed
+	@npx tsx test/docs/picture.ts
+
+.PHONY: picture test-tools image deploy example undeploy docs help demo release test test-real test-node envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

@@ -106,7 +106,7 @@ test('computes that need their new list have a row, and the value is behind it',
   expect(details(scene)).toContain('does not change its safekeepers: it is busy');
 });
 
-test('no text of a resource or a search becomes markup', () => {
+test('no text of a resource becomes markup', () => {
   const timelines = [timelineObject(HOSTILE, { ...quorumLostStatus(), message: HOSTILE }, { cluster: HOSTILE })];
   const scene = { cluster: clusterObject(HOSTILE, REDUNDANT), timelines };
   for (const text of [page(scene), details(scene), list(scene, { q: HOSTILE })]) {

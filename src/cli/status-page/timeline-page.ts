@@ -67,7 +67,7 @@ function replicaCard(
   const { recovery } = timeline.status ?? {};
   const isRecipient = recovery?.recipient === entry.safekeeperId;
   const fraction = isRecipient
-    ? (recovery.bytesDone ?? 0) / (recovery.bytesExpected || Number.POSITIVE_INFINITY)
+    ? (recovery.bytesDone ?? 0) / Math.max(1, recovery.bytesExpected ?? Number.POSITIVE_INFINITY)
     : fullCells(lagBytes, BAR_CELLS) / BAR_CELLS;
   return html`<article class="${isRecipient ? 'cyan' : stateStyle(entry.state)}">
     <h3>Safekeeper ${entry.safekeeperId}</h3><strong>${entry.state}</strong>${bar(fraction)}

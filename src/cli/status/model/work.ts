@@ -1,5 +1,5 @@
 import { formatTimestamp } from '../../../base/clock.ts';
-import { DURATION_PATTERN, parseDuration } from '../../../base/duration.ts';
+import { durationMsOf } from '../../../base/duration.ts';
 import { findCondition } from '../../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
 import { progressOf } from '../rates.ts';
@@ -86,9 +86,9 @@ function describeWaits(facts: ClusterFacts, nowMs: number): string[] {
 
 function endsOfWait({ reason, example, lostSinceMs, recoveries }: TimelineGroup, { cluster }: ClusterFacts): number[] {
   if (reason === 'RetryBackoff') return recoveries.map(({ recovery }) => Date.parse(recovery.nextAttemptAt ?? ''));
-  const period = example.spec.recovery?.gracePeriod ?? cluster.spec.recovery?.gracePeriod ?? '';
-  const isKnown = reason === 'GracePeriod' && new RegExp(DURATION_PATTERN).test(period);
-  return isKnown ? [lostSinceMs + parseDuration(period)] : [];
+  // The API server has filled in the default.
+  const period = example.spec.recovery?.gracePeriod ?? cluster.spec.recovery?.gracePeriod;
+  return reason === 'GracePeriod' && period !== undefined ? [lostSinceMs + durationMsOf(period)] : [];
 }
 
 function earliest(timesMs: readonly number[]): number {
