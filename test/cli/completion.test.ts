@@ -3,11 +3,12 @@ import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Argument, Command, Option } from 'commander';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { complete, type GivenNames } from '../../src/cli/completion/candidates.ts';
 import { NameArgument } from '../../src/cli/completion/name-argument.ts';
 import { completionScript, SHELLS } from '../../src/cli/completion/scripts.ts';
 import { ObjectsWorld } from './api-objects.ts';
+import { runHere } from './run-here.ts';
 import {
   clusterObject,
   PULLING,
@@ -16,9 +17,6 @@ import {
   redundantStatus,
   timelineObject,
 } from './status-objects.ts';
-
-// Processes on a busy machine.
-vi.setConfig({ testTimeout: 90_000, hookTimeout: 90_000 });
 
 function program(): Command {
   return new Command('tool')
@@ -153,9 +151,7 @@ describe('completion in shells', () => {
   }
 
   test.each([
-    [['st'], ['status']],
     [['status', '-o', 'w'], ['wide']],
-    [['status', '--output', '=', 'w'], ['wide']],
     [['approve', ''], ['shop-main']],
     [['force-donor', 'sh'], ['shop-gone']],
     [['pause', 'skc/'], ['skc/main']],
@@ -169,8 +165,23 @@ describe('completion in shells', () => {
     [['force-donor', 'skt', ''], ['shop-gone']],
     [['approve', 'skc', ''], []],
     [['status', 'skt,skc', ''], []],
-    [['approve', '--kubeconfig', '/nowhere', ''], []],
     [['completion', 'f'], ['fish']],
+  ])('the program offers for %j', async (words, expected) => {
+    const offers = async () => {
+      const { output } = await runHere(['__complete', ...words], { KUBECONFIG: join(bin, 'kubeconfig') });
+      return output.toString().match(/^[^:\s]+/gm) ?? [];
+    };
+    await expect.poll(offers).toEqual(expected);
+  });
+
+  test.each([
+    [['st'], ['status']],
+    [['status', '--output', '=', 'w'], ['wide']],
+    [
+      ['status', 'skt/shop'],
+      ['skt/shop-gone', 'skt/shop-main'],
+    ],
+    [['approve', '--kubeconfig', '/nowhere', ''], []],
   ])('bash offers for %j', async (words, expected) => {
     // A completion gives up after two seconds: on a busy machine a person presses Tab again.
     const offers = async () => (await bashOffers(...words)).filter((offer) => offer !== '');

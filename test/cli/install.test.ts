@@ -27,7 +27,8 @@ import { expectFence } from '../support/fences.ts';
 import { freePort } from '../support/free-port.ts';
 import { tokenIssuer } from '../support/tokens.ts';
 import { fingerprints, silentLog } from '../transfer/harness.ts';
-import { ended, type Ran, runBuilt, startBuilt } from './run-built.ts';
+import { ended, type Ran, startBuilt } from './run-built.ts';
+import { runHere } from './run-here.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const NAME = `${TENANT}/${TIMELINE}`;
@@ -82,7 +83,7 @@ async function stopPeers(): Promise<void> {
 /** Creates two peers of safekeeper 3, and an archive of one of them. */
 async function lose(snapshot: string): Promise<void> {
   const [first] = [await startPeer(1, snapshot), await startPeer(2, snapshot)];
-  const ran = await runBuilt(['snapshot', NAME, '--from', first.url, '--for', '3', '--to', file]);
+  const ran = await runHere(['snapshot', NAME, '--from', first.url, '--for', '3', '--to', file]);
   expect(ran.code, ran.errors).toBe(0);
 }
 
@@ -91,7 +92,7 @@ function argvWith(...changes: readonly string[]): string[] {
 }
 
 function install(...changes: readonly string[]): Promise<Ran> {
-  return runBuilt(argvWith(...changes));
+  return runHere(argvWith(...changes));
 }
 
 function filesOf(timelineDirectory: string): Map<string, Buffer> {
@@ -214,7 +215,7 @@ describe('safety', () => {
     };
     const change = (control: ControlFile) => ({ ...control, membership });
     const old = await startPeer(1, 'resident_partial', { change });
-    expect((await runBuilt(['snapshot', NAME, '--from', old.url, '--for', '3', '--to', file])).code).toBe(0);
+    expect((await runHere(['snapshot', NAME, '--from', old.url, '--for', '3', '--to', file])).code).toBe(0);
     await stopPeers();
     for (const id of [1, 2]) await startPeer(id, undefined);
     if (members.length === 0) await startPeer(5, 'resident_partial', { change });
@@ -368,7 +369,7 @@ describe('bad input is one clear line', () => {
       expectLine(await install(), 3, /is in use by process \d+/m);
     }
     expectLine(
-      await runBuilt(['install', file, '--data-dir', data, '--id', '3']),
+      await runHere(['install', file, '--data-dir', data, '--id', '3']),
       2,
       /^error: no peers: name the other safekeepers/m,
     );

@@ -18,7 +18,7 @@ import { expectFence } from '../support/fences.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import { seededRandom } from '../support/seeded-random.ts';
 import { generateWal, randomRecords, SYSTEM_ID } from '../support/wal-generator.ts';
-import { runBuilt } from './run-built.ts';
+import { runHere } from './run-here.ts';
 
 const TIMELINE = `a${'7'.padStart(31, '0')}`;
 const NAME = `${TENANT}/${TIMELINE}`;
@@ -49,7 +49,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 async function snapshot(...more: string[]) {
   const from = `file://${join(directory, 'remote')}`;
-  const ran = await runBuilt(['snapshot', NAME, '--from', from, '--for', '3', '--to', file, ...more]);
+  const ran = await runHere(['snapshot', NAME, '--from', from, '--for', '3', '--to', file, ...more]);
   const last = ran.errors.trimEnd().split('\n').at(-1) ?? '';
   return { ...ran, said: last.startsWith('{') ? (JSON.parse(last) as Record<string, unknown>) : {} };
 }
@@ -88,7 +88,7 @@ test('a timeline that every safekeeper has lost comes back from what they had up
   const data = join(directory, 'data');
   mkdirSync(data);
   const install = (peer: string, ...more: string[]) =>
-    runBuilt(['install', file, '--data-dir', data, '--id', '3', '--peer', first.url, '--peer', peer, ...more]);
+    runHere(['install', file, '--data-dir', data, '--id', '3', '--peer', first.url, '--peer', peer, ...more]);
 
   const refused = await install(second.url);
   expect([refused.code, readdirSync(data)], refused.errors).toEqual([3, expect.not.arrayContaining([TENANT])]);
@@ -120,7 +120,7 @@ test('with a replica left, --all-lost accepts no older archive', async () => {
   const data = join(directory, 'data');
   mkdirSync(data);
   const peers = ['--peer', first.url, '--peer', second.url];
-  const { code, errors } = await runBuilt(['install', file, '--data-dir', data, '--id', '3', ...peers, '--all-lost']);
+  const { code, errors } = await runHere(['install', file, '--data-dir', data, '--id', '3', ...peers, '--all-lost']);
   expect(code, errors).toBe(3);
   expect(errors).toContain('too old');
 });

@@ -25,6 +25,7 @@ import { REFUSING_URL } from '../support/refusing-url.ts';
 import { fingerprints, silentLog } from '../transfer/harness.ts';
 import { tokenIssuer } from '../support/tokens.ts';
 import { ended, runBuilt, startBuilt } from './run-built.ts';
+import { runHere } from './run-here.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const NAME = `${TENANT}/${TIMELINE}`;
@@ -64,16 +65,7 @@ async function expectWhole(archive: Buffer, from: string): Promise<void> {
 describe('a timeline becomes a file', () => {
   test('from an agent, and the file is what the wire had', async () => {
     await using agent = await startTestAgent({ prepare: async (data) => void (await place(data)) });
-    const { code, output, errors } = await runBuilt([
-      'snapshot',
-      NAME,
-      '--from',
-      agent.url,
-      '--for',
-      '4',
-      '--to',
-      file,
-    ]);
+    const { code, output, errors } = await runHere(['snapshot', NAME, '--from', agent.url, '--for', '4', '--to', file]);
     expect({ code, output: output.length }, errors).toEqual({ code: 0, output: 0 });
     expect(JSON.parse(errors)).toMatchObject({
       msg: 'snapshot written',
@@ -90,7 +82,7 @@ describe('a timeline becomes a file', () => {
 
   test('from the data directory of a safekeeper that is not running', async () => {
     const data = await placeOffline();
-    const { code, errors } = await runBuilt(['snapshot', NAME, '--from', data, '--for', '4', '--to', file]);
+    const { code, errors } = await runHere(['snapshot', NAME, '--from', data, '--for', '4', '--to', file]);
     expect(code, errors).toBe(0);
     await expectWhole(readFileSync(file), data);
   });
@@ -99,9 +91,9 @@ describe('a timeline becomes a file', () => {
     const data = await placeOffline();
     rmSync(join(data, 'safekeeper.id'));
     const argv = ['snapshot', NAME, '--from', data, '--for', '4', '--to', file];
-    const asked = await runBuilt(argv);
+    const asked = await runHere(argv);
     expect(asked).toMatchObject({ code: 2, errors: expect.stringContaining("give the safekeeper's id with --id") });
-    const { code, errors } = await runBuilt([...argv, '--id', '1']);
+    const { code, errors } = await runHere([...argv, '--id', '1']);
     expect(code, errors).toBe(0);
     await expectWhole(readFileSync(file), data);
   });
@@ -117,10 +109,10 @@ describe('a timeline becomes a file', () => {
     const data = await placeOffline();
     writeFileSync(file, 'before');
     const argv = ['snapshot', NAME, '--from', data, '--for', '4', '--to', file];
-    const refused = await runBuilt(argv);
+    const refused = await runHere(argv);
     expect(refused).toMatchObject({ code: 1, errors: expect.stringContaining('only replaced with --force') as string });
     expect(readFileSync(file, 'utf8')).toBe('before');
-    expect((await runBuilt([...argv, '--force'])).code).toBe(0);
+    expect((await runHere([...argv, '--force'])).code).toBe(0);
     await expectWhole(readFileSync(file), data);
   });
 });
@@ -142,7 +134,7 @@ describe('what was uploaded', () => {
 
   test('stays its own for the same safekeeper on another disk', async () => {
     const data = await placeUploaded();
-    const { code, errors } = await runBuilt(['snapshot', NAME, '--from', data, '--for', '1', '--to', file]);
+    const { code, errors } = await runHere(['snapshot', NAME, '--from', data, '--for', '1', '--to', file]);
     expect(code, errors).toBe(0);
     const sent = (await readTar(readFileSync(file))).get('safekeeper.control');
     expect(sent?.equals(readFileSync(join(data, TENANT, TIMELINE, 'safekeeper.control')))).toBe(true);
@@ -150,7 +142,7 @@ describe('what was uploaded', () => {
 
   test('is uploaded again by another safekeeper when its remote storage is not given', async () => {
     const data = await placeUploaded();
-    const { code, errors } = await runBuilt(['snapshot', NAME, '--from', data, '--for', '4', '--to', file]);
+    const { code, errors } = await runHere(['snapshot', NAME, '--from', data, '--for', '4', '--to', file]);
     expect(code, errors).toBe(0);
     const sent = (await readTar(readFileSync(file))).get('safekeeper.control')!;
     expect(decodeControlFile(sent).partialBackup).toEqual([]);
@@ -160,7 +152,7 @@ describe('what was uploaded', () => {
 test('a file without WAL says so, and so does its installation: only remote storage has it', async () => {
   const data = mkdtempSync(join(directory, 'data-'));
   await placeTimeline(data, { snapshot: 'offloaded', timelineId: TIMELINE });
-  const made = await runBuilt(['snapshot', NAME, '--from', data, '--id', '4', '--for', '4', '--to', file]);
+  const made = await runHere(['snapshot', NAME, '--from', data, '--id', '4', '--for', '4', '--to', file]);
   expect(made.code, made.errors).toBe(0);
   const object = `${NAME}/000000010000000000000048_1_0000000004800030_0000000004800030_sk4.partial`;
   const { segments, warning } = JSON.parse(made.errors) as { segments: number; warning: string };
@@ -173,7 +165,7 @@ test('a file without WAL says so, and so does its installation: only remote stor
   const peers = ['--peer', first.url, '--peer', second.url];
   const install = (...more: string[]) => {
     const empty = mkdtempSync(join(directory, 'new-'));
-    return runBuilt(['install', file, '--data-dir', empty, '--id', '4', ...peers, '--members', '1,2,4', ...more]);
+    return runHere(['install', file, '--data-dir', empty, '--id', '4', ...peers, '--members', '1,2,4', ...more]);
   };
   const installed = await install('--all-lost');
   expect(installed.code, installed.errors).toBe(0);
@@ -256,8 +248,8 @@ describe('a snapshot that does not come whole', () => {
 });
 
 describe('bad input is one clear line', () => {
-  const expectLine = async (argv: readonly string[], code: number, line: RegExp, environment = {}) => {
-    const ran = await runBuilt(['snapshot', ...argv], environment);
+  const expectLine = async (argv: readonly string[], code: number, line: RegExp, environment = {}, run = runHere) => {
+    const ran = await run(['snapshot', ...argv], environment);
     expect(ran.errors).toMatch(line);
     expect(ran.code).toBe(code);
     expect(ran.output).toHaveLength(0);
@@ -275,7 +267,7 @@ describe('bad input is one clear line', () => {
   test('a directory in use', async () => {
     const data = await placeOffline();
     await using _lock = await acquirePidLock(data);
-    await expectLine([NAME, '--from', data, '--for', '4', '--to', file], 3, /is in use by process \d+/);
+    await expectLine([NAME, '--from', data, '--for', '4', '--to', file], 3, /is in use by process \d+/, {}, runBuilt);
   });
 
   test('a safekeeper that does not answer, or is the recipient itself', async () => {

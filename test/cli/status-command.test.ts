@@ -2,9 +2,11 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { runKubectlPlugin, runProgram } from '../../src/cli/program.ts';
 import { ObjectsWorld } from './api-objects.ts';
+import { runHere } from './run-here.ts';
 import {
   clusterObject,
   PULLING,
@@ -20,9 +22,6 @@ const DIST = resolve(import.meta.dirname, '../../dist');
 let world: ObjectsWorld;
 let directory: string;
 const running = new Set<ChildProcess>();
-
-// Processes on a busy machine.
-vi.setConfig({ testTimeout: 90_000, hookTimeout: 90_000 });
 
 beforeAll(async () => {
   world = await ObjectsWorld.open();
@@ -43,8 +42,16 @@ afterAll(async () => {
 /** Text to type when the given text appears on the terminal. */
 type Reply = readonly [shown: string, typed: string];
 
-/** Runs a shell command line in which $S and $K are the two programs. */
-async function run(line: string, environment: Record<string, string> = {}, replies: readonly Reply[] = []) {
+/** Runs a command line in which $S and $K are the two programs: in this process, unless it needs a shell. */
+async function run(line: string, environment: Record<string, string> = {}) {
+  if (!/^\$[SK][\w /=-]*$/.test(line)) return await runInShell(line, environment);
+  const [name, ...argv] = line.trim().split(' ');
+  const env = { KUBECONFIG: join(directory, 'kubeconfig'), ...environment };
+  const { code, output, errors } = await runHere(argv, env, name === '$S' ? runProgram : runKubectlPlugin);
+  return { code, stdout: output.toString(), stderr: errors };
+}
+
+async function runInShell(line: string, environment: Record<string, string> = {}, replies: readonly Reply[] = []) {
   const programs = {
     S: `${process.execPath} ${join(DIST, 'safekeeper-operator.js')}`,
     K: `${process.execPath} ${join(DIST, 'kubectl-safekeepers.js')}`,
@@ -81,7 +88,7 @@ const testOnTerminal = test.skipIf(!hasTerminals);
 
 /** The same on a terminal of 80 columns. */
 function runOnTerminal(line: string, environment?: Record<string, string>, replies: readonly Reply[] = [['', '']]) {
-  return run(`script -qec "stty cols 80 rows 24; ${line}" /dev/null`, environment, replies);
+  return runInShell(`script -qec "stty cols 80 rows 24; ${line}" /dev/null`, environment, replies);
 }
 
 describe('the exit code', () => {
@@ -149,8 +156,9 @@ test('is 1 for clusters without an operator, whatever is requested', async () =>
   const lease = { namespace: left.namespace, name: 'safekeeper-operator' };
   await left.put({ ...cluster, status: { ...cluster.status, lease } });
   await left.put(timelineObject('safe', redundantStatus()));
-  for (const line of ['$K', '$K skt/safe', '$K skt -o json']) {
-    const seen = await run(line, { KUBECONFIG });
+  // Each waits seconds for a renewal of the lease, so they are processes that wait together.
+  const runs = ['$K', '$K skt/safe', '$K skt -o json'].map((line) => runInShell(line, { KUBECONFIG }));
+  for (const seen of await Promise.all(runs)) {
     expect(seen.stdout + seen.stderr).toContain(`No operator manages cluster ${left.namespace}/main: `);
     expect(seen).toMatchObject({ code: 1, stdout: expect.stringContaining('safe') as unknown });
   }
@@ -230,7 +238,7 @@ describe('with more objects than are shown', () => {
 
 testOnTerminal('only terminals get colours, and none with NO_COLOR', async () => {
   const [piped, shown, plain] = [
-    await run('$K'),
+    await runInShell('$K'),
     await runOnTerminal('$K'),
     await runOnTerminal('$K', { NO_COLOR: '1' }),
   ];
