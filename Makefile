@@ -49,7 +49,7 @@ test: test-tools build
 
 ## test-real: what concerns the Kubernetes API, against a real kube-apiserver and etcd (needs micromamba, or KUBEBUILDER_ASSETS)
 test-real: test-tools build envtest
-	@npx vitest run --config vitest.real.config.ts $(FILE) $(VITEST_ARGS)
+	@npx vitest run --config test/vitest.real.config.ts $(FILE) $(VITEST_ARGS)
 
 ## envtest: install the real kube-apiserver and etcd from conda-forge once, outside of this directory
 envtest: node_modules/.installed
@@ -57,7 +57,7 @@ envtest: node_modules/.installed
 
 ## test-node: install, break things and heal on a real Kubernetes node (root on Debian; docs/contributing.md)
 test-node: test-tools build
-	@test/node/machine during npx vitest run --config vitest.node.config.ts $(VITEST_ARGS)
+	@test/node/machine during npx vitest run --config test/vitest.node.config.ts $(VITEST_ARGS)
 
 ## model: explore the recovery rules' state space in depth (minutes, gigabytes; ARGS="one loss" chooses rows by name)
 model: node_modules/.installed
@@ -71,7 +71,7 @@ simulate: node_modules/.installed
 mutants: test-tools
 	@test -d node_modules/@stryker-mutator/vitest-runner || npm install --no-save --no-audit --no-fund --loglevel=error \
 	  @stryker-mutator/core@9.6.1 @stryker-mutator/vitest-runner@9.6.1
-	@npx stryker run $(if $(FILE),--mutate "$(FILE)")
+	@npx stryker run test/stryker.config.json $(if $(FILE),--mutate "$(FILE)")
 
 ## check: formatting and lint everywhere, types in src
 check: test-tools

@@ -34,7 +34,7 @@ export default defineConfig({
       },
       { extends: true, test: { ...PROJECT, name: 'isolated', include: isolated } },
     ],
-    // vitest.real.config.ts has those.
+    // test/vitest.real.config.ts has those.
     exclude: ['test/**/*.real.test.ts'],
     // What is printed depends on it, and a bare machine has none.
     env: { LC_ALL: 'C.UTF-8' },

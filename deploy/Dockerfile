@@ -4,7 +4,7 @@ FROM docker.io/library/node:24-bookworm-slim AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
-COPY tsconfig.json esbuild.config.mjs LICENSE ./
+COPY tsconfig.json LICENSE ./
 COPY scripts ./scripts
 COPY src ./src
 RUN npm run build

@@ -3,6 +3,8 @@ import { builtinModules } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { describe, expect, test } from 'vitest';
 
+const EMBEDDED_API = 'cli/demo/dev-cluster';
+
 // The layers: which folders and packages each folder may import. Change this table only together with
 // docs/architecture.md. `src/cli` wires everything, so it may import anything.
 const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
@@ -49,7 +51,8 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
     folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'transfer'],
     packages: [],
   },
-  'dev-cluster': { folders: ['base', 'http', 'api'], packages: ['@marcbachmann/cel-js', 'fast-json-patch', 'yaml'] },
+  'dev-cluster': { folders: [EMBEDDED_API], packages: [] },
+  [EMBEDDED_API]: { folders: ['base', 'http', 'api'], packages: ['@marcbachmann/cel-js', 'fast-json-patch', 'yaml'] },
 };
 
 /** The rooms of the folders that have some: which rooms of the same folder each may import. */
@@ -95,11 +98,15 @@ interface Import {
   specifier: string;
 }
 
+function layerOf(path: string): string {
+  return path.startsWith(EMBEDDED_API) ? EMBEDDED_API : (path.split(sep)[0] ?? '');
+}
+
 function imports(): Import[] {
   const files = readdirSync(SRC, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));
   return files.flatMap((file) => {
     const text = readFileSync(join(SRC, file), 'utf8');
-    const folder = file.split(sep)[0] ?? '';
+    const folder = layerOf(file);
     return [...text.matchAll(IMPORT)].map((match) => ({
       file,
       folder,
@@ -112,9 +119,9 @@ function violation({ file, folder, specifier }: Import): string | undefined {
   const layer = LAYERS[folder];
   if (layer === undefined) return folder === 'cli' ? undefined : `${file}: folder ${folder} is not in the table`;
   // Every folder may know the program's version.
-  if (specifier === '../../package.json') return undefined;
+  if (specifier.endsWith('../package.json')) return undefined;
   if (specifier.startsWith('.')) {
-    const target = relative(SRC, resolve(SRC, dirname(file), specifier)).split(sep)[0] ?? '';
+    const target = layerOf(relative(SRC, resolve(SRC, dirname(file), specifier)));
     return target === folder || layer.folders.includes(target) ? undefined : `${file} imports ${target}`;
   }
   const name = specifier.replace(/^node:/, '');
@@ -188,6 +195,11 @@ describe('architecture', () => {
         .map(roomViolation)
         .filter((line) => line !== undefined),
     ).toEqual([]);
+  });
+
+  test('no command but the demo uses the embedded Kubernetes API', () => {
+    const users = imports().filter(({ folder, specifier }) => folder === 'cli' && specifier.includes('dev-cluster/'));
+    expect(users.map(({ file }) => file)).toEqual(['cli/demo/stage.ts']);
   });
 
   test('no files import each other', () => {

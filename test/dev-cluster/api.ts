@@ -4,7 +4,7 @@ import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { createLogger } from '../../src/base/log.ts';
-import { type DevCluster, startDevCluster } from '../../src/dev-cluster/dev-cluster.ts';
+import { type DevCluster, startDevCluster } from '../../src/cli/demo/dev-cluster/dev-cluster.ts';
 import { type ApiServer, openApi } from '../api-server/api-server.ts';
 import { installDefinition } from '../api-server/definitions.ts';
 

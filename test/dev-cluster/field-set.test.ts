@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { mergeApplied, removeFields } from '../../src/dev-cluster/objects/apply-merge.ts';
+import { mergeApplied, removeFields } from '../../src/cli/demo/dev-cluster/objects/apply-merge.ts';
 import {
   compareFields,
   difference,
@@ -12,8 +12,8 @@ import {
   parseFieldsV1,
   pathsOf,
   union,
-} from '../../src/dev-cluster/objects/field-set.ts';
-import { ANYTHING, type Schema } from '../../src/dev-cluster/schema/structural.ts';
+} from '../../src/cli/demo/dev-cluster/objects/field-set.ts';
+import { ANYTHING, type Schema } from '../../src/cli/demo/dev-cluster/schema/structural.ts';
 
 const schema: Schema = {
   type: 'object',

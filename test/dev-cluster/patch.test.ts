@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { applyJsonPatch } from '../../src/dev-cluster/objects/json-patch.ts';
-import { applyMergePatch, applyStrategicMergePatch } from '../../src/dev-cluster/objects/merge-patch.ts';
-import type { Schema } from '../../src/dev-cluster/schema/structural.ts';
+import { applyJsonPatch } from '../../src/cli/demo/dev-cluster/objects/json-patch.ts';
+import { applyMergePatch, applyStrategicMergePatch } from '../../src/cli/demo/dev-cluster/objects/merge-patch.ts';
+import type { Schema } from '../../src/cli/demo/dev-cluster/schema/structural.ts';
 import { configMap, startApi, startWithWidgets, WIDGETS, widget } from './api.ts';
 
 describe('JSON patch', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { decodeProtobuf } from '../../src/dev-cluster/requests/protobuf.ts';
+import { decodeProtobuf } from '../../src/cli/demo/dev-cluster/requests/protobuf.ts';
 import { startApi } from './api.ts';
 
 // The body of `kubectl create configmap cm1 --from-literal=a=b`, kubectl 1.32.

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { KubeObject } from '../../src/dev-cluster/object.ts';
-import { parseFieldSelector, parseLabelSelector } from '../../src/dev-cluster/watching/selectors.ts';
+import type { KubeObject } from '../../src/cli/demo/dev-cluster/object.ts';
+import { parseFieldSelector, parseLabelSelector } from '../../src/cli/demo/dev-cluster/watching/selectors.ts';
 import { items, startWithWidgets, WIDGETS, widget } from './api.ts';
 
 const object: KubeObject = {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { compileJsonPath } from '../../src/dev-cluster/schema/json-path.ts';
-import { formatAge } from '../../src/dev-cluster/schema/table.ts';
+import { compileJsonPath } from '../../src/cli/demo/dev-cluster/schema/json-path.ts';
+import { formatAge } from '../../src/cli/demo/dev-cluster/schema/table.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { items, startEmbeddedWithWidgets, TENANT, WIDGETS, widget } from './api.ts';
 

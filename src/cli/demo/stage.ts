@@ -6,7 +6,7 @@ import { assert } from '../../base/assert.ts';
 import { systemClock } from '../../base/clock.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { Failure } from '../../base/failure.ts';
-import { startDevCluster } from '../../dev-cluster/dev-cluster.ts';
+import { startDevCluster } from './dev-cluster/dev-cluster.ts';
 import { toSafekeeperId } from '../../api/fields.ts';
 import { HttpClient } from '../../http/client.ts';
 import { fixedAccess } from '../../kube/access/kube-access.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { compileRules } from '../../../src/dev-cluster/schema/cel.ts';
-import type { Schema, ValidationRule } from '../../../src/dev-cluster/schema/structural.ts';
+import { compileRules } from '../../../src/cli/demo/dev-cluster/schema/cel.ts';
+import type { Schema, ValidationRule } from '../../../src/cli/demo/dev-cluster/schema/structural.ts';
 
 const item: Schema = { type: 'object', properties: { id: { type: 'string' }, size: { type: 'integer' } } };
 const schema: Schema = {

@@ -1,4 +1,4 @@
-import { type Clock, formatTimestamp } from '../../base/clock.ts';
+import { type Clock, formatTimestamp } from '../../../../base/clock.ts';
 import type { KubeObject, OwnerReference } from '../object.ts';
 import type { Objects } from './objects.ts';
 import { apiVersionOf, type ResourceType, type ResourceTypes } from '../schema/resource-type.ts';

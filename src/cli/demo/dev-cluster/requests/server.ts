@@ -1,8 +1,8 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
-import { describeError, Failure } from '../../base/failure.ts';
-import { limits } from '../../base/limits.ts';
-import type { Logger } from '../../base/log.ts';
-import { readRequestBytes } from '../../http/server.ts';
+import { describeError, Failure } from '../../../../base/failure.ts';
+import { limits } from '../../../../base/limits.ts';
+import type { Logger } from '../../../../base/log.ts';
+import { readRequestBytes } from '../../../../http/server.ts';
 import type { Answer } from './answer.ts';
 import type { Handlers } from './handlers.ts';
 import type { metaRoutes } from './meta-routes.ts';

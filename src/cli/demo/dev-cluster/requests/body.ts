@@ -1,6 +1,6 @@
 import { parseDocument } from 'yaml';
-import { describeError } from '../../base/failure.ts';
-import { parseJson } from '../../base/json.ts';
+import { describeError } from '../../../../base/failure.ts';
+import { parseJson } from '../../../../base/json.ts';
 import { decodeProtobuf, PROTOBUF } from './protobuf.ts';
 import { badRequest, unsupportedMediaType } from '../status-error.ts';
 

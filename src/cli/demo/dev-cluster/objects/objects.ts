@@ -1,4 +1,4 @@
-import { limits } from '../../base/limits.ts';
+import { limits } from '../../../../base/limits.ts';
 import type { KubeObject } from '../object.ts';
 import type { ResourceType } from '../schema/resource-type.ts';
 import { forbidden, notFound } from '../status-error.ts';

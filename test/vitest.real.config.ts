@@ -1,5 +1,5 @@
 import { defineConfig } from 'vitest/config';
-import { COMMON } from './vitest.config.ts';
+import { COMMON } from '../vitest.config.ts';
 
 /** `make test-real`: what runs against both forms of the API server, and what makes sense on a real one alone. */
 export default defineConfig({

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.ts';
-import { limits } from '../../base/limits.ts';
+import type { Clock } from '../../../../base/clock.ts';
+import { limits } from '../../../../base/limits.ts';
 import { wholeNumber, selectorOf } from './list.ts';
 import type { Fields, KubeObject } from '../object.ts';
 import { inViewOf, type Objects } from '../objects/objects.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.ts';
-import { formatTimestamp } from '../../base/clock.ts';
+import type { Clock } from '../../../../base/clock.ts';
+import { formatTimestamp } from '../../../../base/clock.ts';
 import { acceptInput, admit, type FieldValidation } from './admission.ts';
 import type { DecodedBody } from '../requests/body.ts';
 import type { Deletions } from './delete.ts';

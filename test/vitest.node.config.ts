@@ -1,6 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import type { Reporter } from 'vitest/node';
-import { COMMON } from './vitest.config.ts';
+import { COMMON } from '../vitest.config.ts';
 
 const steps: Reporter = {
   onTestCaseResult(step) {

@@ -1,4 +1,4 @@
-import { Failure } from '../base/failure.ts';
+import { Failure } from '../../../base/failure.ts';
 import type { Fields } from './object.ts';
 
 /** An entry of `details.causes` of a Status. `message` starts with the kind of the error, like `Required value`. */

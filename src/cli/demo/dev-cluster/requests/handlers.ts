@@ -1,4 +1,4 @@
-import { type Clock } from '../../base/clock.ts';
+import { type Clock } from '../../../../base/clock.ts';
 import { type Answer, renderList, renderObject } from './answer.ts';
 import { decodeJson, decodeObjectBody, decodeYaml, mediaTypeOf } from './body.ts';
 import type { Deletions } from '../objects/delete.ts';

@@ -1,4 +1,4 @@
-import { assertNever } from '../../base/assert.ts';
+import { assertNever } from '../../../../base/assert.ts';
 import { type Fields, textOf } from '../object.ts';
 import { badRequest, unsupportedMediaType } from '../status-error.ts';
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { NATIVE, thirdPartyFiles } from './scripts/third-party.mjs';
+import { NATIVE, thirdPartyFiles } from './third-party.mjs';
 
 // `npm pack` in a fresh clone: npm builds without having installed anything.
 if (!existsSync('node_modules/esbuild')) {
@@ -88,4 +88,4 @@ for (let triesLeft = 3; triesLeft > 0; triesLeft--) {
 }
 
 // Only what is published needs them.
-if (process.argv.includes('--types')) await import('./scripts/types.mjs');
+if (process.argv.includes('--types')) await import('./types.mjs');

@@ -1,4 +1,4 @@
-import { assertNever } from '../../base/assert.ts';
+import { assertNever } from '../../../../base/assert.ts';
 import type { Fields, KubeObject } from '../object.ts';
 import { apiVersionOf, type ResourceType } from '../schema/resource-type.ts';
 import type { Representation } from './negotiation.ts';

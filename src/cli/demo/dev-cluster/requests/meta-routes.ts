@@ -1,4 +1,4 @@
-import { Router } from '../../http/router.ts';
+import { Router } from '../../../../http/router.ts';
 import type { Answer } from './answer.ts';
 import { aggregatedDiscovery, coreVersions, groupDocument, groupList, resourceList, VERSION } from './discovery.ts';
 import { wantsAggregatedDiscovery } from './negotiation.ts';

@@ -1,5 +1,5 @@
-import { assert } from '../../base/assert.ts';
-import { limits } from '../../base/limits.ts';
+import { assert } from '../../../../base/assert.ts';
+import { limits } from '../../../../base/limits.ts';
 import type { KubeObject } from '../object.ts';
 import { expired } from '../status-error.ts';
 
