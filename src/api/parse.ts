@@ -14,28 +14,31 @@ export interface SpecProblem {
   readonly message: string;
 }
 
-/** Parses the spec of a SafekeeperCluster, with defaults and with durations in milliseconds. */
-export function parseClusterSpec(object: unknown): Result<ClusterSpec, SpecProblem> {
-  return parsePart(object, 'spec', clusterSpecSchema);
-}
+type Parser<Part> = (object: unknown) => Result<Part, SpecProblem>;
 
-/** By the object's own spec, which nothing changes: caches and indexes ask for each spec several times. */
-const timelineSpecs = new WeakMap<object, Result<TimelineSpec, SpecProblem>>();
+/** Parses the spec of a SafekeeperCluster, with defaults and with durations in milliseconds. */
+export const parseClusterSpec: Parser<ClusterSpec> = specParser(clusterSpecSchema);
 
 /** Parses the spec of a SafekeeperTimeline, with defaults and with durations in milliseconds. */
-export function parseTimelineSpec(object: unknown): Result<TimelineSpec, SpecProblem> {
-  const spec = (object as { readonly spec?: unknown } | undefined)?.spec;
-  if (typeof spec !== 'object' || spec === null) return parsePart(object, 'spec', timelineSpecSchema);
-  const known = timelineSpecs.get(spec);
-  if (known !== undefined) return known;
-  const parsed = parsePart(object, 'spec', timelineSpecSchema);
-  timelineSpecs.set(spec, parsed);
-  return parsed;
-}
+export const parseTimelineSpec: Parser<TimelineSpec> = specParser(timelineSpecSchema);
+
+const statusOrEmptySchema = timelineStatusSchema.prefault({});
 
 /** Parses the status of a SafekeeperTimeline; a missing one is empty. */
 export function parseTimelineStatus(object: unknown): Result<SafekeeperTimelineStatus, SpecProblem> {
-  return parsePart(object, 'status', timelineStatusSchema.prefault({}));
+  return parsePart(object, 'status', statusOrEmptySchema);
+}
+
+/** Caches by the object's own spec, which nothing changes: indexes and reconciles ask for each spec many times. */
+function specParser<Spec extends z.ZodType>(schema: Spec): Parser<z.output<Spec>> {
+  const cache = new WeakMap<object, Result<z.output<Spec>, SpecProblem>>();
+  return (object) => {
+    const spec = (object as { readonly spec?: unknown } | undefined)?.spec;
+    if (typeof spec !== 'object' || spec === null) return parsePart(object, 'spec', schema);
+    const parsed = cache.get(spec) ?? parsePart(object, 'spec', schema);
+    cache.set(spec, parsed);
+    return parsed;
+  };
 }
 
 function parsePart<Part extends z.ZodType>(

@@ -57,6 +57,7 @@ export function parsePlacement(text: string): Placement {
 
 /** The tenant's id has a suffix when the tenant is sharded, and everything else is the pageserver's. */
 const timelineInfosField = listField(z.object({ timeline_id: timelineIdField }));
+const withOffloadedSchema = z.object({ timelines: timelineInfosField, offloaded: timelineInfosField });
 
 /**
  * Parses `GET /v1/tenant/T/timeline_and_offloaded`, or `GET /v1/tenant/T/timeline`, which lacks the offloaded ones.
@@ -65,9 +66,7 @@ const timelineInfosField = listField(z.object({ timeline_id: timelineIdField }))
 export function parseTenantTimelines(text: string, hasOffloaded: boolean): ReadonlySet<TimelineId> {
   const what = "tenant's timelines";
   const infos = hasOffloaded
-    ? Object.values(
-        parseAnswer(z.object({ timelines: timelineInfosField, offloaded: timelineInfosField }), what, text),
-      ).flat()
+    ? Object.values(parseAnswer(withOffloadedSchema, what, text)).flat()
     : parseAnswer(timelineInfosField, what, text);
   return new Set(infos.map((info) => info.timeline_id));
 }

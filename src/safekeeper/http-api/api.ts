@@ -131,8 +131,10 @@ export interface NodeStatus {
   readonly id: SafekeeperId;
 }
 
+const nodeStatusSchema = z.object({ id: safekeeperIdField });
+
 export function parseNodeStatus(text: string): NodeStatus {
-  return parseAnswer(z.object({ id: safekeeperIdField }), 'node status', text);
+  return parseAnswer(nodeStatusSchema, 'node status', text);
 }
 
 /** `POST …/term_bump`. */

@@ -26,6 +26,8 @@ export type WalDigest =
 const UNREADABLE =
   /WAL segment is not found|timeline is offloaded, can't get a guard|Failed to open WAL segment download stream|early eof|Input\/output error \(os error 5\)/;
 
+const digestSchema = z.object({ sha256: z.string() });
+
 export function walDigestQuery({ from, until }: WalRange): string {
   return `from_lsn=${formatLsn(from)}&until_lsn=${formatLsn(until)}`;
 }
@@ -36,7 +38,7 @@ export function walDigestQuery({ from, until }: WalRange): string {
  */
 export function parseWalDigest(response: HttpResponse): WalDigest | undefined {
   if (response.status === 200) {
-    const { sha256 } = parseAnswer(z.object({ sha256: z.string() }), 'digest', response.text);
+    const { sha256 } = parseAnswer(digestSchema, 'digest', response.text);
     return { kind: 'Read', sha256 };
   }
   const message = parseErrorMessage(response.text);
