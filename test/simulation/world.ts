@@ -126,6 +126,7 @@ export class World {
 
   /** Loses the disk of a safekeeper that has `restore` as its init container. */
   wipeAndRestore(safekeeper: Safekeeper): void {
+    safekeeper.stop();
     safekeeper.disk = new Map();
     this.restoring.add(safekeeper);
     this.restart(safekeeper);

@@ -10,9 +10,8 @@ export function isAbsent({ neon }: World, timeline: Timeline, id: number): boole
 
 /** The replica is there, but has lost WAL, a vote or its control file. */
 export function hasGoneBack(world: World, timeline: Timeline, id: number): boolean {
-  const replica = world.neon.safekeeper(id).disk.get(timeline);
-  if (replica === undefined) return false;
-  return !world.isIntact(timeline, id) || replica.term < timeline.promiseOf(id).term;
+  if (isAbsent(world, timeline, id)) return false;
+  return !world.isIntact(timeline, id) || world.neon.safekeeper(id).isRolledBack(timeline);
 }
 
 /** Members that respond, and have all that they have ever promised. */

@@ -1,5 +1,5 @@
 import type { Server } from '../machine/network.ts';
-import { EMPTY_LOG, type Log } from './log.ts';
+import { compareLogs, EMPTY_LOG, type Log } from './log.ts';
 import { type Membership, NO_MEMBERSHIP } from './membership.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -49,6 +49,8 @@ export class Safekeeper {
   initContainer: { readonly serve: Server; kill(): void } | undefined;
   /** Who cannot reach it. Without `Http` computes still write to it. */
   partition: 'None' | 'Http' | 'All' = 'None';
+  /** How far each replica had got at any stop, whichever disk has come since. */
+  private readonly furthest: Disk = new Map();
   private lastStartS = 0;
 
   constructor(id: number) {
@@ -67,6 +69,8 @@ export class Safekeeper {
   }
 
   stop(): void {
+    for (const [timeline, replica] of this.disk)
+      if (!this.isRolledBack(timeline)) this.furthest.set(timeline, { ...replica });
     this.initContainer?.kill();
     this.initContainer = undefined;
     this.process = undefined;
@@ -78,13 +82,28 @@ export class Safekeeper {
     return replica?.isCorrupt ? undefined : replica;
   }
 
+  isRolledBack(timeline: Timeline): boolean {
+    const [now, once] = [this.disk.get(timeline), this.furthest.get(timeline)];
+    if (now === undefined || once === undefined) return false;
+    const isShorter = now.term === once.term && compareLogs(now.log, once.log) < 0;
+    return isShorter || now.term < once.term || now.membership.generation < once.membership.generation;
+  }
+
   hasTombstone(timeline: Timeline, generation = 0): boolean {
     return (this.process?.tombstones.get(timeline) ?? -1) >= generation;
   }
 
   install(timeline: Timeline, replica: Replica): void {
     this.process?.tombstones.delete(timeline);
+    this.furthest.delete(timeline);
     this.disk.set(timeline, replica);
+  }
+
+  /** Stops, and no longer has the directory. Returns whether it had one. */
+  lose(timeline: Timeline): boolean {
+    if (!this.disk.has(timeline)) return false;
+    this.stop();
+    return this.disk.delete(timeline);
   }
 
   /** Deletes the replica for good, or excludes it from a generation. Returns whether there was one. */

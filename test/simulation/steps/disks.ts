@@ -35,7 +35,7 @@ export const DISK_ACTIONS = {
   },
 
   loseReplica(world, { safekeeper, timeline }) {
-    if (!safekeeper.process || !safekeeper.disk.delete(timeline)) return;
+    if (!safekeeper.process || !safekeeper.lose(timeline)) return;
     world.restart(safekeeper);
     return `safekeeper ${safekeeper.id} starts without ${timeline.name}`;
   },
@@ -44,7 +44,7 @@ export const DISK_ACTIONS = {
     const running = world.inService.filter(({ process }) => process !== undefined);
     const losses = world.neon.liveTimelines.flatMap((timeline, index) => {
       const safekeeper = running[index];
-      if (!safekeeper?.disk.delete(timeline)) return [];
+      if (!safekeeper?.lose(timeline)) return [];
       world.restart(safekeeper);
       return `safekeeper ${safekeeper.id} starts without ${timeline.name}`;
     });

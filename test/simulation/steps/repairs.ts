@@ -43,7 +43,7 @@ export function* followAdvice(world: World): Generator<string> {
     );
     const broken = world.inService.filter(({ id, disk }) => disk.has(timeline) && hasGoneBack(world, timeline, id));
     for (const safekeeper of new Set([...strays, ...broken])) {
-      safekeeper.disk.delete(timeline);
+      safekeeper.lose(timeline);
       world.restart(safekeeper);
       yield `moves ${timeline.name} away on safekeeper ${safekeeper.id}`;
     }
