@@ -28,7 +28,7 @@ const PAUSE_MAX_S = 50;
 export async function play({ seed, setup, steps }: History, print?: (line: string) => void): Promise<Outcome> {
   const game = new Game(new World(setup, seed, print));
   return await game.run(async () => {
-    for (const step of steps) await game.perform(step);
+    for (const step of steps) if (!game.hasFailed) await game.perform(step);
     await game.finish();
   });
 }
@@ -92,6 +92,7 @@ class Game {
     await this.expectHealing();
     if (this.hasFailed) return;
     await this.expectRest();
+    await this.referee.checkMetrics();
     await this.expectSameAfterRestart();
     if (this.hasFailed) return;
     const repairs = [...followAdvice(world)];
@@ -156,7 +157,7 @@ class Game {
     return Promise.race([request, world.pass(PAUSE_MAX_S)]);
   }
 
-  private get hasFailed(): boolean {
+  get hasFailed(): boolean {
     return this.referee.findings.failures.size > 0;
   }
 

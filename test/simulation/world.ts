@@ -167,9 +167,12 @@ export class World {
 
   private async runRestore(safekeeper: Safekeeper): Promise<void> {
     const restore = new Restore(this.neon, safekeeper);
+    const { members } = this.neon.liveTimelines[0]!;
     safekeeper.initContainer = restore;
     const mayStart = await restore.run(this.hostOf('restore'), {
       peerUrls: this.inService.filter((peer) => peer !== safekeeper).map(({ url }) => url),
+      // Other numbers than three have to be declared.
+      members: this.setup.generations === 'None' && members.length !== 3 ? members : undefined,
       storageControllerUrl: this.setup.storageController ? STORAGE_CONTROLLER_URL : undefined,
     });
     if (!mayStart) return;

@@ -72,6 +72,8 @@ export class Knowledge {
     for (const timeline of neon.timelines) {
       const known = this.of(timeline);
       if (hasRestarted || !operator.isRunning) known.committed = 0;
+      if (resources.acceptedAtMs.get(timeline) === neon.time.nowMs)
+        Object.assign(known, { exists: false, deletion: false, committed: 0, nextCommitted: 0 });
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);
     }

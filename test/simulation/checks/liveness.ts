@@ -3,7 +3,15 @@ import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import { type Knowledge, showsDeletion } from './knowledge.ts';
 import { premisesOfCalm } from './reports.ts';
-import { describeReplicas, hasEnoughWitnesses, hasGoneBack, isAbsent, isHealthy, revenantsOf } from './truth.ts';
+import {
+  describeReplicas,
+  hasEnoughWitnesses,
+  hasGoneBack,
+  hasLeftovers,
+  isAbsent,
+  isHealthy,
+  revenantsOf,
+} from './truth.ts';
 
 /** What the product still owes, in a world without outages. */
 export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<Finding> {
@@ -39,7 +47,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
 
   if (!neon.liveTimelines.every((timeline) => isHealthy(world, timeline))) return;
   const detail = resources.describe();
-  if (!resources.saysSafe) yield { kind: 'an alarm outlasts its cause', detail, assuming };
+  if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
 }
 

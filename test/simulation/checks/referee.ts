@@ -2,8 +2,9 @@ import type { World } from '../world.ts';
 import { type Finding, Findings } from './findings.ts';
 import { Knowledge } from './knowledge.ts';
 import { unfinishedWork } from './liveness.ts';
-import { Reports } from './reports.ts';
+import { premisesOfCalm, Reports } from './reports.ts';
 import { Safety } from './safety.ts';
+import { hasEnoughWitnesses } from './truth.ts';
 
 const INTERVAL_MS = 2_000;
 
@@ -29,6 +30,18 @@ export class Referee {
 
   unfinishedWork(): Finding[] {
     return [...unfinishedWork(this.world, this.knowledge)];
+  }
+
+  /** At rest the metric behind the critical alert SafekeeperQuorumLost has to be right. */
+  async checkMetrics(): Promise<void> {
+    const { world, knowledge } = this;
+    const count = await world.operator.metric('timelines_redundancy', { redundancy: 'below' });
+    const endangered = world.neon.liveTimelines.filter(
+      (timeline) => !hasEnoughWitnesses(world, timeline) || timeline.members.length < 3,
+    );
+    if (count <= endangered.length) return;
+    const assuming = premisesOfCalm(world, knowledge);
+    this.findings.add([{ kind: 'a critical alert fires in vain', detail: world.resources.describe(), assuming }]);
   }
 
   /** Call it around anything that is done to the world. */

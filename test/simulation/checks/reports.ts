@@ -3,7 +3,7 @@ import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
 import { type Knowledge, ROUND_S, SCAN_S } from './knowledge.ts';
-import { describeReplicas, hasAllData, isHealthy, revenantsOf } from './truth.ts';
+import { describeReplicas, hasAllData, hasLeftovers, isHealthy, revenantsOf } from './truth.ts';
 
 /** WAL files are read in every sixth round, and what is missing is read again. */
 export const SCRUB_S = 7 * ROUND_S;
@@ -40,7 +40,7 @@ export class Reports {
         'calm',
         neon.liveTimelines.every((each) => isHealthy(world, each)),
       ) > ROUND_S;
-    if (isCalm && this.wasRightlySafe && !resources.saysSafe) {
+    if (isCalm && this.wasRightlySafe && resources.condition('Ready') === 'False' && !hasLeftovers(world)) {
       yield {
         kind: 'an alarm out of nothing',
         detail: resources.describe(),
@@ -69,6 +69,10 @@ export class Reports {
     const { resources } = world;
     const { members } = timeline;
     const lacking = members.filter((id) => this.isOverdue(timeline, id));
+    const stoppedS = knowledge.watched(
+      `${timeline.name} has no majority`,
+      !isMajority(members, world.neon.isReachable),
+    );
     if (lacking.length === 0) return;
     const spare = members.find((id) => !lacking.includes(id));
     const hasSpare = isMajority(members, (id) => id !== spare && !lacking.includes(id));
@@ -81,6 +85,7 @@ export class Reports {
         'A rollback shows': lacking.every((id) => !this.isHidden(timeline, id)),
       },
     });
+    if (stoppedS > SCAN_S && resources.condition('Available') === 'True') yield found('"Available" is untrue');
     if (resources.saysSafe) yield found('"Safe" is untrue');
     else if (resources.allowsStop && !hasSpare) yield found('"may be stopped" is untrue');
   }

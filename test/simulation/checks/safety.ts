@@ -7,6 +7,7 @@ import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
 import { type Knowledge, SCAN_S, showsDeletion } from './knowledge.ts';
 import { Spells } from './spell.ts';
+import { Storm } from './storm.ts';
 import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts';
 
 /** From a decision to its effect: a last look and a request, both of which the network may delay. */
@@ -17,10 +18,12 @@ export class Safety {
   private readonly world: World;
   private readonly knowledge: Knowledge;
   private readonly spells: Spells;
+  private readonly storm: Storm;
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
     this.knowledge = knowledge;
+    this.storm = new Storm(world, knowledge);
     this.spells = new Spells(world.time);
   }
 
@@ -28,6 +31,7 @@ export class Safety {
     const { world, spells } = this;
     const { paused, recovery } = world.resources.spec;
     spells.track('told to wait', paused === true || recovery?.mode !== 'Automatic');
+    this.storm.update();
     for (const id of world.retired)
       spells.track(`${id} is back`, world.neon.isReachable(id) && world.network.isReliable);
     for (const timeline of world.neon.timelines) {
@@ -49,6 +53,7 @@ export class Safety {
     const detail = `${by} copies ${describeReplicas(world, timeline)} from ${donor.id} to ${recipient.id}`;
     const hasLasted = (spell: string) => spells.seconds(spell) > IN_FLIGHT_S;
     if (by === 'operator' && hasLasted('told to wait')) yield { kind: 'a copy ignores a pause or the mode', detail };
+    if (by === 'operator' && this.storm.isKnown) yield { kind: 'a copy ignores the storm brake', detail };
     if (timeline.isDeleted) {
       const wasSeen =
         hasLasted(`${timeline.name} shows its deletion`) || (by === 'operator' && knowledge.of(timeline).deletion);

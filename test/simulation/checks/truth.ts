@@ -45,6 +45,11 @@ export function straysOf(world: World, timeline: Timeline): number[] {
     .map(({ id }) => id);
 }
 
+/** A deleted timeline still has a replica. That is worth a warning, but endangers nothing. */
+export function hasLeftovers({ neon, inService }: World): boolean {
+  return neon.timelines.some((timeline) => timeline.isDeleted && inService.some(({ disk }) => disk.has(timeline)));
+}
+
 /** Safekeepers that `spec.replace` calls gone for good, and that respond. */
 export function revenantsOf({ retired, neon }: World): number[] {
   return [...retired].filter(neon.isReachable);

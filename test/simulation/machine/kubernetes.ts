@@ -34,7 +34,7 @@ const SCHEMAS = new Map<string, Schema>(
 export class Kubernetes {
   isUp = true;
   readonly observers = new Set<(change: Change) => void>();
-  private readonly time: Time;
+  readonly time: Time;
   private readonly collections = new Map<string, Map<string, Stored>>();
   /** Its length is the current resource version. */
   private readonly changes: Change[] = [];

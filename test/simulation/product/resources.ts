@@ -9,6 +9,8 @@ const NAME = 'main';
 
 /** The custom resources, as a person reads and edits them. */
 export class Resources {
+  /** When a person last deleted the object of a timeline, which tells the operator to accept what there is. */
+  readonly acceptedAtMs = new Map<Timeline, number>();
   private readonly kubernetes: Kubernetes;
 
   constructor(kubernetes: Kubernetes, spec: object) {
@@ -25,8 +27,12 @@ export class Resources {
     return this.cluster.status ?? {};
   }
 
+  condition(type: string): string | undefined {
+    return findCondition(this.status.conditions, type)?.status;
+  }
+
   get saysSafe(): boolean {
-    return findCondition(this.status.conditions, 'Ready')?.status === 'True';
+    return this.condition('Ready') === 'True';
   }
 
   /** By the status, or by the PodDisruptionBudget. */
@@ -58,6 +64,7 @@ export class Resources {
   }
 
   deleteObject(timeline: Timeline): void {
+    this.acceptedAtMs.set(timeline, this.kubernetes.time.nowMs);
     this.kubernetes.delete(TIMELINE_RESOURCE.plural, nameOf(timeline));
   }
 

@@ -21,6 +21,7 @@ import { type Host, loggerOf } from './host.ts';
 
 export interface RestoreFlags {
   readonly peerUrls: readonly string[];
+  readonly members: readonly number[] | undefined;
   readonly storageControllerUrl: string | undefined;
 }
 
@@ -37,7 +38,6 @@ const SETTINGS = {
   unknownTimeoutMs: 60_000,
   stallTimeoutMs: 60_000,
   isNewId: false,
-  declared: undefined,
   list: undefined,
   checkRecords: undefined,
   remoteStorage: undefined,
@@ -87,7 +87,7 @@ export class Restore {
     return !killed.aborted;
   }
 
-  private optionsFor(host: Host, { peerUrls, storageControllerUrl: url }: RestoreFlags): RunOptions {
+  private optionsFor(host: Host, { peerUrls, members, storageControllerUrl: url }: RestoreFlags): RunOptions {
     const { clock, network, random } = host;
     const http = network.client(this.process.signal) as HttpClient;
     const log = loggerOf(host, `restore ${this.safekeeper.id}`);
@@ -100,6 +100,7 @@ export class Restore {
     return {
       ...SETTINGS,
       peerUrls,
+      declared: members?.map((id) => BigInt(id) as SafekeeperId),
       storageController: url === undefined ? undefined : new StorageControllerClient({ http, url }),
       map: this.map,
       files: this.map.files,

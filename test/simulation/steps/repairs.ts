@@ -37,6 +37,12 @@ export function* followAdvice(world: World): Generator<string> {
       yield `lets safekeeper ${id} start`;
     }
   }
+  for (const timeline of neon.timelines.filter(
+    (each) => each.isDeleted && neon.holdersOf(each).some(neon.isReachable),
+  )) {
+    neon.deleteTimeline(timeline, neon.holdersOf(timeline));
+    yield `deletes what is left of ${timeline.name}`;
+  }
   for (const timeline of neon.liveTimelines) {
     const strays = world.inService.filter(
       ({ id, disk }) => disk.has(timeline) && !timeline.computeList.includes(id) && !timeline.members.includes(id),
