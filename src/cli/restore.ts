@@ -27,13 +27,15 @@ import { readTimelinesFile } from './restore/timelines-file.ts';
 import { createRestoreView, type RestoreView } from './restore/view.ts';
 import { keepHeapSmall, optimizeLater } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';
-import { openStretchChecker, recordCheckBy } from './inspect/stretch-checker.ts';
 
 /** The safekeeper is running, or the directory belongs to another one. */
 const REFUSALS: ReadonlySet<string> = new Set(['DataDirectoryLocked', 'DirectoryNotEmpty', 'SafekeeperIdConflict']);
 
 /** Connections for lists and ids of peers, beside those for timelines. */
 const SPARE_CONNECTIONS = 4;
+
+/** What the check of a disk may add to each start of a safekeeper. */
+const CHECK_TIMEOUT_MS = 750;
 
 /** `restore`: refills a data directory from its peers before its safekeeper starts. */
 export function restoreCommand(): Command {
@@ -73,7 +75,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
     await using controllerHttp = await openControllerHttp(flags, log);
     await using remoteStorage =
       flags.remoteStorage === undefined ? undefined : openRemoteStorage(flags.remoteStorage, randomName);
-    await using checker = flags.deep === true ? openStretchChecker() : undefined;
+
     const { peerClaim: template, ownUrl } = flags;
     await using claims = template === undefined ? undefined : openPeerClaims({ template, ownUrl, log });
     const options: RestoreOptions = {
@@ -101,7 +103,8 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       unknownTimeoutMs: flags.unknownTimeout,
       stallTimeoutMs: flags.stallTimeout,
       rate: flags.maxRate === undefined ? undefined : new RateLimit(flags.maxRate, systemClock),
-      checkRecords: checker === undefined ? undefined : recordCheckBy(checker),
+      checkTimeoutMs: flags.deep === true ? undefined : CHECK_TIMEOUT_MS,
+      repair: flags.repair,
       files: await openDataFileSystem(dataDirectory),
       diskUsage: nodeDiskUsage,
       http,

@@ -7,7 +7,8 @@ import { type Download, download, hostOf } from './download.ts';
 import { explainConnection } from './explain-connection.ts';
 import { redactResponse, redactStream, rememberCredentials } from './quoted-token.ts';
 import type { RefusesAddress } from './refused-address.ts';
-import { type SocketReader, SocketReaders } from './socket-reader.ts';
+import { SocketReaders } from './socket-reader.ts';
+import { type ByteConnection, startTls, type TlsPrelude } from './start-tls.ts';
 import { requestWhole } from './whole-answer.ts';
 
 /**
@@ -143,17 +144,27 @@ export class HttpClient implements AsyncDisposable {
 
   /**
    * Connects to another port of the URL's host, where a server speaks another protocol with the same token. Undefined
-   * unless the URL is that of a whole host, reached over plain HTTP, and any address is allowed.
+   * unless the URL is that of a whole host and any address is allowed. An `https://` URL needs `tls`.
    */
   async connectBeside(
     url: string,
     port: number,
     signal: AbortSignal,
-  ): Promise<{ readonly reader: SocketReader; readonly token: string | undefined } | undefined> {
+    tls?: TlsPrelude,
+  ): Promise<{ readonly reader: ByteConnection; readonly token: string | undefined } | undefined> {
     const target = new URL(url);
-    if (target.protocol !== 'http:' || target.pathname !== '/' || this.refuses !== undefined) return undefined;
+    const isDowngrade = target.protocol !== 'http:' && tls === undefined;
+    if (isDowngrade || target.pathname !== '/' || this.refuses !== undefined) return undefined;
     const token = await this.currentToken(signal);
-    return { reader: this.downloads.connect({ host: hostOf(target), port }), token };
+    const host = hostOf(target);
+    if (tls === undefined) return { reader: this.downloads.connect({ host, port }), token };
+    const reader = await startTls(
+      { host, port },
+      tls,
+      (plain) => this.downloadConnections.secure(plain, target, host),
+      signal,
+    );
+    return { reader, token };
   }
 
   /** Refuses new requests, and resolves when the running ones have ended and the connections are closed. */

@@ -1,4 +1,4 @@
-import type { LookupFunction } from 'node:net';
+import type { LookupFunction, Socket } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { callbackify } from 'node:util';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
@@ -40,10 +40,12 @@ const SAFE_METHODS: ReadonlySet<string> = new Set(['GET', 'HEAD']);
 /** The connections of one client to all servers. */
 export class Connections {
   private readonly dispatcher: Dispatcher;
+  private readonly connect: buildConnector.connector;
 
   constructor(options: ConnectionOptions, connectionsMax: number | undefined) {
     const common = { ...COMMON, ...(connectionsMax === undefined ? {} : { connections: connectionsMax }) };
     const connect = createConnector(options);
+    this.connect = connect;
     this.dispatcher =
       options.proxy === undefined ? new Agent({ ...common, connect }) : openProxy(options, options.proxy, common);
   }
@@ -62,6 +64,15 @@ export class Connections {
         if (!isRepeatable || signal.aborted || tries > limits.staleConnectionRetriesMax) throw error;
       }
     }
+  }
+
+  /** Starts TLS on an open connection to `hostname`, with the settings of HTTPS. */
+  secure(httpSocket: Socket, { host, port }: URL, hostname: string): Promise<Socket> {
+    return new Promise((resolve, reject) =>
+      this.connect({ protocol: 'https:', host, hostname, port, httpSocket }, (error, socket) =>
+        error === null ? resolve(socket) : reject(error),
+      ),
+    );
   }
 
   /** Refuses new requests, and resolves when the running ones have ended and the connections are closed. */

@@ -92,9 +92,7 @@ export class SocketReader implements Disposable {
 
   /** Our own end, like `127.0.0.1:50000`, once connected. */
   get localAddress(): string | undefined {
-    const { localAddress, localPort, localFamily } = this.socket;
-    if (localAddress === undefined) return undefined;
-    return localFamily === 'IPv6' ? `[${localAddress}]:${localPort}` : `${localAddress}:${localPort}`;
+    return localAddressOf(this.socket);
   }
 
   /** One byte for each character. Does not wait for the peer. */
@@ -140,6 +138,11 @@ export class SocketReader implements Disposable {
     if (this.end.error === undefined) waiting.resolve(undefined);
     else waiting.reject(this.end.error());
   }
+}
+
+export function localAddressOf({ localAddress, localPort, localFamily }: Socket): string | undefined {
+  if (localAddress === undefined) return undefined;
+  return localFamily === 'IPv6' ? `[${localAddress}]:${localPort}` : `${localAddress}:${localPort}`;
 }
 
 function wasClosed(): Failure {

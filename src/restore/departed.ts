@@ -15,6 +15,7 @@ import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { listTimelineIds } from './contents.ts';
 import { answerFromDisk, RestoringPeerClient } from './peer-answers.ts';
 import { moveToQuarantine } from './quarantine.ts';
+import type { PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
 /** How long a safekeeper with timelines waits for peers that do not answer, and for the storage controller. */
@@ -36,7 +37,10 @@ export type DepartedOptions = Pick<
   | 'http'
   | 'clock'
   | 'log'
->;
+> & {
+  /** Gets what the peers report about the timelines on this disk. */
+  readonly onReport?: (key: string, positions: PeerPositions) => void;
+};
 
 type Options = DepartedOptions & { readonly ownId: SafekeeperId };
 
@@ -114,8 +118,9 @@ async function readPeers(
       if (isFirstAnswer) patience.extend();
       for (const { membership, ...timeline } of batch) {
         const key = formatTenantTimelineId(timeline);
-        if (known.has(key) && membership.generation >= (newest.get(key)?.generation ?? 0))
-          newest.set(key, toPlacement(membership));
+        if (!known.has(key)) continue;
+        options.onReport?.(key, timeline);
+        if (membership.generation >= (newest.get(key)?.generation ?? 0)) newest.set(key, toPlacement(membership));
       }
     }
     silent.delete(url);

@@ -98,8 +98,9 @@ export class Inventory {
     return this.source.kind === 'List' || holderCount === 0 || othersCount > 1;
   }
 
+  /** Whether a running safekeeper has any. One that is being restored reports no activity. */
   hasTimelines(peer: SafekeeperId): boolean {
-    return (this.views.get(peer)?.timelines.size ?? 0) > 0;
+    return (this.views.get(peer)?.activity.size ?? 0) > 0;
   }
 
   /** Number of timelines that the last scan left out. */

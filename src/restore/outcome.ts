@@ -7,7 +7,7 @@ export type TimelineOutcome =
       readonly kind: 'Restored';
       readonly donor: SafekeeperId;
       readonly flushLsn: Lsn;
-      /** New path of the hollow replica that was moved away, if there was one. */
+      /** New path of the bad replica that was moved away, if there was one. */
       readonly setAside: string | undefined;
     }
   /** It was there and whole. */
@@ -69,8 +69,9 @@ export interface RestoreSummary {
   readonly leavesMark?: true;
   /**
    * Why the safekeeper starts although timelines are missing: the operator can restore them, or a person ordered it.
+   * `Unrepaired`: bad replicas are still there, and must not keep the others from serving.
    */
-  readonly starts?: 'LeftToOperator' | 'Ordered';
+  readonly starts?: 'LeftToOperator' | 'Ordered' | 'Unrepaired';
 }
 
 export const LACKING_MAX = 1_000;

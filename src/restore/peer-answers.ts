@@ -36,7 +36,7 @@ export type AnswerAddress = Pick<ListenOptions, 'tls'> & { readonly url: string 
 
 export interface PeerAnswersOptions {
   readonly address: AnswerAddress;
-  readonly map: TimelineMap;
+  readonly map: () => TimelineMap;
   readonly log: Logger;
 }
 
@@ -47,8 +47,8 @@ interface Answer {
 
 /**
  * Answers the restores of other safekeepers at the address of our own safekeeper, which does not run: with its id and
- * the timelines that its disk had when the restore began. This way safekeepers that wait for each other learn that none
- * of them has any. Timelines copied by this restore are left out, because their donors report them. All other requests
+ * the timelines on its disk. This way safekeepers that wait for each other learn whether any of them has one. The status
+ * of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other requests
  * get 503, as from a safekeeper that is starting. When the address cannot be used the restore continues without this.
  */
 export async function answerPeers({ address, map, log }: PeerAnswersOptions): Promise<AsyncDisposable | undefined> {
@@ -129,19 +129,19 @@ function tlsOf({ tls }: AnswerAddress): Pick<ListenOptions, 'tls'> {
   return tls === undefined ? {} : { tls };
 }
 
-export function createListener(map: TimelineMap): RequestListener {
-  const before = [...map.list(), ...map.unloaded].map(({ id }) => id);
-  const keys = new Set(before.map(formatTenantTimelineId));
-  const list = before.map(({ tenantId, timelineId }) => ({ tenant_id: tenantId, timeline_id: timelineId }));
+export function createListener(map: () => TimelineMap): RequestListener {
+  const onDisk = () => [...map().list(), ...map().unloaded].map(({ id }) => id);
+  const keys = new Set(onDisk().map(formatTenantTimelineId));
+  const list = () => onDisk().map(({ tenantId, timelineId }) => ({ tenant_id: tenantId, timeline_id: timelineId }));
   const router = new Router<(params: Readonly<Record<string, string>>) => Answer>()
-    .add('GET', '/v1/status', () => ({ status: 200, body: { id: map.safekeeperId } }))
-    .add('GET', '/v1/tenant/timeline', () => ({ status: 200, body: list }))
+    .add('GET', '/v1/status', () => ({ status: 200, body: { id: map().safekeeperId } }))
+    .add('GET', '/v1/tenant/timeline', () => ({ status: 200, body: list() }))
     .add('GET', '/v1/tenant/:tenant/timeline/:timeline', ({ tenant = '', timeline = '' }) => {
       const tenantId = parseTenantId(tenant);
       const timelineId = parseTimelineId(timeline);
       if (tenantId === undefined || timelineId === undefined) return notFound('no such path');
       const id = { tenantId, timelineId };
-      return keys.has(formatTenantTimelineId(id)) ? STARTING : timelineAnswer(map, id);
+      return keys.has(formatTenantTimelineId(id)) ? STARTING : timelineAnswer(map(), id);
     });
   return (request, response) => {
     const { status, body } = answerOf(router, request);

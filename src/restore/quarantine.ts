@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { limits } from '../base/limits.ts';
 import { QUARANTINE_DIRECTORY_NAME } from '../disk/data-directory.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
@@ -14,29 +14,69 @@ import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 /** A person may have moved a timeline there, or a whole tenant. */
 const LEVELS_MAX = 2;
 
+/** Marks a replica whose successor may not be in its place yet. */
+const REPLACING_SUFFIX = '.replacing';
+const REPLACING = /^([0-9a-f]{32})_([0-9a-f]{32})_[0-9]+\.replacing$/;
+
 /**
- * Moves a timeline's live directory durably to `<data>/quarantine/<tenant>_<timeline>_<ms since epoch>` and returns
- * that path. From then on nobody finds the timeline. A crash leaves the directory in one of the two places. Throws
- * errors of the file system, or a Failure when the timeline is being created or removed.
+ * Moves a replica to quarantine, has `install` put its successor in place, and returns the old one's path. A failure
+ * moves it back. After a crash {@link settleReplacements} does.
  */
-export async function setAside(map: TimelineMap, id: TenantTimelineId): Promise<string> {
-  await ensureDirectory(map.files, join(map.dataDirectory, QUARANTINE_DIRECTORY_NAME));
-  using mark = map.markDeletion(id);
-  mark.unpublish();
-  return await moveToQuarantine(map.files, map.dataDirectory, id, map.clock.wallTimeMs());
+export async function replaceReplica(
+  map: TimelineMap,
+  id: TenantTimelineId,
+  install: () => Promise<unknown>,
+): Promise<string> {
+  const { files, dataDirectory, clock } = map;
+  {
+    using mark = map.markDeletion(id);
+    mark.unpublish();
+  }
+  const path = await moveToQuarantine(files, dataDirectory, id, clock.wallTimeMs(), REPLACING_SUFFIX);
+  try {
+    await install();
+  } finally {
+    await settle(files, dataDirectory, path);
+  }
+  return path.slice(0, -REPLACING_SUFFIX.length);
 }
 
-/** The same while no {@link TimelineMap} is open. The caller keeps others away from the timeline. */
+/** Ends interrupted replacements, so that each of their timelines has its old replica or its new one. */
+export async function settleReplacements(files: FileSystem, dataDirectory: string): Promise<void> {
+  const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
+  await explainDiskFailures('an interrupted repair cannot be undone', async () => {
+    if (((await files.status(parent))?.kind ?? 'File') === 'File') return;
+    for (const { name } of await files.list(parent)) await settle(files, dataDirectory, join(parent, name));
+  });
+}
+
+async function settle(files: FileSystem, dataDirectory: string, path: string): Promise<void> {
+  const [, tenant, timeline] = REPLACING.exec(basename(path)) ?? [];
+  if (tenant === undefined || timeline === undefined) return;
+  const live = join(dataDirectory, tenant, timeline);
+  await ensureDirectory(files, dirname(live));
+  // The successor must be durable before the mark goes.
+  await files.syncDirectory(dirname(live));
+  if ((await files.status(live)) === undefined) await moveDirectory(files, path, live, dirname(live));
+  else await files.rename(path, path.slice(0, -REPLACING_SUFFIX.length));
+  await files.syncDirectory(dirname(path));
+}
+
+/**
+ * Moves a timeline's live directory durably to `<data>/quarantine/<tenant>_<timeline>_<ms since epoch>` and returns
+ * that path. A crash leaves it in one of the two places. The caller keeps others away from the timeline.
+ */
 export async function moveToQuarantine(
   files: FileSystem,
   dataDirectory: string,
   { tenantId, timelineId }: TenantTimelineId,
   wallTimeMs: number,
+  suffix = '',
 ): Promise<string> {
   const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
   await ensureDirectory(files, parent);
   const from = join(dataDirectory, tenantId, timelineId);
-  const to = join(parent, `${tenantId}_${timelineId}_${wallTimeMs.toFixed(0)}`);
+  const to = join(parent, `${tenantId}_${timelineId}_${wallTimeMs.toFixed(0)}${suffix}`);
   await moveDirectory(files, from, to, parent);
   await files.syncDirectory(dirname(from));
   return to;

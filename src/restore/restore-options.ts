@@ -8,7 +8,6 @@ import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
 import type { HttpClient } from '../http/client.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
-import type { RecordCheck } from '../transfer/recipient/receive.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { AnswerAddress } from './peer-answers.ts';
 import type { Tally } from './tally.ts';
@@ -18,7 +17,7 @@ export interface RestoreOptions {
   readonly dataDirectory: string;
   /** Needed only while the data directory has no `safekeeper.id`. */
   readonly safekeeperId: SafekeeperId | undefined;
-  /** `OnlyIfEmpty` does nothing when there are timelines, unless an earlier restore was incomplete. */
+  /** `OnlyIfEmpty` only repairs when there are timelines, unless an earlier restore was incomplete. */
   readonly mode: 'OnlyIfEmpty' | 'Missing';
   readonly replaceHollow: boolean;
   /** URLs of all other safekeepers, with scheme, each once. */
@@ -56,8 +55,10 @@ export interface RestoreOptions {
   readonly stallTimeoutMs: number;
   /** Shared by all copies; undefined for as fast as possible. */
   readonly rate?: RateLimit | undefined;
-  /** Checks every record of a copy. Undefined to check only its end. */
-  readonly checkRecords: RecordCheck | undefined;
+  /** Time for checking the replicas on the disk; undefined to read all their records. */
+  readonly checkTimeoutMs?: number | undefined;
+  /** Timelines whose replicas are replaced, or restored, whatever that check finds. */
+  readonly repair?: readonly TenantTimelineId[] | undefined;
   readonly files: FileSystem;
   readonly diskUsage: DiskUsageProbe;
   /** For requests to other safekeepers. The caller closes it. */

@@ -1,23 +1,27 @@
 import { join } from 'node:path';
 import { describeError, Failure } from '../base/failure.ts';
+import { detached } from '../base/text.ts';
 import { SAFEKEEPER_ID_FILE_NAME } from '../disk/data-directory.ts';
 import { acquirePidLock } from '../disk/pid-lock.ts';
 import { sweepTempDirectories } from '../disk/temp-directory.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
+import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
+import { maxLsn } from '../domain/lsn.ts';
 import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import { EVERYTHING, markFinished, markUnfinished, readContents, scopeOf } from './contents.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
 import { setDepartedAside } from './departed.ts';
 import { answerPeers } from './peer-answers.ts';
-import { readQuarantinedTerms } from './quarantine.ts';
+import { readQuarantinedTerms, settleReplacements } from './quarantine.ts';
+import { findFaults, prepareStart, repair } from './repair.ts';
+import type { PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { RESCAN_MAX_MS, Run, type RunOptions } from './run.ts';
 import { awaitStartOrder, canBeLeftToOperator } from './start-rule.ts';
 
 export type RestoreResult =
   | { readonly kind: 'Done'; readonly summary: RestoreSummary }
-  /** There are timelines, and no earlier restore was incomplete. */
+  /** There are timelines, none needs a repair, and no earlier restore was incomplete. */
   | {
       readonly kind: 'NotNeeded';
       readonly timelines: number;
@@ -27,7 +31,7 @@ export type RestoreResult =
 
 const NAMES_SHOWN = 5;
 const LOOK_AGAIN_MS = 10_000;
-/** Reasons of replicas on this disk that a person has to move away. */
+/** Reasons of replicas on this disk that a person may move away meanwhile. */
 const BROKEN_REASONS: ReadonlySet<string> = new Set(['ReplicaCorrupt', 'ReplicaDamaged', 'ReplicaHollow']);
 
 /**
@@ -39,13 +43,17 @@ const BROKEN_REASONS: ReadonlySet<string> = new Set(['ReplicaCorrupt', 'ReplicaD
 export async function restore(options: RestoreOptions, signal: AbortSignal): Promise<RestoreResult> {
   const { files, dataDirectory, mode, clock, random, log, tally } = options;
   await using _lock = await acquirePidLock(dataDirectory);
-  const departedCount = await setDepartedAside(options, signal);
+  await settleReplacements(files, dataDirectory);
+  const { departedCount, positions } = await askPeers(options, signal);
   // All waits of the restore are counted from here.
   const sinceMs = clock.monotonicMs();
   const departed = departedCount === 0 ? {} : { departed: departedCount };
   const contents = await readContents(files, dataDirectory);
   if (mode === 'OnlyIfEmpty' && contents.kind === 'Timelines') {
     await removeLeftovers(options);
+    const faults = await findFaults(options, positions, signal);
+    const summary = faults.size === 0 ? undefined : await repair(options, faults, signal);
+    if (summary !== undefined) return { kind: 'Done', summary: { ...summary, ...departed } };
     return { kind: 'NotNeeded', timelines: contents.count, ...departed };
   }
   if (mode === 'OnlyIfEmpty' && contents.kind === 'Foreign') throw notEmpty(dataDirectory, contents.names);
@@ -58,17 +66,21 @@ export async function restore(options: RestoreOptions, signal: AbortSignal): Pro
   const scope = contents.kind === 'Unfinished' && contents.scope !== asked ? EVERYTHING : asked;
   // A directory with timelines was restored by hand: its safekeeper could start, and must still be able to afterwards.
   if (contents.kind !== 'Timelines') await markUnfinished(files, dataDirectory, scope);
-  const load = async () => ({
+  const read = async (requested: RestoreOptions['repair']) => ({
+    faults: await findFaults({ ...options, repair: requested }, new Map(), signal),
     map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),
     quarantinedTerms: await readQuarantinedTerms(files, dataDirectory),
   });
-  const disk = await load();
-  const { map } = disk;
+  let disk = await read(options.repair);
+  const load = async () =>
+    (disk = await read(options.repair?.filter((id) => disk.faults.has(formatTenantTimelineId(id)))));
+  const map = () => disk.map;
   const { ownAddress } = options;
   await using answers = ownAddress === undefined ? undefined : await answerPeers({ address: ownAddress, map, log });
   await using order = awaitStartOrder(options, signal);
   const run = { ...options, ...disk, list, isNewId, sinceMs, fences: new Map() };
   const summary: RestoreSummary = { ...(await runUntilStart(run, load, order.signal)), ...departed };
+  await prepareStart(options, disk.faults);
   if (order.isGiven) {
     await markFinished(files, dataDirectory);
     return { kind: 'Done', summary: { ...summary, starts: 'Ordered' } };
@@ -85,6 +97,19 @@ export async function restore(options: RestoreOptions, signal: AbortSignal): Pro
   if (scope !== asked) return { kind: 'Done', summary: { ...summary, leavesMark: true } };
   await markFinished(files, dataDirectory);
   return { kind: 'Done', summary };
+}
+
+/** One request to each peer serves both to set old replicas aside and to find hollow ones. */
+async function askPeers(options: RestoreOptions, signal: AbortSignal) {
+  const positions = new Map<string, PeerPositions>();
+  const onReport = (key: string, reported: PeerPositions) => {
+    const known = positions.get(key) ?? reported;
+    positions.set(detached(key), {
+      flushLsn: maxLsn(known.flushLsn, reported.flushLsn),
+      peerHorizonLsn: maxLsn(known.peerHorizonLsn, reported.peerHorizonLsn),
+    });
+  };
+  return { departedCount: await setDepartedAside({ ...options, onReport }, signal), positions };
 }
 
 /**
@@ -120,7 +145,7 @@ async function removeLeftovers({ files, dataDirectory, log }: RestoreOptions): P
  */
 export async function runUntilStart(
   options: RunOptions,
-  load: () => Promise<Pick<RunOptions, 'map' | 'quarantinedTerms'>>,
+  load: () => Promise<Pick<RunOptions, 'map' | 'faults' | 'quarantinedTerms'>>,
   signal: AbortSignal,
 ): Promise<RestoreSummary> {
   const { waitsForStart = false, timeoutMs, sinceMs, clock, tally } = options;

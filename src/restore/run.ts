@@ -8,6 +8,7 @@ import type { Term } from '../domain/term.ts';
 import { Peers } from '../recovery/peers.ts';
 import { claimDataDirectory } from '../transfer/timelines/safekeeper-identity.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import type { Faults } from './disk-check.ts';
 import { Inventory, type KnownTimeline, type TimelineSource } from './inventory.ts';
 import { INTERRUPTED, type RestoreSummary, type Stop } from './outcome.ts';
 import { OwnershipList } from './ownership-list.ts';
@@ -23,6 +24,7 @@ export interface RunOptions
     Pick<RestoreContext, 'pull'> {
   readonly list: readonly TenantTimelineId[] | undefined;
   readonly map: TimelineMap;
+  readonly faults: Faults;
   /** The data directory has no `safekeeper.id`, so only the command line says whose it is. */
   readonly isNewId: boolean;
   /** Monotonic time at which the data directory was locked. */
@@ -32,10 +34,10 @@ export interface RunOptions
   readonly fences: Map<string, Fence>;
 }
 
-/** Defaults for a timeline that no peer has reported. */
+/** Defaults for a bad replica, whose timeline no peer need have reported. */
 const UNKNOWN = {
   listedBy: [],
-  isNamed: false,
+  isNamed: true,
   isReported: false,
   hasGeneration: false,
   flushLsn: INVALID_LSN,
@@ -127,16 +129,18 @@ export class Run {
 
   /**
    * Repeats while a peer has not reported its timelines or its id. Timelines that wait for that peer then continue.
-   * Directories that cannot be loaded block their timelines, also when nobody lists these.
+   * Bad replicas count also when nobody lists their timelines.
    */
   private async scan(signal: AbortSignal): Promise<void> {
     const { clock, tally, sinceMs, unknownTimeoutMs, map } = this.options;
-    const unloaded = new Set(map.unloaded.map(({ id }) => formatTenantTimelineId(id)));
-    this.take(map.unloaded.map(({ id }) => ({ ...id, ...UNKNOWN })));
+    const bad = new Map(
+      [...map.unloaded, ...this.options.faults.values()].map(({ id }) => [formatTenantTimelineId(id), id]),
+    );
+    const badOnes = [...bad.values()].map((id) => ({ ...id, ...UNKNOWN }));
     for (let pauseMs = RESCAN_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, RESCAN_MAX_MS)) {
       const found = await this.inventory.scan(signal);
       tally.ofOthers(this.inventory.ofOthers);
-      this.take(found.filter((known) => !unloaded.has(formatTenantTimelineId(known))));
+      this.take([...badOnes.splice(0), ...found.filter((known) => !bad.has(formatTenantTimelineId(known)))]);
       const { missing } = this.inventory;
       tally.silent(missing);
       const isTimeOver = clock.monotonicMs() - sinceMs >= unknownTimeoutMs;

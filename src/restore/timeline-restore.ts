@@ -14,16 +14,16 @@ import { type ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts
 import type { Peers } from '../recovery/peers.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import { pullFrom } from '../transfer/recipient/pull.ts';
-import type { RecordCheck } from '../transfer/recipient/receive.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import { walServiceRemedy } from '../transfer/wal-services.ts';
 import { judgeDeletion } from './deletion.ts';
+import type { Faults } from './disk-check.ts';
 import type { KnownTimeline } from './inventory.ts';
 import type { TimelineOutcome } from './outcome.ts';
-import { findDamage, mayBeHollow, ownStatus } from './own-replica.ts';
-import { setAside } from './quarantine.ts';
+import { mayBeHollow, ownStatus } from './own-replica.ts';
+import { replaceReplica } from './quarantine.ts';
 import type { Room, UnreservedRoom } from './room.ts';
 
 /** Shared by all timelines of one run. */
@@ -40,7 +40,8 @@ export interface RestoreContext {
   readonly attemptsMax: number;
   readonly stallTimeoutMs: number;
   readonly rate?: RateLimit | undefined;
-  readonly checkRecords: RecordCheck | undefined;
+  /** An entry goes when its replica is replaced. */
+  readonly faults: Faults;
   readonly readOwnership: (id: KnownTimeline, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
   readonly room: Room;
   /** Call it before writing to the data directory. */
@@ -82,8 +83,7 @@ export class TimelineRestore {
   readonly known: KnownTimeline;
   private readonly context: RestoreContext;
   private readonly recovery: OwnRecovery;
-  /** New path of a hollow replica that was moved away. */
-  private setAside: string | undefined;
+  private readonly hadReplica: boolean;
   /** The room that the last decision was based on. */
   private measured: UnreservedRoom | undefined;
   private unansweredSinceMs: number | undefined;
@@ -95,6 +95,7 @@ export class TimelineRestore {
     const { map, peers, declared, sinceMs, unknownTimeoutMs, fencing, readOwnership, room, clock } = context;
     this.context = context;
     this.known = known;
+    this.hadReplica = this.present() !== undefined || context.faults.has(key);
     this.recovery = new OwnRecovery({
       timeline: known,
       ownId: map.safekeeperId,
@@ -117,6 +118,22 @@ export class TimelineRestore {
 
   /** Throws the signal's reason, or a Failure `DiskFull` or `DiskFailed`, which ends the whole run. */
   async step(signal: AbortSignal): Promise<Step> {
+    const { faults } = this.context;
+    const key = formatTenantTimelineId(this.known);
+    const fault = faults.get(key);
+    // Only the peers' statuses prove that a replica is hollow.
+    const isBad = fault !== undefined && fault.reason !== 'ReplicaHollow';
+    const step = (isBad ? undefined : await this.keep(signal)) ?? (await this.recover(signal));
+    if (fault === undefined || step.kind !== 'Ended') return step;
+    const { outcome } = step;
+    if (outcome.kind === 'Restored') faults.delete(key);
+    if (outcome.kind !== 'Refused' && outcome.kind !== 'Failed') return step;
+    const message = `The replica needs a repair (${fault.problem}), and is left as it is. ${outcome.message}`;
+    return ended({ kind: outcome.kind, reason: fault.reason, message });
+  }
+
+  /** Undefined unless there is a replica that stays. */
+  private async keep(signal: AbortSignal): Promise<Step | undefined> {
     const { map, replaceHollow } = this.context;
     const unloaded = map.unloaded.find(({ id }) => formatTenantTimelineId(id) === formatTenantTimelineId(this.known));
     if (unloaded !== undefined) {
@@ -130,6 +147,10 @@ export class TimelineRestore {
       if (problem.reason === 'WaitingForWitnesses') return this.waitForAnswers(problem.message);
       if (problem.reason !== 'ReplicaHollow' || !replaceHollow) return ended({ kind: 'Refused', ...problem });
     }
+    return undefined;
+  }
+
+  private async recover(signal: AbortSignal): Promise<Step> {
     const decision = await this.recovery.decide(signal);
     switch (decision.kind) {
       case 'NotMember':
@@ -149,6 +170,11 @@ export class TimelineRestore {
 
   private refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>): Step {
     const { map, hasTimelines, clock, sinceMs, unknownTimeoutMs, log } = this.context;
+    const [holder] = this.known.listedBy;
+    if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
+      const message = `Safekeeper ${holder} lists the timeline but does not serve it. If it is being restored, too, it has the last replica: keep its disk.`;
+      return ended({ ...outcome, message });
+    }
     const deletion = judgeDeletion(outcome.reason, this.recovery.observation, map.safekeeperId, hasTimelines);
     if (deletion === undefined) return ended(outcome);
     if (this.known.isNamed) return { kind: 'Ended', outcome, allowsStart: deletion === 'Certain' };
@@ -187,10 +213,7 @@ export class TimelineRestore {
         return { reason: 'WaitingForWitnesses', message };
       }
     }
-    const damage = await explainDiskFailures('the data directory cannot be read', () => findDamage(map.files, present));
-    if (damage === undefined) return undefined;
-    const message = `${damage}: nothing overwrites it; move that directory to quarantine/ to have it restored.`;
-    return { reason: 'ReplicaDamaged', message };
+    return undefined;
   }
 
   /** Waits for peers that may know more. If they do not answer in time, the replica is not reported as whole. */
@@ -232,10 +255,9 @@ export class TimelineRestore {
   }
 
   private async pull(confirmed: ConfirmedRecovery, signal: AbortSignal): Promise<TimelineOutcome> {
-    const { map, transfers, stallTimeoutMs, rate, checkRecords, remoteStorage, claimDirectory } = this.context;
+    const { map, transfers, stallTimeoutMs, rate, peers, remoteStorage, claimDirectory } = this.context;
     await claimDirectory();
     const { donor, donorStatus, floor, expected, membership } = confirmed;
-    if (this.present() !== undefined) this.setAside = await setAside(map, this.known);
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
     const promise = {
       id,
@@ -249,10 +271,17 @@ export class TimelineRestore {
     };
     const peer = { host: donor.url, client: donor.client, status: donorStatus };
     const rule = { generation: membership?.generation, ignore: false };
+    const witnesses = peers.known
+      .filter((other) => other !== donor && this.recovery.observation.get(other.id)?.answer.kind === 'Status')
+      .map(({ url, client }) => ({ host: url, client }));
+    let setAside: string | undefined;
+    const replace = async (install: () => Promise<unknown>) => (setAside = await replaceReplica(map, id, install));
+    const replacing =
+      this.hadReplica && (await map.files.status(map.directoryOf(id))) !== undefined ? replace : undefined;
     const { pull = pullFrom } = this.context;
-    await pull(map, peer, promise, rule, { transfers, stallTimeoutMs, rate, checkRecords }, signal);
+    await pull(map, peer, promise, rule, { transfers, stallTimeoutMs, rate, witnesses, replacing }, signal);
     const { flushLsn } = map.get(id);
-    return { kind: 'Restored', donor: donor.id, flushLsn, setAside: this.setAside };
+    return { kind: 'Restored', donor: donor.id, flushLsn, setAside };
   }
 
   private discard(message: string): Step {
@@ -274,10 +303,10 @@ export class TimelineRestore {
       reason === 'SnapshotBroken' && donorStatus.flushLsn % BigInt(donorStatus.server.walSegmentSize) === 0n
         ? ` (its WAL ends exactly on a segment boundary, which a safekeeper cannot send as a snapshot: ${walServiceRemedy(donor.url)}, or write one more record on the compute)`
         : '';
-    const kept = this.setAside === undefined ? '' : `; what was here before is in ${this.setAside}`;
-    const message = `Copying from safekeeper ${donor.id} failed: ${describeError(error)}${atBoundary}${kept}`;
+    const message = `Copying from safekeeper ${donor.id} failed: ${describeError(error)}${atBoundary}`;
     if (retry !== 'backoff') return ended({ kind: 'Refused', reason, message });
-    if (++this.failures >= this.context.attemptsMax) return ended({ kind: 'Failed', reason, message });
+    if (++this.failures >= this.context.attemptsMax)
+      return ended({ kind: reason === 'WalDamaged' ? 'Refused' : 'Failed', reason, message });
     return this.later(Math.min(RETRY_FIRST_MS * 2 ** (this.failures - 1), RETRY_MAX_MS), reason, message);
   }
 

@@ -10,6 +10,7 @@ export class WalServices {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly ports = new LRUCache<string, number>({ max: limits.pullHostsMax });
   private readonly unusableUntilMs = new LRUCache<string, number>({ max: limits.pullHostsMax });
+  private readonly withTls = new LRUCache<string, true>({ max: limits.pullHostsMax });
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.clock = clock;
@@ -27,6 +28,14 @@ export class WalServices {
     this.ports.set(host, port);
   }
 
+  needsTls(host: string): boolean {
+    return host.startsWith('https:') || this.withTls.has(host);
+  }
+
+  requireTls(host: string): void {
+    this.withTls.set(host, true);
+  }
+
   giveUp(host: string): void {
     this.ports.delete(host);
     this.unusableUntilMs.set(host, this.clock.monotonicMs() + TRY_AGAIN_MS);
@@ -36,6 +45,6 @@ export class WalServices {
 /** What people can do to have the WAL service of a donor used, which sends timelines that its snapshots cannot. */
 export function walServiceRemedy(host: string): string {
   return host.startsWith('https:')
-    ? 'name it with http://, so that its WAL service (--listen-pg) is used'
+    ? 'give its WAL service (--listen-pg) TLS with --enable-tls-wal-service-api, or name it with http://'
     : 'make its WAL service (--listen-pg) reachable from here';
 }

@@ -10,6 +10,7 @@ import {
   identityScenario,
   installScenario,
   pullScenario,
+  repairScenario,
   returnScenario,
   termBumpScenario,
   tombstoneScenario,
@@ -46,6 +47,16 @@ describe('after a crash or a power loss at any step of', () => {
   test(
     'the writing of an archive there is the old one or all of the new one',
     async () => expect(await all(archiveFileScenario(await twoSegments()))).toEqual([]),
+    TIMEOUT_MS,
+  );
+
+  test(
+    'a repair there is the old replica, or the new one and the old one in quarantine',
+    async () => {
+      const snapshot = await twoSegments();
+      await using donor = await startRecordedDonor(snapshot);
+      expect(await all(repairScenario(snapshot, donor.url))).toEqual([]);
+    },
     TIMEOUT_MS,
   );
 

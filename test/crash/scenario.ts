@@ -1,3 +1,4 @@
+import { settleReplacements } from '../../src/restore/quarantine.ts';
 import type { TimelineMap } from '../../src/transfer/timelines/timeline-map.ts';
 import { ModelledDisk } from '../support/modelled-disk.ts';
 import { modelledFileSystem } from '../support/modelled-file-system.ts';
@@ -26,5 +27,7 @@ export function prepared(scenario: Scenario): ModelledDisk {
 
 /** Starts the program on the disk. */
 export async function restart(disk: ModelledDisk): Promise<TimelineMap> {
-  return await openMap(DATA, { files: modelledFileSystem(disk) });
+  const files = modelledFileSystem(disk);
+  await settleReplacements(files, DATA);
+  return await openMap(DATA, { files });
 }

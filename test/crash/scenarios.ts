@@ -4,12 +4,13 @@ import { parseLsn } from '../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { term } from '../../src/domain/term.ts';
 import { HttpClient } from '../../src/http/client.ts';
+import { replaceReplica } from '../../src/restore/quarantine.ts';
 import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
 import { parseTimelineStatus } from '../../src/safekeeper/http-api/api.ts';
 import { writeArchiveFile } from '../../src/transfer/archive/archive-file.ts';
 import { createTimeline } from '../../src/transfer/timelines/create-timeline.ts';
 import { deleteTimeline } from '../../src/transfer/timelines/delete-timeline.ts';
-import { handlePullRequest } from '../../src/transfer/recipient/pull.ts';
+import { handlePullRequest, pullFrom } from '../../src/transfer/recipient/pull.ts';
 import { openArchive } from '../../src/transfer/recipient/receive.ts';
 import { claimDataDirectory } from '../../src/transfer/timelines/safekeeper-identity.ts';
 import { installStaged, stageArchive } from '../../src/transfer/archive/staged-archive.ts';
@@ -54,6 +55,41 @@ export function pullScenario(snapshot: RecordedSnapshot, donorUrl: string): Scen
       );
     },
     isDone: (map, disk) => isWhole(map, disk, snapshot),
+  };
+}
+
+/** Replaces a corrupt replica. It is in its place or in quarantine, and the timeline always has a directory. */
+export function repairScenario(snapshot: RecordedSnapshot, url: string): Scenario {
+  const { id } = snapshot;
+  const status = parseTimelineStatus(statusText(snapshot.status));
+  const isBad = (disk: ModelledDisk, path: string) =>
+    readFiles(disk, path).get('safekeeper.control')?.toString() === 'bad';
+  return {
+    name: 'repair',
+    prepare: (disk) => layFiles(disk, liveDirectory(id), new Map([['safekeeper.control', Buffer.from('bad')]])),
+    act: async (map) => {
+      if (map.find(id).kind === 'Present') return;
+      await using http = new HttpClient();
+      const own = { recipient: map.safekeeperId, remoteStorage: undefined, membership: undefined };
+      const replacing = (install: () => Promise<unknown>) => replaceReplica(map, id, install);
+      await pullFrom(
+        map,
+        { host: url, client: new PeerClient({ http, url }), status },
+        { ...status, ...own, id, donor: url, termFloor: status.term },
+        { generation: undefined, ignore: false },
+        { transfers: new TransferRegistry(systemClock), stallTimeoutMs: 5_000, replacing },
+        never,
+      );
+    },
+    isDone: (map, disk) => {
+      require(exists(disk, liveDirectory(id)), 'the timeline has no directory');
+      if (isBad(disk, liveDirectory(id))) return false;
+      const quarantine = `${DATA}/quarantine`;
+      require(listNames(disk, quarantine).some((name) =>
+        isBad(disk, `${quarantine}/${name}`),
+      ), 'the old replica is gone');
+      return isWhole(map, disk, snapshot);
+    },
   };
 }
 

@@ -119,6 +119,10 @@ test('the recorded timeline is sound, and so is a part of it', async () => {
   expect([records[0]?.start, records.at(-1)?.end]).toEqual([START, END]);
 });
 
+test('pages of Postgres timeline 2, which a promoted replica writes, are sound', async () => {
+  expect(await findingsWith(LONG_HEADER_PAGE + 4n, 1 ^ 2, short)).toEqual([]);
+});
+
 describe('a flipped byte', () => {
   test('anywhere in committed WAL is found, with the record that is unreadable', async () => {
     await fc.assert(
@@ -129,6 +133,8 @@ describe('a flipped byte', () => {
           const inPage = position % PAGE;
           // The flag that allows archives to leave out full-page images may have either value.
           fc.pre(!(inPage === 2n && mask === 4));
+          // So may the Postgres timeline be another small number.
+          fc.pre(!(inPage === 4n && mask < 32));
           const findings = await findingsWith(position, mask, short);
           expect(findings.length).toBeGreaterThan(0);
           for (const finding of findings) expect(['WalDamaged', 'WalOdd']).toContain(finding.kind);

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -82,40 +82,7 @@ describe('a restore changes nothing', () => {
   });
 });
 
-test('nothing overwrites a half-written control file; the other timelines are restored, and that one once it is moved away', async () => {
-  using data = temporaryData();
-  await place(data.path, FIRST);
-  truncateSync(join(directoryOf(data.path, FIRST), 'safekeeper.control'), 100);
-  const before = filesOf(data.path, FIRST);
-  await using first = await startPeer(1);
-  await using second = await startPeer(2);
-  const { summary, outcomes } = await run(data.path, [first, second], { mode: 'Missing' });
-  expect(summary).toMatchObject({ restored: 3, refused: 1 });
-  expect(verdictOf(summary)).toBe('Part');
-  expect(outcomes.get(FIRST)).toMatchObject({
-    kind: 'Refused',
-    reason: 'ReplicaCorrupt',
-    message: expect.stringContaining('move it to quarantine/') as string,
-  });
-  expect(filesOf(data.path, FIRST)).toEqual(before);
-  renameSync(directoryOf(data.path, FIRST), join(data.path, 'moved-away'));
-  const next = await run(data.path, [first, second], { mode: 'Missing' });
-  expect(next.summary).toMatchObject({ restored: 1, kept: 3 });
-  expect(verdictOf(next.summary)).toBe('Everything');
-});
-
-test('a replica without its WAL files does not count as whole', async () => {
-  using data = temporaryData();
-  await place(data.path, FIRST);
-  const [segment = ''] = walOf(data.path, FIRST).keys();
-  rmSync(join(directoryOf(data.path, FIRST), segment));
-  await using first = await startPeer(1, [FIRST]);
-  await using second = await startPeer(2, [FIRST]);
-  const { outcomes } = await run(data.path, [first, second], { mode: 'Missing' });
-  expect(outcomes.get(FIRST)).toMatchObject({ kind: 'Refused', reason: 'ReplicaDamaged' });
-});
-
-test('a replica with an incomplete WAL file does not count as whole, whichever file it is', async () => {
+test('a replica with an incomplete WAL file is replaced, whichever file it is', async () => {
   await using first = await startPeer(1, [FIRST]);
   await using second = await startPeer(2, [FIRST]);
   const files = walOf(first.dataDirectory, FIRST);
@@ -126,11 +93,8 @@ test('a replica with an incomplete WAL file does not count as whole, whichever f
     const sizeBytes = index % 2 === 0 ? 0 : 512 * 1024;
     truncateSync(join(directoryOf(data.path, FIRST), name), sizeBytes);
     const { outcomes } = await run(data.path, [first, second], { mode: 'Missing' });
-    expect(outcomes.get(FIRST)).toMatchObject({
-      kind: 'Refused',
-      reason: 'ReplicaDamaged',
-      message: expect.stringContaining(`${name} has ${sizeBytes} bytes instead of 1048576`) as string,
-    });
+    expect(outcomes.get(FIRST)).toMatchObject({ kind: 'Restored' });
+    expect(walOf(data.path, FIRST)).toEqual(files);
   }
 });
 

@@ -227,6 +227,6 @@ describe('a replica stays where it is', () => {
       ...file,
       membership: configuration(9, [1, 2, 4]),
     }));
-    expect(await startAgain(data.path, [first])).toEqual({ kind: 'NotNeeded', timelines: 2 });
+    expect(await startAgain(data.path, [first])).toMatchObject({ summary: { refused: 2, starts: 'Unrepaired' } });
   });
 });

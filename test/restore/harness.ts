@@ -100,7 +100,6 @@ export function restoreOptions(dataDirectory: string, urls: readonly string[], h
     timeoutMs: 60_000,
     unknownTimeoutMs: 1_000,
     stallTimeoutMs: 5_000,
-    checkRecords: undefined,
     files: nodeFileSystem,
     diskUsage: async () => ({ capacityBytes: 100n * GIB, usedBytes: GIB }),
     http,

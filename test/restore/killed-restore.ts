@@ -30,7 +30,6 @@ async function main([dataDirectory = '', id = '', killAt = '', ...peerUrls]: rea
       attemptsMax: 1,
       timeoutMs: 60_000,
       unknownTimeoutMs: 1_000,
-      checkRecords: undefined,
       stallTimeoutMs: 5_000,
       files: doomedFileSystem(Number(killAt)),
       diskUsage: nodeDiskUsage,

@@ -13,7 +13,6 @@ import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { openStretchChecker, recordCheckBy } from '../../src/cli/inspect/stretch-checker.ts';
 import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
@@ -50,7 +49,6 @@ import {
 const [FIRST = '', SECOND = ''] = TIMELINES;
 /** Higher than any fence of this century. */
 const VOTED = 2n ** 60n;
-const WHOLE_SEGMENT = '000000010000000000000047';
 const LIST = [{ tenantId: parseTenantId(TENANT)!, timelineId: parseTimelineId(FIRST)! }];
 
 function controlFileOf(dataDirectory: string, timelineId: string) {
@@ -318,26 +316,6 @@ describe('a peer', () => {
     expect(summary.unknown).toEqual([expect.stringContaining(silent.url)]);
     expect(verdictOf(summary)).toBe('Part');
     expect(existsSync(join(data.path, UNFINISHED_FILE_NAME))).toBe(true);
-  });
-
-  test('with damaged WAL is replaced by another one that has as much, when records are read', async () => {
-    await using first = await startPeer(1, [FIRST]);
-    await using second = await startPeer(2, [FIRST]);
-    const checkRecords = recordCheckBy(openStretchChecker());
-    const restoredFrom = async () => {
-      using data = temporaryData();
-      const { outcomes } = await run(data.path, [first, second], { checkRecords });
-      return outcomes.get(FIRST);
-    };
-    const usual = await restoredFrom();
-    expect(usual).toMatchObject({ kind: 'Restored' });
-    const usualId = usual?.kind === 'Restored' ? usual.donor : 0n;
-    const donor = usualId === 1n ? first : second;
-    const path = join(donor.directoryOf(FIRST), WHOLE_SEGMENT);
-    const wal = readFileSync(path);
-    wal.writeUInt8(wal.readUInt8(300_000) ^ 1, 300_000);
-    writeFileSync(path, wal);
-    expect(await restoredFrom()).toMatchObject({ kind: 'Restored', donor: 3n - usualId });
   });
 
   test('must exist: without any nothing is restored, and the restore is incomplete', async () => {

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type RunningAgent, startAgent } from '../../src/agent/agent.ts';
@@ -6,9 +6,11 @@ import { createLogger } from '../../src/base/log.ts';
 import { START_NOW_FILE_NAME, UNFINISHED_FILE_NAME } from '../../src/disk/data-directory.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { verdictOf } from '../../src/restore/outcome.ts';
+import { NO_LISTENER, Tally } from '../../src/restore/tally.ts';
 import { agentOptions, safekeeperId } from '../agent/test-agent.ts';
 import { onRequest, startProxy } from '../controllers/proxy.ts';
 import { freePort } from '../support/free-port.ts';
+import { REFUSING_URL } from '../support/refusing-url.ts';
 import {
   type Change,
   type Changes,
@@ -120,7 +122,7 @@ describe('safekeepers that are restored at the same time', () => {
   });
 });
 
-test('restore what a person has moved to quarantine meanwhile', async () => {
+test('repair replicas that were damaged while the restore was interrupted', async () => {
   using data = temporaryData();
   const [, second = ''] = TIMELINES;
   await using first = await startPeer(1, [FIRST, second], withoutGeneration);
@@ -132,17 +134,7 @@ test('restore what a person has moved to quarantine meanwhile', async () => {
   const [segment = ''] = walOf(data.path, second).keys();
   truncateSync(join(directoryOf(data.path, second), segment), 10);
   writeFileSync(join(data.path, UNFINISHED_FILE_NAME), '');
-  mkdirSync(join(data.path, 'quarantine'));
-  const log = createLogger('silent');
-  log.warn = (fields: Record<string, unknown>) => {
-    if (!JSON.stringify(fields['waitsFor'] ?? '').includes('quarantine/')) return;
-    const broken = [FIRST, second].find((id) => existsSync(directoryOf(data.path, id)) && !moved.has(id));
-    if (broken === undefined) return;
-    moved.add(broken);
-    renameSync(directoryOf(data.path, broken), join(data.path, 'quarantine', broken));
-  };
-  const moved = new Set<string>();
-  const { summary } = await run(data.path, [first, other], { waitsForStart: true, log, timeoutMs: 1_000_000 });
+  const { summary } = await run(data.path, [first, other], { waitsForStart: true, timeoutMs: 1_000_000 });
   expect(summary).toMatchObject({ refused: 0, failed: 0, stopped: undefined });
   expect(verdictOf(summary)).toBe('Everything');
   for (const id of [FIRST, second]) expect(walOf(data.path, id)).toEqual(walOf(first.dataDirectory, id));
@@ -225,4 +217,26 @@ test('answer only other restores; for everybody else the safekeeper is still sta
   stop.abort();
   await restoring;
   remove([disk!]);
+});
+
+test('a restore lists what it has copied, so that peers with empty disks do not take the cluster for new', async () => {
+  using data = temporaryData();
+  using other = temporaryData();
+  await using first = await startPeer(1, [FIRST], withoutGeneration);
+  await using second = await startPeer(2, [FIRST], withoutGeneration);
+  await using wiped = await startPeer(2, []);
+  const ownAddress = { url: `http://127.0.0.1:${await freePort()}` };
+  const stop = new AbortController();
+  const waiting = { ownAddress, declared: [1, 2, 3].map(safekeeperId), unknownTimeoutMs: 600_000, signal: stop.signal };
+  let running: Promise<TestRun> | undefined;
+  await new Promise((onEnded) => {
+    running = run(data.path, [first, second, { url: REFUSING_URL }], {
+      ...waiting,
+      tally: new Tally({ ...NO_LISTENER, onEnded }),
+    });
+  });
+  const { summary } = await run(other.path, [wiped, ownAddress], { safekeeperId: safekeeperId(1) });
+  stop.abort();
+  await running;
+  expect(summary).toMatchObject({ refused: 1, keepingFromStart: 1 });
 });

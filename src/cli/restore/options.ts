@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { limits } from '../../base/limits.ts';
 import type { LogLevel } from '../../base/log.ts';
-import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
+import { parseSafekeeperId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
 import type { RecoveryPolicy } from '../../domain/recovery-policy.ts';
 import type { RemoteStorageLocation } from '../../remote-storage/location.ts';
 import { addOutgoingOptions, type OutgoingFlags } from '../options/agent-credentials.ts';
@@ -10,6 +10,7 @@ import { durationOption } from '../options/duration-option.ts';
 import { fencingOption } from '../options/fencing-option.ts';
 import { remoteStorageOption } from '../options/remote-storage.ts';
 import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
+import { parseTimelineArgument } from '../options/timeline-argument.ts';
 import { parseUrlArgument } from '../options/url-argument.ts';
 import type { OnPartial } from './summary.ts';
 import { badUsage } from '../process/errors.ts';
@@ -30,6 +31,7 @@ export interface RestoreFlags extends OutgoingFlags {
   readonly onlyIfEmpty?: boolean;
   readonly missing?: boolean;
   readonly replaceHollow?: boolean;
+  readonly repair?: readonly TenantTimelineId[];
   readonly deep?: boolean;
   readonly onPartial: OnPartial;
   readonly fencing: RecoveryPolicy['fencing'];
@@ -118,7 +120,7 @@ export function addRestoreOptions(command: Command): Command {
         'name them',
     )
     .addOption(
-      new Option('--only-if-empty', 'do nothing if there are timelines (the default)').conflicts([
+      new Option('--only-if-empty', 'if there are timelines, only repair bad replicas (the default)').conflicts([
         'missing',
         'replaceHollow',
       ]),
@@ -128,7 +130,15 @@ export function addRestoreOptions(command: Command): Command {
       '--replace-hollow',
       'move replicas that lack their WAL to <data-dir>/quarantine and restore them; implies --missing',
     )
-    .option('--deep', 'check every WAL record of a copy, and take a damaged one from another peer');
+    .addOption(
+      new Option(
+        '--repair <timelines>',
+        'replace these replicas even if they look sound: <tenant id>/<timeline id>, separated by commas',
+      )
+        .env('SAFEKEEPER_REPAIR')
+        .argParser(parseTimelines),
+    )
+    .option('--deep', 'check every WAL record on this disk, however long that takes; copies are always checked');
   addBounds(addOutgoingOptions(command))
     .addOption(remoteStorageOption())
     .option('--textfile <file>', 'write Prometheus metrics to this file, for the textfile collector')
@@ -179,6 +189,10 @@ export function peerUrlsOf({ peer, ownUrl }: Pick<RestoreFlags, 'peer' | 'ownUrl
 
 export function collectUrls(text: string, before: readonly string[]): string[] {
   return [...before, ...text.split(',').map((part) => parseUrlArgument(part.trim()))];
+}
+
+function parseTimelines(text: string, before: readonly TenantTimelineId[] = []): TenantTimelineId[] {
+  return [...before, ...(text.match(/[^\s,]+/g) ?? []).map((part) => parseTimelineArgument(part))];
 }
 
 function parseClaim(text: string): string {

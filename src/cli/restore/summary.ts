@@ -99,6 +99,8 @@ function groupLacking(lacking: readonly Lacking[]): Array<{ readonly why: string
 /** Remarks that the numbers do not show. */
 function explain(summary: RestoreSummary): string[] {
   const { notOurs, safekeeperId, restored, kept, starts } = summary;
+  if (starts === 'Unrepaired')
+    return ['The safekeeper can start with its bad replicas as they are. The next start tries again.'];
   if (starts === 'Ordered')
     return ['A person has ordered the start: the operator restores what lacks, as far as it can.'];
   if (starts === 'LeftToOperator')

@@ -43,20 +43,25 @@ const CHECKSUM_BYTES = 4;
  * little-endian. Throws a Failure `ControlFileInvalid` for anything incomplete or invalid, and for an unknown version.
  */
 export function decodeControlFile(bytes: Uint8Array): ControlFile {
-  if (bytes.length < HEADER_BYTES + CHECKSUM_BYTES) throw invalid(`only ${bytes.length} bytes long`);
   if (bytes.length > limits.controlFileBytesMax)
     throw invalid(`${bytes.length} bytes long, more than the bound of ${limits.controlFileBytesMax}`);
-  const checked = bytes.subarray(0, bytes.length - CHECKSUM_BYTES);
-  const stored = new BinaryReader(bytes.subarray(checked.length)).u32('checksum');
-  const computed = crc32c(checked);
-  if (stored !== computed) throw invalid(`checksum ${hex(stored)} stored, ${hex(computed)} computed`);
+  const corruption = findCorruption(bytes);
+  if (corruption !== undefined) throw invalid(corruption);
 
-  const reader = new BinaryReader(checked);
+  const reader = new BinaryReader(bytes.subarray(0, -CHECKSUM_BYTES));
   const magic = reader.u32('magic');
   if (magic !== MAGIC) throw invalid(`starts with ${hex(magic)} instead of ${hex(MAGIC)}`);
   const file = readBody(reader, reader.u32('version'));
   reader.end();
   return file;
+}
+
+/** Why the bytes are not as a safekeeper of any version has written them; undefined when the checksum is right. */
+export function findCorruption(bytes: Uint8Array): string | undefined {
+  if (bytes.length < HEADER_BYTES + CHECKSUM_BYTES) return `only ${bytes.length} bytes long`;
+  const stored = new BinaryReader(bytes.subarray(-CHECKSUM_BYTES)).u32('checksum');
+  const computed = crc32c(bytes.subarray(0, -CHECKSUM_BYTES));
+  return stored === computed ? undefined : `checksum ${hex(stored)} stored, ${hex(computed)} computed`;
 }
 
 /** Version of a file that {@link decodeControlFile} accepts. */

@@ -2,7 +2,8 @@ import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import type { HttpClient } from '../../http/client.ts';
 import type { Download } from '../../http/download.ts';
-import type { SocketReader } from '../../http/socket-reader.ts';
+import type { ByteConnection } from '../../http/start-tls.ts';
+import { SSL_REQUEST } from '../wal/wal-stream.ts';
 import { SafekeeperClient, timelinePath } from './client.ts';
 import { readErrorBody } from './error-body.ts';
 import { parseWalServiceView, walServiceQuery, type WalServiceView } from './wal-service.ts';
@@ -55,11 +56,12 @@ export class PeerClient extends SafekeeperClient {
     return parseWalServiceView(timeline, response.text);
   }
 
-  /** Undefined where the service can only be reached in other ways than over plain TCP. */
+  /** Undefined where the service cannot be reached directly. */
   async connectToWalService(
     port: number,
     signal: AbortSignal,
-  ): Promise<{ readonly reader: SocketReader; readonly token: string | undefined } | undefined> {
-    return await this.peer.connectBeside(this.url, port, signal);
+    withTls = false,
+  ): Promise<{ readonly reader: ByteConnection; readonly token: string | undefined } | undefined> {
+    return await this.peer.connectBeside(this.url, port, signal, withTls ? SSL_REQUEST : undefined);
   }
 }

@@ -6,7 +6,7 @@ import {
   SHORT_PAGE_HEADER_BYTES,
   WAL_PAGE_BYTES,
 } from './wal-page.ts';
-import { isWalSegmentSize, POSTGRES_TIMELINE_ID } from './wal-segment.ts';
+import { isWalSegmentSize } from './wal-segment.ts';
 
 /** Bytes that are not as they were written, though a safekeeper reads past them. Postgres would refuse some of them. */
 export type WalOddity =
@@ -24,6 +24,8 @@ const PADDING_OFFSET = 20;
 const SYSTEM_ID_OFFSET = 24;
 const SEGMENT_SIZE_OFFSET = 32;
 const PAGE_SIZE_OFFSET = 36;
+/** Bound for the Postgres timeline of a page whose predecessor was not read. */
+const FIRST_TIMELINE_MAX = 16;
 const UNKNOWN = -1;
 
 /**
@@ -36,6 +38,8 @@ export class WalAudit {
   private readonly found: WalOddity[] = [];
   private foundCount = 0;
   private records = 0;
+  /** A promoted replica continues with the next Postgres timeline, and a new compute with 1 again. */
+  private timelineMax = FIRST_TIMELINE_MAX;
   private previousLow = UNKNOWN;
   private previousHigh = UNKNOWN;
   private first: { readonly lsn: Lsn; readonly previousLsn: Lsn } | undefined;
@@ -103,7 +107,8 @@ export class WalAudit {
     const isLong = sizeBytes > SHORT_PAGE_HEADER_BYTES;
     this.compare(address, 'info', info, (info & ~KNOWN_FLAGS) === 0 && ((info & LONG_HEADER) !== 0) === isLong);
     const timeline = view.getUint32(offset + TIMELINE_OFFSET, true);
-    this.compare(address, 'timeline', timeline, BigInt(timeline) === POSTGRES_TIMELINE_ID);
+    this.compare(address, 'timeline', timeline, timeline >= 1 && timeline <= this.timelineMax);
+    this.timelineMax = Math.max(timeline, 1) + 1;
     const padding = view.getUint32(offset + PADDING_OFFSET, true);
     this.compare(address, 'padding', padding, padding === 0);
     if (!isLong) return;

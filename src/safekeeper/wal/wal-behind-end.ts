@@ -1,5 +1,5 @@
 import { type Lsn, lsn, maxLsn } from '../../domain/lsn.ts';
-import { Crc32c } from './crc32c.ts';
+import { updateCrc32c } from './crc32c.ts';
 import {
   LONG_HEADER,
   LONG_PAGE_HEADER_BYTES,
@@ -37,7 +37,6 @@ const LENGTH_BYTES = 4;
  */
 export async function findRecordBehindEnd(request: BehindEndRequest): Promise<Lsn | undefined> {
   const { source, endLsn, walSegmentSize } = request;
-  const crc = new Crc32c();
   let start = segmentStart(segmentNumber(endLsn, walSegmentSize), walSegmentSize);
   for (let count = 0; count < FILES_MAX; count++) {
     const nextStart = start + BigInt(walSegmentSize);
@@ -45,7 +44,7 @@ export async function findRecordBehindEnd(request: BehindEndRequest): Promise<Ls
     if (nextStart >= LSN_VALUES) return undefined;
     await using file = await openSegment(source, segmentNumber(start, walSegmentSize), walSegmentSize);
     if (file === undefined) return undefined;
-    const found = await searchFile(file, start, maxLsn(endLsn, start), crc, request);
+    const found = await searchFile(file, start, maxLsn(endLsn, start), request);
     if (found !== undefined) return found;
     start = lsn(nextStart);
   }
@@ -79,7 +78,6 @@ async function searchFile(
   file: WalFile,
   start: Lsn,
   from: Lsn,
-  crc: Crc32c,
   { walSegmentSize, magic, buffer, signal }: BehindEndRequest,
 ): Promise<Lsn | undefined> {
   const fromOffset = Number(from - start);
@@ -98,8 +96,8 @@ async function searchFile(
       const readTo = fromOffset - (chunk + page);
       const found =
         readTo > 0
-          ? searchEverywhere(buffer, view, page, page + readTo, crc)
-          : firstRecordOf(buffer, view, page, address, magic, crc);
+          ? searchEverywhere(buffer, view, page, page + readTo)
+          : firstRecordOf(buffer, view, page, address, magic);
       if (found !== undefined) return lsn(address + BigInt(found - page));
     }
     if (sizeBytes < chunkBytes) return undefined;
@@ -120,33 +118,28 @@ function firstRecordOf(
   page: number,
   address: Lsn,
   magic: number,
-  crc: Crc32c,
 ): number | undefined {
   const header = readWalPageHeader(view, page, address, magic);
   if (header === undefined) return undefined;
   const rest = header.isContinuation ? header.remainingBytes : 0;
   const at = alignRecord(page + header.sizeBytes + rest);
-  return isRecord(bytes, view, at, page + WAL_PAGE_BYTES, crc) ? at : undefined;
+  return isRecord(bytes, view, at, page + WAL_PAGE_BYTES) ? at : undefined;
 }
 
 /** Tries every position after `from`. */
-function searchEverywhere(
-  bytes: Uint8Array,
-  view: DataView,
-  page: number,
-  from: number,
-  crc: Crc32c,
-): number | undefined {
+function searchEverywhere(bytes: Uint8Array, view: DataView, page: number, from: number): number | undefined {
   const end = page + WAL_PAGE_BYTES;
   const first = alignRecord(Math.max(from + 1, page + SHORT_PAGE_HEADER_BYTES));
-  for (let at = first; at < end; at += RECORD_ALIGNMENT_BYTES) if (isRecord(bytes, view, at, end, crc)) return at;
+  for (let at = first; at < end; at += RECORD_ALIGNMENT_BYTES) if (isRecord(bytes, view, at, end)) return at;
   return undefined;
 }
 
-function isRecord(bytes: Uint8Array, view: DataView, at: number, end: number, crc: Crc32c): boolean {
+function isRecord(bytes: Uint8Array, view: DataView, at: number, end: number): boolean {
   if (at + RECORD_HEADER_BYTES > end) return false;
   const sizeBytes = view.getUint32(at, true);
   if (sizeBytes < RECORD_HEADER_BYTES || at + sizeBytes > end) return false;
-  const body = crc.update(0, bytes, at + RECORD_HEADER_BYTES, at + sizeBytes);
-  return crc.update(body, bytes, at, at + RECORD_CHECKSUM_OFFSET) === view.getUint32(at + RECORD_CHECKSUM_OFFSET, true);
+  const body = updateCrc32c(0, bytes, at + RECORD_HEADER_BYTES, at + sizeBytes);
+  return (
+    updateCrc32c(body, bytes, at, at + RECORD_CHECKSUM_OFFSET) === view.getUint32(at + RECORD_CHECKSUM_OFFSET, true)
+  );
 }

@@ -26,5 +26,5 @@ export function isSwitchRecord(header: Uint8Array, offset: number): boolean {
 
 /** Offset of the record after one that ends at `end`. */
 export function alignRecord(end: number): number {
-  return end + ((RECORD_ALIGNMENT_BYTES - (end % RECORD_ALIGNMENT_BYTES)) % RECORD_ALIGNMENT_BYTES);
+  return end + (-end & (RECORD_ALIGNMENT_BYTES - 1));
 }

@@ -1,5 +1,6 @@
 import { type Lsn, lsn } from '../../domain/lsn.ts';
-import { Crc32c } from './crc32c.ts';
+import { updateCrc32c } from './crc32c.ts';
+import { PageChecksum } from './page-checksum.ts';
 import type { WalAudit } from './wal-audit.ts';
 import { hasPageMagic, readWalPageHeader, SHORT_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from './wal-page.ts';
 import {
@@ -59,7 +60,7 @@ export class WalScanner {
   private readonly magic: number;
   private readonly limit: Lsn | undefined;
   private readonly audit: WalAudit | undefined;
-  private readonly crc = new Crc32c();
+  private readonly pageChecksum = new PageChecksum();
   private end: Lsn;
 
   private bytes: Uint8Array = new Uint8Array(0);
@@ -70,6 +71,9 @@ export class WalScanner {
   private to = 0;
   private limitOffset = Infinity;
   private endOffset = INVALID;
+  /** Records before `validOffset` have right checksums. From there to `triedOffset` each needs its own check. */
+  private validOffset = 0;
+  private triedOffset = 0;
   private switched = false;
   private problemOffset = 0;
   private problem: WalProblem | undefined;
@@ -127,6 +131,8 @@ export class WalScanner {
     this.to = chunk.to;
     this.limitOffset = this.limit === undefined ? Infinity : Math.max(0, Number(this.limit - chunk.address));
     this.endOffset = INVALID;
+    this.validOffset = 0;
+    this.triedOffset = 0;
     this.switched = false;
     let at = chunk.from;
     while (at < this.to && at !== INVALID && !this.switched && this.endOffset < this.limitOffset) at = this.step(at);
@@ -181,16 +187,27 @@ export class WalScanner {
       this.pendingLow = this.addressLow + at;
       return at;
     }
-    const body = this.crc.update(0, this.bytes, at + RECORD_HEADER_BYTES, at + size);
-    const computed = this.crc.update(body, this.bytes, at, at + RECORD_CHECKSUM_OFFSET);
     const { view } = this;
-    if (computed !== view.getUint32(at + RECORD_CHECKSUM_OFFSET, true)) return this.refuse(at, 'RecordChecksum');
+    if (at >= this.validOffset && !this.hasRightChecksum(at, size)) return this.refuse(at, 'RecordChecksum');
     if (this.audit !== undefined) {
       const previous = at + RECORD_PREVIOUS_OFFSET;
       const low = this.addressLow + at;
       this.audit.record(this.addressHigh, low, view.getUint32(previous + 4, true), view.getUint32(previous, true));
     }
     return this.endRecord(at + size, isSwitchRecord(this.bytes, at));
+  }
+
+  private hasRightChecksum(at: number, size: number): boolean {
+    const { bytes, view } = this;
+    if (at >= this.triedOffset) {
+      this.triedOffset = this.pageEnd(at);
+      this.validOffset = this.pageChecksum.validUntil(bytes, view, at, this.triedOffset);
+      if (at < this.validOffset) return true;
+    }
+    const body = updateCrc32c(0, bytes, at + RECORD_HEADER_BYTES, at + size);
+    return (
+      updateCrc32c(body, bytes, at, at + RECORD_CHECKSUM_OFFSET) === view.getUint32(at + RECORD_CHECKSUM_OFFSET, true)
+    );
   }
 
   private continueRecord(at: number): number {
@@ -202,10 +219,10 @@ export class WalScanner {
       this.header.set(this.bytes.subarray(at, at + headerBytes), this.headerFill);
       this.headerFill += headerBytes;
     }
-    this.pendingCrc = this.crc.update(this.pendingCrc, this.bytes, at + headerBytes, next);
+    this.pendingCrc = updateCrc32c(this.pendingCrc, this.bytes, at + headerBytes, next);
     if (this.pendingBytes > 0) return next;
     const { headerView } = this;
-    const computed = this.crc.update(this.pendingCrc, this.header, 0, RECORD_CHECKSUM_OFFSET);
+    const computed = updateCrc32c(this.pendingCrc, this.header, 0, RECORD_CHECKSUM_OFFSET);
     if (computed !== headerView.getUint32(RECORD_CHECKSUM_OFFSET, true)) return this.refuse(at, 'RecordChecksum');
     if (this.audit !== undefined) {
       const previousHigh = headerView.getUint32(RECORD_PREVIOUS_OFFSET + 4, true);

@@ -26,6 +26,9 @@ export interface WalStreamRequest {
 /** Safekeepers count their traffic by this name, so it must always be the same. */
 export const APPLICATION_NAME = 'safekeeper-operator';
 
+/** How a PostgreSQL client asks for TLS. */
+export const SSL_REQUEST = { request: withLength(u32(80_877_103)), consent: 'S' };
+
 const PROTOCOL_VERSION = 196_608;
 const AUTHENTICATION_OK = 0;
 const CLEARTEXT_PASSWORD = 3;

@@ -14,7 +14,9 @@ import { openControlFileCopy } from './control-file-copy.ts';
 import { SyncQueue } from '../stream/file-writer.ts';
 import { install } from '../timelines/install.ts';
 import { askHosts, type Connect, type PeerStatus } from '../peer-statuses.ts';
-import { receive, type RecordCheck } from './receive.ts';
+import { receive } from './receive.ts';
+import { receiveVerified } from './receive-verified.ts';
+import type { WalPeer } from './shared-wal.ts';
 import type { TimelineMap, TombstoneRule } from '../timelines/timeline-map.ts';
 import { describeMembership, timelineDeleted, timelineNotLoaded } from '../transfer-failure.ts';
 import type { TransferRegistry } from '../transfer-progress.ts';
@@ -36,7 +38,10 @@ export interface CopyOptions {
   readonly transfers: TransferRegistry;
   /** Longest wait for the donor's next byte. */
   readonly stallTimeoutMs: number;
-  readonly checkRecords?: RecordCheck | undefined;
+  /** When set, every record is checked, and damaged ones are taken from these peers. */
+  readonly witnesses?: readonly WalPeer[];
+  /** Wraps the installation of the complete copy, to move an existing replica out of its way. */
+  readonly replacing?: ((install: () => Promise<unknown>) => Promise<unknown>) | undefined;
   /** For the bytes that donors send; copies may share it. */
   readonly rate?: RateLimit | undefined;
 }
@@ -124,7 +129,7 @@ export async function pullFrom(
   using transfer = options.transfers.begin('Pull', id, donor.host);
   transfer.meter.expect(expectedBytes(donor.status));
   await using temp = await map.createTempDirectory(id);
-  const { stallTimeoutMs, rate } = options;
+  const { stallTimeoutMs, rate, witnesses, replacing } = options;
   const walCopy = { services: map.walServices, zeros: memory.zeros, rate, clock: map.clock };
   const body =
     (await openControlFileCopy(id, donor, signal)) ??
@@ -132,19 +137,25 @@ export async function pullFrom(
     (await openSnapshot(map, donor, id, rate, signal));
   // Syncs the last segments while they are being validated.
   await using syncs = new SyncQueue();
-  const { meter } = transfer;
-  const received = await receive(body, temp.path, { files, memory, syncs, meter, stallTimeoutMs, rate }, signal);
+  const receiving = { files, memory, syncs, meter: transfer.meter, stallTimeoutMs, rate };
+  const received = await (witnesses === undefined
+    ? receive(body, temp.path, receiving, signal)
+    : receiveVerified(body, promise, { ...receiving, map, directory: temp.path, donor, witnesses }, signal));
   const { controlFile, controlFileBytes, flushLsn } = await validate(files, temp.path, received, promise, signal);
-  await options.checkRecords?.(received, temp.path, signal);
   await addControlFile(files, temp.path, controlFileBytes, syncs, signal);
   await syncs.drain();
   await files.syncDirectory(temp.path);
   await requireUndeleted(donor, id, signal);
-  const claim = map.markCreation(id, rule);
-  if (claim.kind === 'AlreadyExists') return { safekeeperHost: null };
-  using mark = claim.mark;
-  await install(map, mark, { path: temp.path, controlFile, flushLsn });
-  temp.release();
+  const installCopy = async () => {
+    const claim = map.markCreation(id, rule);
+    if (claim.kind === 'AlreadyExists') return { safekeeperHost: null };
+    using mark = claim.mark;
+    await install(map, mark, { path: temp.path, controlFile, flushLsn });
+    temp.release();
+    return { safekeeperHost: donor.host };
+  };
+  if (replacing === undefined) return await installCopy();
+  await replacing(installCopy);
   return { safekeeperHost: donor.host };
 }
 

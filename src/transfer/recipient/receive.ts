@@ -15,6 +15,8 @@ export interface ReceiveOptions extends BodyWatch {
   /** Syncs the segments. It may still be busy when all of them are written. */
   readonly syncs: SyncQueue;
   readonly meter: TransferMeter;
+  /** Gets the bytes of all segments in order. */
+  readonly onWal?: ((piece: Uint8Array) => void) | undefined;
   /** Waited for between two pieces, so that the wait does not count as silence of the donor. */
   readonly rate?: RateLimit | undefined;
 }
@@ -24,10 +26,7 @@ export interface ReceivedSnapshot extends ArchivedControlFile {
   readonly segments: SegmentRange | undefined;
 }
 
-/**
- * Reads every WAL record in `directory`; throws a Failure `InvalidSnapshot` when one is damaged. This takes as long as
- * receiving the snapshot, so a pull over HTTP does it only on request.
- */
+/** Reads every WAL record in `directory`; throws a Failure `InvalidSnapshot` when one is damaged. */
 export type RecordCheck = (received: ReceivedSnapshot, directory: string, signal: AbortSignal) => Promise<void>;
 
 /** An archive whose control file has been read, and whose segments come next. Disposing it destroys the body. */
@@ -93,6 +92,7 @@ async function receiveSegment(
   const writer = await FileWriter.create(options.files, path, sizeBytes, buffers);
   try {
     for (let piece = await archive.readContent(); piece !== undefined; piece = await archive.readContent()) {
+      options.onWal?.(piece);
       await writer.write(piece);
       options.meter.addBytes(piece.length);
       await options.rate?.wait(signal);

@@ -6,7 +6,7 @@ import { limits } from '../../base/limits.ts';
 import type { RateLimit } from '../../base/rate-limit.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { type Lsn, maxLsn } from '../../domain/lsn.ts';
-import type { SocketReader } from '../../http/socket-reader.ts';
+import type { ByteConnection } from '../../http/start-tls.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import type { WalServiceView } from '../../safekeeper/http-api/wal-service.ts';
@@ -19,12 +19,13 @@ import {
   segmentStart,
   snapshotSegmentRange,
 } from '../../safekeeper/wal/wal-segment.ts';
-import { APPLICATION_NAME, WalStream } from '../../safekeeper/wal/wal-stream.ts';
+import { APPLICATION_NAME, type WalStream } from '../../safekeeper/wal/wal-stream.ts';
 import type { PeerStatus } from '../peer-statuses.ts';
 import { TarWriter } from '../stream/tar-writer.ts';
 import { generatedBody, type SnapshotBody } from '../stream/watched-body.ts';
 import type { WalServices } from '../wal-services.ts';
 import { writeControlFile } from './control-file-copy.ts';
+import { OPEN_TIMEOUT_MS, openWalStream } from './wal-connection.ts';
 
 export interface WalCopyOptions {
   readonly services: WalServices;
@@ -33,9 +34,6 @@ export interface WalCopyOptions {
   readonly rate: RateLimit | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
-
-/** Time to connect and to get the first WAL. */
-const OPEN_TIMEOUT_MS = 5_000;
 
 /**
  * The archive that the donor's snapshot would be, made here from its WAL service. This takes a safekeeper a fraction of
@@ -49,14 +47,14 @@ export async function openWalCopy(
   options: WalCopyOptions,
   signal: AbortSignal,
 ): Promise<SnapshotBody | undefined> {
-  const { services, clock } = options;
+  const { services } = options;
   const first = firstSegment(donor.status);
   if (first === undefined || !services.isUsable(donor.host)) return undefined;
   using deadline = startDeadline(OPEN_TIMEOUT_MS, 'opening the WAL service', signal);
   try {
-    const connection = await connect(id, donor, services, deadline.signal);
-    if (connection === undefined) return undefined;
-    const source = await openSource(id, donor, first, { ...connection, clock }, deadline.signal);
+    const port = await findPort(id, donor, services, deadline.signal);
+    if (port === undefined) return undefined;
+    const source = await openSource(id, donor, first, port, options, deadline.signal);
     if (source === undefined) return undefined;
     return generatedBody((stopped) => {
       // Also when nobody ever reads the body.
@@ -76,19 +74,12 @@ function firstSegment(status: TimelineStatus): SegmentRange['first'] | undefined
   return range === undefined || segmentCount(range) > limits.copySegmentCountMax ? undefined : range.first;
 }
 
-interface Connection {
-  readonly reader: SocketReader;
-  readonly token: string | undefined;
-}
-
-type StreamOptions = Connection & Pick<WalCopyOptions, 'clock'>;
-
-async function connect(
+async function findPort(
   id: TenantTimelineId,
   { client, host, status }: PeerStatus,
   services: WalServices,
   signal: AbortSignal,
-): Promise<Connection | undefined> {
+): Promise<number | undefined> {
   const known = services.portOf(host);
   // A connected compute keeps the WAL on the disk.
   const mayBeOffloaded = status.walreceivers.length === 0;
@@ -96,17 +87,16 @@ async function connect(
   // The safekeeper would download the WAL to stream it, and thousands of timelines may fill its disk.
   if (view?.controlFile.eviction.kind === 'Offloaded') return undefined;
   const port = known ?? view?.port;
-  const connection = port === undefined ? undefined : await client.connectToWalService(port, signal);
-  if (port === undefined || connection === undefined) services.giveUp(host);
+  if (port === undefined) services.giveUp(host);
   else services.learn(host, port);
-  return connection;
+  return port;
 }
 
 /** An open stream of WAL, and what the donor has said about the timeline since then. */
 interface Source {
   readonly id: TenantTimelineId;
   readonly donor: PeerStatus;
-  readonly reader: SocketReader;
+  readonly reader: ByteConnection;
   readonly stream: WalStream;
   readonly controlFile: ControlFile;
   readonly segments: SegmentRange;
@@ -122,19 +112,17 @@ async function openSource(
   id: TenantTimelineId,
   donor: PeerStatus,
   first: SegmentRange['first'],
-  { reader, token, clock }: StreamOptions,
+  port: number,
+  { services, clock }: WalCopyOptions,
   signal: AbortSignal,
 ): Promise<Source | undefined> {
   const { client, status } = donor;
   // A stream with a term ends with an error in the donor's log while no compute was elected in that term.
   const isCommitted = status.commitLsn >= status.flushLsn;
   const from = segmentStart(first, status.server.walSegmentSize);
-  const stop = () => reader.destroy(signal.reason as Error);
-  signal.addEventListener('abort', stop, { once: true });
+  const term = isCommitted ? undefined : status.term;
+  const { reader, stream } = await openWalStream(donor, port, { timeline: id, from, term, clock }, services, signal);
   try {
-    signal.throwIfAborted();
-    const term = isCommitted ? undefined : status.term;
-    const stream = await WalStream.open(reader, { timeline: id, from, term, token, clock });
     const view = await client.walServiceView(id, signal);
     signal.throwIfAborted();
     if (view !== undefined) {
@@ -152,8 +140,6 @@ async function openSource(
   } catch (error) {
     reader[Symbol.dispose]();
     throw error;
-  } finally {
-    signal.removeEventListener('abort', stop);
   }
 }
 
@@ -166,7 +152,7 @@ function ownSegments(controlFile: ControlFile, endLsn: Lsn): SegmentRange | unde
   return controlFile.localStartLsn <= startLsn ? range : undefined;
 }
 
-function isReadBy({ readers }: WalServiceView, { localAddress }: SocketReader): boolean {
+function isReadBy({ readers }: WalServiceView, { localAddress }: ByteConnection): boolean {
   return readers.some(({ address, application }) => address === localAddress && application === APPLICATION_NAME);
 }
 

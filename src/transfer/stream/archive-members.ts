@@ -105,7 +105,7 @@ export class SegmentMembers {
 }
 
 /** Undefined when the archive must not hold segments: nothing was written yet, or the timeline is offloaded. */
-function firstSegment(controlFile: ControlFile): SegmentNumber | undefined {
+export function firstSegment(controlFile: ControlFile): SegmentNumber | undefined {
   const horizon = minLsn(controlFile.remoteConsistentLsn, controlFile.backupLsn);
   if (horizon === INVALID_LSN || controlFile.eviction.kind === 'Offloaded') return undefined;
   const { walSegmentSize } = controlFile.server;

@@ -94,8 +94,7 @@ export class TimelineMap {
   readonly tenantDirectories: TenantDirectories;
   readonly peerIds: PeerIds;
   readonly walServices: WalServices;
-  /** Directories that could not be loaded at the start. Nothing overwrites them. */
-  readonly unloaded: readonly UnloadedTimeline[];
+  private readonly unloadedAtStart: readonly UnloadedTimeline[];
   private readonly timelines = new Map<string, Timeline>();
   private readonly marks = new Map<string, Mark>();
 
@@ -115,7 +114,7 @@ export class TimelineMap {
     this.tenantDirectories = new TenantDirectories(options.files);
     this.peerIds = new PeerIds(options.clock);
     this.walServices = new WalServices(options.clock);
-    this.unloaded = unloaded;
+    this.unloadedAtStart = unloaded;
     for (const timeline of loaded) this.timelines.set(formatTenantTimelineId(timeline.id), timeline);
   }
 
@@ -140,6 +139,11 @@ export class TimelineMap {
       }
       return map;
     });
+  }
+
+  /** Directories that could not be loaded at the start, and were not replaced since. Nothing overwrites them. */
+  get unloaded(): readonly UnloadedTimeline[] {
+    return this.unloadedAtStart.filter(({ id }) => this.find(id).kind !== 'Present');
   }
 
   /** Length of {@link TimelineMap.list}. */

@@ -39,7 +39,6 @@ const SETTINGS = {
   stallTimeoutMs: 60_000,
   isNewId: false,
   list: undefined,
-  checkRecords: undefined,
   remoteStorage: undefined,
   diskUsage: async () => ({ capacityBytes: 2n ** 40n, usedBytes: 0n }),
 } as const;
@@ -59,7 +58,7 @@ export class Restore {
     this.neon = neon;
     this.safekeeper = safekeeper;
     this.map = timelineMapOf(neon, safekeeper);
-    const listener = createListener(this.map);
+    const listener = createListener(() => this.map);
     this.serve = ({ method, path, headers = {} }) => {
       const sent = { status: 0, text: '' };
       const response = {
@@ -108,6 +107,7 @@ export class Restore {
       sinceMs: clock.monotonicMs(),
       quarantinedTerms: new Map(),
       fences: new Map(),
+      faults: new Map(),
       transfers: new TransferRegistry(clock),
       random: () => `${random.between(0, 2 ** 31)}`,
       http,

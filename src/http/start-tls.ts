@@ -1,0 +1,47 @@
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { untilAborted } from '../base/deadline.ts';
+import { Failure } from '../base/failure.ts';
+import { localAddressOf, type SocketReader, type SocketTarget } from './socket-reader.ts';
+
+/** A connection with or without TLS. */
+export type ByteConnection = Pick<SocketReader, 'read' | 'write' | 'localAddress' | 'destroy' | typeof Symbol.dispose>;
+
+/** How a protocol that begins in plain text switches to TLS. One byte for each character. */
+export interface TlsPrelude {
+  readonly request: string;
+  readonly consent: string;
+}
+
+/** Connects and switches to TLS by `secure`. Throws when the server declines. The signal only covers this call. */
+export async function startTls(
+  target: SocketTarget,
+  prelude: TlsPrelude,
+  secure: (plain: Socket) => Promise<Socket>,
+  signal: AbortSignal,
+): Promise<ByteConnection> {
+  const plain = connect({ ...target, noDelay: true }).on('error', () => undefined);
+  try {
+    plain.write(prelude.request, 'latin1');
+    await once(plain, 'readable', { signal });
+    // Anything behind the consent would be unauthenticated.
+    if ((plain.read() as Buffer | null)?.toString('latin1') !== prelude.consent) {
+      throw new Failure('Unreachable', `port ${target.port} of ${target.host} does not offer TLS`);
+    }
+    return toConnection(await untilAborted(secure(plain), signal));
+  } catch (error) {
+    plain.destroy();
+    throw error;
+  }
+}
+
+function toConnection(socket: Socket): ByteConnection {
+  const chunks: AsyncIterator<Buffer, undefined> = socket[Symbol.asyncIterator]();
+  return {
+    localAddress: localAddressOf(socket),
+    read: async () => (await chunks.next()).value,
+    write: (text) => void socket.write(text, 'latin1'),
+    destroy: (error) => void socket.destroy(error),
+    [Symbol.dispose]: () => void socket.destroy(),
+  };
+}

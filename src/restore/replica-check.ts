@@ -1,0 +1,112 @@
+import { limits } from '../base/limits.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
+import { formatLsn, INVALID_LSN, type Lsn } from '../domain/lsn.ts';
+import { checkSegment, recordRange } from '../safekeeper/control-file/check-records.ts';
+import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
+import { CONTROL_FILE_NAME, decodeControlFile, findCorruption } from '../safekeeper/control-file/control-file-codec.ts';
+import { findTimelineEnd, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
+import { type SegmentNumber, segmentFileName, segmentsOf } from '../safekeeper/wal/wal-segment.ts';
+import { CLUSTER_SEGMENT_BYTES, openSegment, type WalSource } from '../safekeeper/wal/wal-walk.ts';
+
+/** Why a replica has to be replaced. */
+export interface Fault {
+  readonly reason: 'ReplicaCorrupt' | 'ReplicaDamaged' | 'ReplicaHollow';
+  readonly problem: string;
+}
+
+/** The furthest WAL that a peer reports, and the LSN that a peer knows all members to have. */
+export interface PeerPositions {
+  readonly flushLsn: Lsn;
+  readonly peerHorizonLsn: Lsn;
+}
+
+export interface ReplicaCheckOptions {
+  readonly id: TenantTimelineId;
+  readonly source: WalSource;
+  /** Larger than a control file and than the smallest segment. */
+  readonly buffer: Buffer;
+  readonly hasTime: () => Promise<boolean>;
+  readonly signal: AbortSignal;
+}
+
+const CHUNK_BYTES = limits.walSegmentSizeMin / 8;
+
+/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/safety.md). */
+export function looksHollow(flushLsn: Lsn, peers: PeerPositions): boolean {
+  return peers.peerHorizonLsn > flushLsn || (flushLsn === INVALID_LSN && peers.flushLsn !== INVALID_LSN);
+}
+
+/** Checks the committed WAL of a stopped replica. What follows it may be torn by a crash, which is no damage. */
+export class ReplicaCheck {
+  private readonly options: ReplicaCheckOptions;
+
+  constructor(options: ReplicaCheckOptions) {
+    this.options = options;
+  }
+
+  /** Throws errors of reading, and a Failure for an unknown format. */
+  async find(depth: 'Ends' | 'Segments' | 'Records', peers: PeerPositions | undefined): Promise<Fault | undefined> {
+    const controlFile = await this.readControlFile();
+    if (typeof controlFile === 'string') return { reason: 'ReplicaCorrupt', problem: controlFile };
+    const problem = depth === 'Records' ? await this.readRecords(controlFile) : await this.probe(controlFile, depth);
+    if (problem !== undefined) return { reason: 'ReplicaDamaged', problem };
+    if (depth !== 'Ends' || peers === undefined || !looksHollow(controlFile.commitLsn, peers)) return undefined;
+    const flushLsn = await findTimelineEnd(this.options.source, controlFile, this.options.signal);
+    if (!looksHollow(flushLsn, peers)) return undefined;
+    return { reason: 'ReplicaHollow', problem: `its WAL ends at ${formatLsn(flushLsn)}, and its peers know of more` };
+  }
+
+  /** Returns the file, or what is wrong with it. */
+  private async readControlFile(): Promise<ControlFile | string> {
+    const { id, source, buffer } = this.options;
+    await using file = await source.open(CONTROL_FILE_NAME);
+    if (file === undefined) return 'there is no control file';
+    const bytes = buffer.subarray(0, await file.readAt(buffer, 0));
+    const corruption = bytes.length === buffer.length ? undefined : findCorruption(bytes);
+    if (corruption !== undefined) return `the control file is corrupt: ${corruption}`;
+    const controlFile = decodeControlFile(bytes);
+    const owner = formatTenantTimelineId(controlFile);
+    return owner === formatTenantTimelineId(id) ? controlFile : `the control file is of timeline ${owner}`;
+  }
+
+  private async probe(controlFile: ControlFile, depth: 'Ends' | 'Segments'): Promise<string | undefined> {
+    const required = requiredSegments(controlFile, controlFile.commitLsn);
+    if (required === undefined || required.first > required.last) return undefined;
+    if (depth === 'Ends') return await this.probeSegment(controlFile, required.last);
+    for (const segment of segmentsOf(required)) {
+      if (segment === required.last || !(await this.options.hasTime())) break;
+      const problem = await this.probeSegment(controlFile, segment);
+      if (problem !== undefined) return problem;
+    }
+    return undefined;
+  }
+
+  /** A safekeeper creates a removed segment again, with zeros up to where it continues. */
+  private async probeSegment(controlFile: ControlFile, segment: SegmentNumber): Promise<string | undefined> {
+    const { source, buffer } = this.options;
+    const { walSegmentSize } = controlFile.server;
+    const name = () => segmentFileName(segment, walSegmentSize);
+    await using file = await openSegment(source, segment, walSegmentSize);
+    if (file === undefined) return `WAL files are missing, such as ${name()}`;
+    if ((await file.readAt(buffer.subarray(0, 2), walSegmentSize - 1)) !== 1)
+      return `${name()} does not have ${walSegmentSize} bytes`;
+    const { startLsn, endLsn } = recordRange(controlFile, segment, controlFile.commitLsn);
+    // A smaller file may lie wholly behind a switch record.
+    if (startLsn >= endLsn || walSegmentSize < CLUSTER_SEGMENT_BYTES) return undefined;
+    await file.readAt(buffer.subarray(0, 4), Number(startLsn % BigInt(walSegmentSize)));
+    return buffer.readUInt32LE(0) === 0 ? `${name()} has a hole at ${formatLsn(startLsn)}` : undefined;
+  }
+
+  private async readRecords(controlFile: ControlFile): Promise<string | undefined> {
+    const { source, buffer, hasTime, signal } = this.options;
+    const required = requiredSegments(controlFile, controlFile.commitLsn);
+    if (required === undefined) return undefined;
+    let range = recordRange(controlFile, required.first, controlFile.commitLsn);
+    while (range.startLsn < range.endLsn && (await hasTime())) {
+      const { fault, rest } = await checkSegment(source, range, [buffer.subarray(0, CHUNK_BYTES)], signal);
+      if (fault?.isReadable === false) return `its WAL is damaged at ${formatLsn(fault.fromLsn)}`;
+      range = rest;
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,142 @@
+import { join } from 'node:path';
+import { describeError, Failure } from '../../base/failure.ts';
+import type { OpenFile } from '../../disk/file-system.ts';
+import { openInDirectory } from '../../disk/open-in-directory.ts';
+import { formatLsn, lsn, minLsn } from '../../domain/lsn.ts';
+import {
+  type CheckedSegment,
+  checkSegment,
+  type RecordRange,
+  segmentEnd,
+  type WalFault,
+} from '../../safekeeper/control-file/check-records.ts';
+import type { WalRange } from '../../safekeeper/http-api/wal-digest.ts';
+import { LONG_PAGE_HEADER_BYTES } from '../../safekeeper/wal/wal-page.ts';
+import { partialSegmentFileName, segmentFileName, segmentNumber } from '../../safekeeper/wal/wal-segment.ts';
+import { fetchSharedWal, type SharedWalRequest, type WalPeer } from './shared-wal.ts';
+
+export interface PatchRequest extends SharedWalRequest {
+  /** Holds the received segments. */
+  readonly directory: string;
+  readonly donor: WalPeer;
+  readonly witnesses: readonly WalPeer[];
+}
+
+/** Each patch of a copy is a segment longer than the one before, because wide damage should take few requests. */
+const PATCH_SEGMENTS_MAX = 16;
+
+/**
+ * Checks the records of a received copy, and durably replaces damaged ones with those of other witnesses ("Verified
+ * copies" in docs/safety.md). Throws a Failure `WalDamaged` when nobody has a record intact.
+ */
+export async function patchWal(range: RecordRange, request: PatchRequest, signal: AbortSignal): Promise<void> {
+  using buffer = request.map.memory.readBuffers.take();
+  const copy = new PatchedCopy(request, buffer.bytes, signal);
+  for (let rest = range; rest.startLsn < rest.endLsn; ) rest = await copy.completeSegment(rest);
+}
+
+class PatchedCopy {
+  private readonly request: PatchRequest;
+  private readonly buffer: Uint8Array;
+  private readonly signal: AbortSignal;
+  private patches = 0;
+
+  constructor(request: PatchRequest, buffer: Uint8Array, signal: AbortSignal) {
+    this.request = request;
+    this.buffer = buffer;
+    this.signal = signal;
+  }
+
+  /** Returns the range behind its first segment. */
+  async completeSegment(range: RecordRange): Promise<RecordRange> {
+    let checked = await this.check(range);
+    while (checked.fault !== undefined) {
+      const result = await this.patch(range, checked.fault);
+      if ('rest' in result) {
+        checked = result;
+        continue;
+      }
+      const { fault, rest } = await this.check(range);
+      if (fault === undefined || fault.isReadable) return rest;
+      const problem = `its WAL is damaged at ${formatLsn(checked.fault.fromLsn)}, and no witness has that record intact`;
+      throw new Failure('WalDamaged', `${problem} (${result.join('; ')})`);
+    }
+    return checked.rest;
+  }
+
+  /** Returns the state after the first patch that helps, or why none did. */
+  private async patch(range: RecordRange, fault: WalFault): Promise<CheckedSegment | string[]> {
+    const { map, donor, witnesses, controlFile } = this.request;
+    const { walSegmentSize } = range.server;
+    const moreBytes = Math.min(this.patches++, PATCH_SEGMENTS_MAX) * walSegmentSize;
+    const until = fault.isReadable
+      ? lsn(fault.lsn + BigInt(LONG_PAGE_HEADER_BYTES))
+      : segmentEnd(fault.lsn + BigInt(moreBytes), walSegmentSize);
+    const wanted = { from: fault.fromLsn, until: minLsn(until, range.endLsn) };
+    const problems: string[] = [];
+    // The donor, too: the damage may have come with an earlier patch, or on the way.
+    for (const peer of [...witnesses, donor]) {
+      try {
+        await this.replace(peer, wanted);
+      } catch (error) {
+        this.signal.throwIfAborted();
+        if (!(error instanceof Failure)) throw error;
+        problems.push(`${peer.host}: ${describeError(error)}`);
+        continue;
+      }
+      const checked = await this.check(range);
+      if (checked.fault === undefined || isProgress(fault, checked.fault)) {
+        const { tenantId: tenant, timelineId: timeline } = controlFile;
+        const fields = { tenant, timeline, lsn: formatLsn(fault.fromLsn), donor: donor.host, witness: peer.host };
+        map.log.warn(fields, 'damaged WAL was replaced by that of a witness');
+        return checked;
+      }
+      problems.push(`${peer.host}: damaged`);
+    }
+    return problems;
+  }
+
+  private check(range: RecordRange): Promise<CheckedSegment> {
+    const { map, directory } = this.request;
+    return checkSegment(openInDirectory(map.files, directory), range, [this.buffer], this.signal);
+  }
+
+  /** The copy changes only after the fetched WAL has proved to be of its history. */
+  private async replace(peer: WalPeer, wanted: WalRange): Promise<void> {
+    const { map, controlFile } = this.request;
+    await using temp = await map.createTempDirectory(controlFile);
+    const path = join(temp.path, 'wal');
+    const { from, until } = await fetchSharedWal(peer, wanted, path, this.request, this.signal);
+    await using fetched = await map.files.open(path, 'Read');
+    const { walSegmentSize } = controlFile.server;
+    for (let at = from; at < until; ) {
+      const end = minLsn(until, segmentEnd(at, walSegmentSize));
+      await using file = await this.openSegment(at);
+      while (at < end) {
+        const piece = this.buffer.subarray(0, Number(end - at));
+        await fetched.readAt(piece, Number(at - from));
+        await file.writev([piece], Number(at % BigInt(walSegmentSize)));
+        at = lsn(at + BigInt(piece.length));
+      }
+      await file.datasync();
+    }
+  }
+
+  private async openSegment(at: WalRange['from']): Promise<OpenFile> {
+    const { map, directory, controlFile } = this.request;
+    const { walSegmentSize } = controlFile.server;
+    const segment = segmentNumber(at, walSegmentSize);
+    const partial = join(directory, partialSegmentFileName(segment, walSegmentSize));
+    const isPartial = (await map.files.status(partial)) !== undefined;
+    return await map.files.open(
+      isPartial ? partial : join(directory, segmentFileName(segment, walSegmentSize)),
+      'Update',
+    );
+  }
+}
+
+/** A strict order, so patching ends. */
+function isProgress(before: WalFault, after: WalFault): boolean {
+  if (before.isReadable !== after.isReadable) return after.isReadable;
+  return after.fromLsn === before.fromLsn ? after.lsn > before.lsn : after.fromLsn > before.fromLsn;
+}
