@@ -230,7 +230,7 @@ describe('an unusable kubeconfig has a message in one sentence', () => {
       () => join(folder, 'absent'),
       /^the kubeconfig .*\/absent cannot be read: no such file or directory$/,
     ],
-    ['no server', () => kubeconfig({}, {}), /^the kubeconfig .+ be read: clusters\[0\].cluster.server is missing$/],
+    ['no server', () => kubeconfig({}, {}), /has no cluster "main" with a server/],
     ['no YAML', () => written('token: [secret'), /^the kubeconfig \S+ cannot be read: [a-z ]+ \(\d+:\d+\)$/],
     ['a text', () => written('secret'), /^the kubeconfig \S+ cannot be read: it is no mapping/],
     ['an empty file', () => written('# nothing\n\n'), /^the kubeconfig \S+ has no contexts$/],
@@ -240,8 +240,11 @@ describe('an unusable kubeconfig has a message in one sentence', () => {
       /^the kubeconfig \S+ has no contexts$/,
     ],
     ['no current context', () => changed({ 'current-context': '' }), /has no current-context: .+ for example main$/],
-    ['a lost cluster', () => changed({ clusters: [] }), /has no cluster "main", which its context "main" names$/],
-    ['a lost user', () => changed({ users: [] }), /has no user "main", which its context "main" names$/],
+    [
+      'a lost cluster',
+      () => changed({ clusters: [] }),
+      /has no cluster "main" with a server, which its context "main" names$/,
+    ],
     [
       'a proxy that is none',
       () => kubeconfig({ server: 'https://h', 'proxy-url': 'ftp://p' }, {}),

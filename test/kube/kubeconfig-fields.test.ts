@@ -14,6 +14,7 @@ import { testRuntime, WIDGETS, widget } from './support/runtime.ts';
 import { json, type Step, startScriptedApi } from './support/scripted-api.ts';
 
 const signal = new AbortController().signal;
+const ISSUER = 'https://issuer.test';
 const CERTIFICATE = fixturePath('tls', 'kubernetes.test.crt');
 
 let folder = '';
@@ -167,11 +168,45 @@ test('a credential plugin gets information about the cluster if it requests it',
   });
 });
 
+test.each(
+  Object.entries<(text: string) => string>({
+    'incomplete entries': (text) => text.replaceAll(/^(clusters|users|contexts):\n/gm, '$&  - name: unused\n'),
+    'repeated keys': (text) => `current-context: old\n${text}`,
+    'several documents': (text) => `# mine\n---\n${text}---\ncurrent-context: other\n---\n`,
+    'empty names': (text) => text.replaceAll('main', '""'),
+    'dates as names': (text) => text.replaceAll('main', '2025-05-01'),
+    'yes for true': (text) => text.replace('true', 'yes'),
+  }),
+)('like kubectl, reads a kubeconfig with %s', async (_what, change) => {
+  const kubeconfigPath = join(folder, 'config');
+  writeFileSync(
+    kubeconfigPath,
+    change(textOf({ server: 'https://h', 'insecure-skip-tls-verify': true }, { token: 't' })),
+  );
+  expect(await kubeConfigAccess({ kubeconfigPath }, new FakeClock()).current()).toMatchObject({
+    server: 'https://h',
+    headers: { Authorization: 'Bearer t' },
+    tls: { verify: false },
+  });
+});
+
+test('a credential plugin may print YAML', async () => {
+  const source = accessWith({ server: 'https://h' }, { exec: { command: 'echo', args: ['status: {token: t}'] } });
+  expect((await source.current()).headers.Authorization).toBe('Bearer t');
+});
+
+test('a password in the address of the server moves to a header', async () => {
+  expect(await accessWith({ server: 'https://me:p%40ss@h' }, {}).current()).toMatchObject({
+    server: 'https://h',
+    headers: { Authorization: `Basic ${btoa('me:p@ss')}` },
+  });
+});
+
 describe('a user who logs in by OIDC', () => {
   const clock = new FakeClock();
   const token = (name: string, seconds: number) => {
-    const claims = { sub: name, exp: clock.wallTimeMs() / 1_000 + seconds };
-    return `e30.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.${name}`;
+    const claims = { iss: ISSUER, aud: 'kube', iat: 0, sub: name, exp: clock.wallTimeMs() / 1_000 + seconds };
+    return `${Buffer.from('{"alg":"RS256"}').toString('base64url')}.${Buffer.from(JSON.stringify(claims)).toString('base64url')}.${name}`;
   };
   const oidc = (issuer: string, config: object) => ({
     'auth-provider': { name: 'oidc', config: { 'idp-issuer-url': issuer, 'client-id': 'kube', ...config } },
@@ -190,18 +225,18 @@ describe('a user who logs in by OIDC', () => {
   });
 
   test('refreshes an expired token, and saves both tokens in the kubeconfig', async () => {
-    const [old, fresh] = [token('old', 5), token('fresh', 600)];
+    const [old, fresh] = [token('old', 5), token('fresh', 1e10)];
     const answers = [
       json(200, {}),
       json(401, { error: 'invalid_client' }),
-      json(200, { id_token: fresh, refresh_token: 'second' }),
+      json(200, { access_token: 'a', token_type: 'Bearer', id_token: fresh, refresh_token: 'second' }),
     ];
     await using issuer = await startIssuer(answers);
     const config = { 'id-token': old, 'refresh-token': 'first', 'client-secret': 's' };
     const source = accessWith({ server: 'https://h' }, oidc(`${issuer.url}/`, config), clock);
     const [one, two] = await Promise.all([source.current(), source.current()]);
     expect([one, two].map(({ headers }) => headers.Authorization)).toEqual(Array(2).fill(`Bearer ${fresh}`));
-    const form = 'grant_type=refresh_token&refresh_token=first';
+    const form = 'refresh_token=first&grant_type=refresh_token';
     expect(issuer.seen).toEqual([
       'GET /.well-known/openid-configuration ',
       `POST /token Basic ${Buffer.from('kube:s').toString('base64')} ${form}`,
@@ -221,9 +256,7 @@ describe('a user who logs in by OIDC', () => {
     });
     expect(issuer.seen).toEqual([]);
     const refused = accessWith({ server: 'https://h' }, oidc(issuer.url, { ...expired, 'refresh-token': 'r' }), clock);
-    await expect(refused.current()).rejects.toThrow(
-      /refuses to refresh the login of its user \(HTTP status 400\): invalid_grant$/,
-    );
+    await expect(refused.current()).rejects.toThrow(/does not refresh the login of its user: invalid_grant$/);
   });
 });
 
@@ -236,7 +269,7 @@ async function startIssuer(steps: readonly Step[]) {
         const { authorization = '' } = request.headers;
         seen.push([request.method, request.url, ...(authorization === '' ? [] : [authorization]), body].join(' '));
         if (seen.length > 1) return steps[seen.length - 1]?.(response, undefined as never);
-        return json(200, { token_endpoint: `${server.url}/token` })(response, undefined as never);
+        return json(200, { issuer: ISSUER, token_endpoint: `${server.url}/token` })(response, undefined as never);
       });
     },
     { host: '127.0.0.1', port: 0 },

@@ -117,7 +117,12 @@ async function askPlugin(
     terms,
   );
   try {
-    const { status } = parseJson(output) as { status?: unknown };
+    // kubectl also takes YAML.
+    const isJson = output.trimStart().startsWith('{');
+    const credential: unknown = isJson
+      ? parseJson(output)
+      : (await import('yaml')).parse(output, { logLevel: 'error' });
+    const { status } = credential as { status?: unknown };
     if (isRecord(status) && (isSet(status.token) || isSet(status.clientCertificateData))) return status;
   } catch {
     // The output may contain a part of a token, so it is not quoted.

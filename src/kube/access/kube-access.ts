@@ -1,7 +1,9 @@
+import { unescape } from 'node:querystring';
 import type { KubeConfig } from '@kubernetes/client-node';
 import type { Clock } from '../../base/clock.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
+import { withoutUserInfo } from '../../base/secrets.ts';
 import { decodeText } from '../../base/text.ts';
 import { parseCertificate, parsePrivateKey } from '../../http/pem.ts';
 import { CredentialPlugin, type PluginTerms } from './credential-plugin.ts';
@@ -135,13 +137,16 @@ async function resolveAccess(config: FileKubeConfig): Promise<KubeAccess> {
     throw new Failure('CredentialsInvalid', `no Kubernetes credentials: ${describeError(cause)}`, { cause });
   }
   const headers = Object.entries(options.headers ?? {}).map(([name, value]) => [name, String(value).trim()]);
+  const { username, password } = new URL(cluster.server);
+  if (username !== '' && !headers.some(([name]) => name === 'Authorization'))
+    options.auth ??= unescape(`${username}:${password}`);
   if (typeof options.auth === 'string') {
     headers.push(['Authorization', `Basic ${Buffer.from(options.auth).toString('base64')}`]);
   }
   const { impersonation } = config.getCurrentUser();
   const namespace = config.getContextObject(config.getCurrentContext())?.namespace;
   return {
-    server: cluster.server,
+    server: withoutUserInfo(cluster.server),
     headers: { ...(Object.fromEntries(headers) as Record<string, string>), ...impersonation },
     ...(proxy === undefined ? {} : { proxy }),
     tls: {

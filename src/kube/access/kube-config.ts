@@ -1,11 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { delimiter, dirname } from 'node:path';
 // A separate import, so that a bundler can leave out the rest of the library.
-import { type Cluster, KubeConfig, loadYaml } from '@kubernetes/client-node';
+import { type Cluster, KubeConfig } from '@kubernetes/client-node';
 import { Failure, whyUnusable } from '../../base/failure.ts';
 import { didYouMean, nearNames } from '../../base/near-names.ts';
-import { decodeText } from '../../base/text.ts';
 import { isRecord } from '../is-record.ts';
+import { readKubeconfig, UNNAMED } from './kubeconfig-text.ts';
 import { completeUser, type KubeUser } from './kubeconfig-user.ts';
 
 /** The library's cluster, with fields that it ignores. */
@@ -29,12 +29,9 @@ export class FileKubeConfig extends KubeConfig {
     this.files = [file];
     const directory = dirname(file);
     try {
-      const text = decodeText(readFileSync(file));
-      // kubectl accepts empty files, which are common; the library's parser refuses them.
-      const filled = text.split('\n').every((line) => /^\s*(#|$)/.test(line)) ? '{}' : text;
-      const content = loadYaml(filled);
-      if (!isRecord(content)) throw new Error('it is no mapping with clusters, users and contexts');
-      this.loadFromString(filled, options);
+      const content = readKubeconfig(file);
+      // An incomplete entry matters only to the context that uses it.
+      this.loadFromString(JSON.stringify(content), { ...options, onInvalidEntry: 'filter' });
       this.makePathsAbsolute(directory);
       const users = contentByName(content.users, 'user');
       this.users = this.users.map((user) => completeUser(user, users.get(user.name), file, directory));
@@ -54,6 +51,7 @@ export class FileKubeConfig extends KubeConfig {
   /** The cluster of the current context. Throws a Failure that says what is missing. */
   currentCluster(): KubeCluster {
     const where = `the kubeconfig ${this.files.join(delimiter)}`;
+    if (this.getContextObject(UNNAMED) !== null) this.currentContext ||= UNNAMED;
     const { currentContext: name } = this;
     const names = this.contexts.map((context) => context.name);
     const [first] = names;
@@ -61,17 +59,15 @@ export class FileKubeConfig extends KubeConfig {
     if (!name) throw invalid(`${where} has no current-context: name one with --context, for example ${first}`);
     const context = this.getContextObject(name);
     if (context === null) throw invalid(`${where} has no context "${name}"${didYouMean(nearNames(name, names))}`);
-    const { cluster, user } = context;
+    const { cluster } = context;
     const found = this.getCluster(cluster);
-    if (found === null) throw invalid(`${where} has no cluster "${cluster}", which its context "${name}" names`);
-    if (user && this.getUser(user) === null) {
-      throw invalid(`${where} has no user "${user}", which its context "${name}" names`);
-    }
+    if (found === null)
+      throw invalid(`${where} has no cluster "${cluster}" with a server, which its context "${name}" names`);
     return found;
   }
 
   /**
-   * Returns a user without credentials if the context names none. Otherwise the library would ignore the cluster's
+   * Returns a user without credentials if the context has none. Otherwise the library would ignore the cluster's
    * authorities.
    */
   override getCurrentUser(): KubeUser {

@@ -18,7 +18,7 @@ export interface KubeUser extends User {
 /** `raw` is the `user` of the same entry in the kubeconfig `file`. Its paths are relative to `directory`. */
 export function completeUser(user: User, raw: unknown, file: string, directory: string): KubeUser {
   const entry = isRecord(raw) ? raw : {};
-  const complete = { ...user, impersonation: impersonationOf(entry) };
+  const complete = { ...user, password: user.password ?? '', impersonation: impersonationOf(entry) };
   // Like kubectl, run no plugin and no login if the kubeconfig already has credentials.
   const without = { ...complete, exec: undefined, authProvider: undefined };
   const tokenFile = isSet(entry.tokenFile) ? resolve(directory, entry.tokenFile) : undefined;

@@ -1,12 +1,15 @@
 import { chmodSync, chownSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { dumpYaml, type KubeConfig, loadYaml, type User } from '@kubernetes/client-node';
+import * as oidc from 'openid-client';
 import type { Clock } from '../../base/clock.ts';
 import { Failure } from '../../base/failure.ts';
+import { requireBoundedJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { randomName } from '../../base/random-name.ts';
-import { decodeText } from '../../base/text.ts';
-import { HttpClient, type HttpResponse } from '../../http/client.ts';
+import { rememberSecret } from '../../base/secrets.ts';
+import { decodeText, isSet } from '../../base/text.ts';
+import { HttpClient } from '../../http/client.ts';
 import { environmentProxy } from '../../http/environment-proxy.ts';
 import { isRecord } from '../is-record.ts';
 
@@ -90,69 +93,71 @@ async function refresh(login: Login): Promise<OidcConfig> {
     ...(ca === undefined ? {} : { ca }),
     ...(proxy === undefined ? {} : { proxy }),
   });
-  const { token_endpoint: endpoint } = parse(await http.request({ method: 'GET', url, timeoutMs }, NEVER), url);
-  if (typeof endpoint !== 'string' || !URL.canParse(endpoint)) throw invalid(`${url} names no token_endpoint`);
-  const answer = parse(await askForToken(http, endpoint, config), endpoint);
-  const { id_token: idToken, refresh_token: next } = answer;
-  if (typeof idToken !== 'string') {
-    throw invalid(`${endpoint} gave no id_token: log in again with the scope openid, if the provider can refresh it`);
+  try {
+    const { id_token: idToken, refresh_token: next } = await requestTokens(http, new URL(url), config);
+    if (idToken === undefined) throw new Error('there is no id_token: log in again with the scope openid');
+    const tokens = { 'id-token': idToken, 'refresh-token': next ?? refreshToken };
+    save(login, tokens);
+    return tokens;
+  } catch (error) {
+    throw invalid(`${issuer} does not refresh the login of its user: ${explain(error)}`);
   }
-  const tokens = { 'id-token': idToken, 'refresh-token': typeof next === 'string' ? next : refreshToken };
-  save(login, tokens);
-  return tokens;
 }
 
-const NEVER = new AbortController().signal;
-const timeoutMs = limits.kubeCallTimeoutMs;
-
-/**
- * Providers expect the client's secret in a header or in the body. Only the header is mandatory for them, so it is
- * tried first.
- */
-async function askForToken(http: HttpClient, url: string, config: OidcConfig): Promise<HttpResponse> {
+/** Providers expect the client's secret in a header or in the body. Like kubectl, tries the header first. */
+async function requestTokens(http: HttpClient, discoveryUrl: URL, config: OidcConfig) {
   const { 'client-id': id = '', 'client-secret': secret = '', 'refresh-token': refreshToken = '' } = config;
-  const ask = (headers: Readonly<Record<string, string>>, fields: Readonly<Record<string, string>>) => {
-    const body = new URLSearchParams({ grant_type: 'refresh_token', refresh_token: refreshToken, ...fields });
-    const type = { 'content-type': 'application/x-www-form-urlencoded', accept: 'application/json' };
-    return http.request(
-      { method: 'POST', url, headers: { ...type, ...headers }, body: body.toString(), timeoutMs },
-      NEVER,
-    );
-  };
-  if (secret !== '') {
-    const basic = [id, secret].map(encodeURIComponent).join(':');
-    const answer = await ask({ authorization: `Basic ${Buffer.from(basic).toString('base64')}` }, {});
-    if (answer.status === 200) return answer;
+  for (const each of [secret, refreshToken]) rememberSecret(each);
+  let authenticate = secret === '' ? oidc.None() : oidc.ClientSecretBasic(secret);
+  const provider = await oidc.discovery(discoveryUrl, id, undefined, (...request) => authenticate(...request), {
+    [oidc.customFetch]: fetchWith(http),
+    execute: discoveryUrl.protocol === 'http:' ? [oidc.allowInsecureRequests] : [],
+  });
+  try {
+    return await oidc.refreshTokenGrant(provider, refreshToken);
+  } catch (error) {
+    const isRefusal =
+      error instanceof oidc.ResponseBodyError || (error instanceof Error && error.cause instanceof Response);
+    if (secret === '' || !isRefusal) throw error;
+    authenticate = oidc.ClientSecretPost(secret);
+    return await oidc.refreshTokenGrant(provider, refreshToken);
   }
-  return await ask({}, { client_id: id, ...(secret === '' ? {} : { client_secret: secret }) });
+}
+
+/** Gives the library our proxy, CAs and limits. */
+function fetchWith(http: HttpClient): oidc.CustomFetch {
+  return async (url, { headers, body, signal = new AbortController().signal }) => {
+    const content = body instanceof URLSearchParams ? ({ method: 'POST', body: body.toString() } as const) : {};
+    const bounds = { timeoutMs: limits.kubeCallTimeoutMs, bodyBytesMax: limits.credentialFileBytesMax };
+    const { status, text } = await http.request({ method: 'GET', url, headers, ...content, ...bounds }, signal);
+    requireBoundedJson(text);
+    return new Response(text, { status, headers: { 'content-type': 'application/json' } });
+  };
+}
+
+/** Deeper causes hold the response, with its tokens. */
+function explain(error: unknown): string {
+  if (error instanceof oidc.ResponseBodyError) return [error.error, error.error_description].filter(isSet).join(': ');
+  const { message, cause } = error as Error;
+  if (cause instanceof Response) return `HTTP status ${cause.status}`;
+  return cause instanceof Error ? cause.message : message;
 }
 
 function authoritiesOf(config: OidcConfig, directory: string): string | undefined {
   const { 'idp-certificate-authority': file = '', 'idp-certificate-authority-data': data = '' } = config;
-  if (data !== '') return Buffer.from(data, 'base64').toString('utf8');
+  if (data !== '') return decodeText(Buffer.from(data, 'base64'));
   return file === '' ? undefined : decodeText(readFileSync(resolve(directory, file)));
-}
-
-function parse({ status, text }: HttpResponse, url: string): Record<string, unknown> {
-  let answer: unknown;
-  try {
-    answer = JSON.parse(text);
-  } catch {
-    // The answer may contain a part of a token, so it is not quoted.
-  }
-  if (status === 200 && isRecord(answer)) return answer;
-  const why = isRecord(answer)
-    ? [answer.error, answer.error_description].filter((part) => typeof part === 'string')
-    : [];
-  throw invalid(`${url} refuses to refresh the login of its user (HTTP status ${status}): ${why.join(': ')}`);
 }
 
 /** Saves the tokens if possible. Otherwise only this process can use them. */
 function save({ user, file, config }: Login, tokens: OidcConfig): void {
   try {
     const path = realpathSync(file);
+    if (!statSync(path).isFile()) return;
     const text = decodeText(readFileSync(path));
-    const content = loadYaml(text) as { users?: ReadonlyArray<{ name?: string; user?: Record<string, unknown> }> };
+    const content = loadYaml(text, { json: true }) as {
+      users?: ReadonlyArray<{ name?: string; user?: Record<string, unknown> }>;
+    };
     const provider = content.users?.find(({ name }) => name === user)?.user?.['auth-provider'];
     const stored = isRecord(provider) ? provider.config : undefined;
     // Another program has refreshed the tokens in the meantime.
