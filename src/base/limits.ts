@@ -84,6 +84,8 @@ export const limits = {
 
   /** Zeros behind the end-of-archive marker: GNU tar fills records of 10 KiB, or larger ones on request. */
   archiveTrailerBytesMax: 32 * 1024,
+  /** Padding, extended headers and skipped entries between two files of an archive from a file or pipe. */
+  archiveOverheadBytesMax: 16 * 1024 * 1024,
   /** Pulls and snapshots that run at once. */
   transfersMax: 1_000,
   /** Hosts in one pull request. */

@@ -24,6 +24,8 @@ import { readQuarantinedTerms } from '../restore/quarantine.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
 import { offloadedWalKey } from '../safekeeper/control-file/uploaded-segment.ts';
 import { openArchiveFile } from '../transfer/archive/archive-file.ts';
+import { SavedArchive } from '../transfer/archive/saved-archive.ts';
+import { ArchiveSorter } from '../transfer/archive/sorted-archive.ts';
 import { openArchive, type OpenedArchive } from '../transfer/recipient/receive.ts';
 import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
@@ -144,7 +146,8 @@ async function run(file: string, flags: InstallFlags, signal: AbortSignal): Prom
     },
     signal,
   );
-  using opened = await openArchive(archive.body, watch, signal);
+  await using sorter = new ArchiveSorter(map, signal);
+  using opened = await openArchive(archive.body, watch, signal, (chunks) => sorter.sort(new SavedArchive(chunks)));
   requireTimeline(opened, flags.timeline);
   await using http = new HttpClient(await openOutgoing(flags, process.env, log));
   await using remoteStorage =

@@ -4,9 +4,9 @@ import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { findTimelineEnd } from '../safekeeper/control-file/timeline-wal.ts';
 import { segmentFileName, segmentsOf } from '../safekeeper/wal/wal-segment.ts';
 import { ArchivedWal } from '../transfer/archive/archived-wal.ts';
+import { SavedArchive } from '../transfer/archive/saved-archive.ts';
 import { checkContent } from '../transfer/recipient/validate.ts';
 import { readArchivedControlFile } from '../transfer/stream/archive-members.ts';
-import { TarReader } from '../transfer/stream/tar-reader.ts';
 
 /** Content of a snapshot, the tar archive that safekeepers send each other and that the command `snapshot` writes. */
 export interface Snapshot {
@@ -28,7 +28,7 @@ export async function readSnapshot(
   source: AsyncIterable<Uint8Array>,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<Snapshot> {
-  const archive = new TarReader(source);
+  using archive = new SavedArchive(source);
   const { controlFile } = await readArchivedControlFile(archive);
   const wal = new ArchivedWal(archive, controlFile, UNWATCHED);
   const flushLsn = await findTimelineEnd(wal, controlFile, signal);

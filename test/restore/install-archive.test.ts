@@ -1,4 +1,7 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import type { FileSystem } from '../../src/disk/file-system.ts';
@@ -11,6 +14,8 @@ import { installArchive, type InstallOutcome } from '../../src/restore/install-a
 import { parseTimelineStatus, type TimelineStatus } from '../../src/safekeeper/http-api/api.ts';
 import type { ControlFile } from '../../src/safekeeper/control-file/control-file.ts';
 import { decodeControlFile, encodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
+import { SavedArchive } from '../../src/transfer/archive/saved-archive.ts';
+import { ArchiveSorter } from '../../src/transfer/archive/sorted-archive.ts';
 import { deleteTimeline } from '../../src/transfer/timelines/delete-timeline.ts';
 import { openArchive } from '../../src/transfer/recipient/receive.ts';
 import type { SnapshotBody } from '../../src/transfer/stream/watched-body.ts';
@@ -30,6 +35,7 @@ import {
   statusText,
   temporaryDirectory,
 } from '../transfer/harness.ts';
+import { temporaryData } from './harness.ts';
 
 const OWN_ID = 3n;
 const FLOOR = term(1_029n);
@@ -105,7 +111,10 @@ async function install(
   let confirmations = 0;
   const watch = { stallTimeoutMs: 5_000, checkRecords: async () => undefined };
   const run = async () => {
-    using opened = await openArchive(body instanceof Uint8Array ? bodyOf(body) : body, watch, never);
+    await using sorter = new ArchiveSorter(map, never);
+    using opened = await openArchive(body instanceof Uint8Array ? bodyOf(body) : body, watch, never, (chunks) =>
+      sorter.sort(new SavedArchive(chunks)),
+    );
     return await installArchive(
       map,
       opened,
@@ -331,7 +340,7 @@ describe('nothing overwrites', () => {
 
 describe('an archive that', () => {
   // The peers are asked about the archive's own timeline.
-  test.each(BAD_BODIES.filter(([what]) => what !== 'another timeline'))(
+  test.each(BAD_BODIES.filter(([what]) => what !== 'another timeline' && what !== 'a path through the directory'))(
     'holds %s is not installed',
     async (what, _message, build) => {
       const snapshot = await recordedSnapshot('resident_partial');
@@ -342,6 +351,31 @@ describe('an archive that', () => {
       expectNothing(installed);
     },
   );
+
+  test.each([
+    ['pax', (names: string[]) => ['--format=pax', '-C', 'timeline', ...names]],
+    ['./', () => ['-C', 'timeline', '.']],
+    ['its directory, in large records', () => ['-b', '2048', 'timeline']],
+    ['the control file last', (names: string[]) => ['-C', 'timeline', ...names.toReversed()]],
+  ])('was packed again with %s is installed', async (_how, argumentsFor) => {
+    const snapshot = await recordedSnapshot('resident_partial');
+    using scratch = temporaryData();
+    mkdirSync(join(scratch.path, 'timeline'));
+    for (const [name, content] of [...snapshot.files, ['._safekeeper.control', 'of macOS'] as const]) {
+      writeFileSync(join(scratch.path, 'timeline', name), content);
+    }
+    const options = { cwd: scratch.path, maxBuffer: 2 ** 24 };
+    const packed = execFileSync('tar', ['-cf', '-', ...argumentsFor([...snapshot.files.keys()])], options);
+    const [original, repacked] = [await install(snapshot, snapshot.body), await install(snapshot, packed)];
+    expect(repacked).toMatchObject({ outcome: { value: { kind: 'Installed' } }, temp: [] });
+    expect(fingerprints(repacked.live)).toEqual(fingerprints(original.live));
+  });
+
+  test('goes on with zeros is not read for ever', async () => {
+    const snapshot = await recordedSnapshot('resident_partial');
+    const { outcome } = await install(snapshot, Buffer.concat([snapshot.body, Buffer.alloc(2 ** 25)]));
+    expect(outcome).toMatchObject({ reason: { message: expect.stringContaining('too much padding') } });
+  });
 
   test('was cut at any entry is not installed', async () => {
     const snapshot = await recordedSnapshot('resident_14_segments');

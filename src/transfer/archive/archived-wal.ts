@@ -4,7 +4,7 @@ import { LONG_PAGE_HEADER_BYTES } from '../../safekeeper/wal/wal-page.ts';
 import { parseSegmentFileName, type SegmentRange } from '../../safekeeper/wal/wal-segment.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { type SegmentMember, SegmentMembers } from '../stream/archive-members.ts';
-import type { TarReader } from '../stream/tar-reader.ts';
+import type { ArchiveReader } from '../stream/tar-reader.ts';
 import type { TransferMeter } from '../transfer-progress.ts';
 import { invalidSnapshot } from '../transfer-failure.ts';
 
@@ -13,7 +13,7 @@ import { invalidSnapshot } from '../transfer-failure.ts';
  * gone, and of the current one only the header can be read again. The search for the end of WAL needs no more.
  */
 export class ArchivedWal implements WalSource {
-  private readonly archive: TarReader;
+  private readonly archive: ArchiveReader;
   private readonly members: SegmentMembers;
   private readonly walSegmentSize: number;
   private readonly meter: TransferMeter;
@@ -25,7 +25,7 @@ export class ArchivedWal implements WalSource {
   private rest: Uint8Array = new Uint8Array(0);
 
   /** `controlFile` was read from `archive` already. */
-  constructor(archive: TarReader, controlFile: ControlFile, meter: TransferMeter) {
+  constructor(archive: ArchiveReader, controlFile: ControlFile, meter: TransferMeter) {
     this.archive = archive;
     this.members = new SegmentMembers(archive, controlFile);
     this.walSegmentSize = controlFile.server.walSegmentSize;

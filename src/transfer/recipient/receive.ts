@@ -4,7 +4,7 @@ import type { FileSystem } from '../../disk/file-system.ts';
 import type { SegmentRange } from '../../safekeeper/wal/wal-segment.ts';
 import { type ArchivedControlFile, readArchivedControlFile, SegmentMembers } from '../stream/archive-members.ts';
 import { FileWriter, type SyncQueue, WriteBuffers } from '../stream/file-writer.ts';
-import { TarReader } from '../stream/tar-reader.ts';
+import { type ArchiveReader, TarReader } from '../stream/tar-reader.ts';
 import type { TransferMemory } from '../transfer-memory.ts';
 import type { TransferMeter } from '../transfer-progress.ts';
 import { type BodyWatch, type SnapshotBody, WatchedBody } from '../stream/watched-body.ts';
@@ -31,7 +31,7 @@ export type RecordCheck = (received: ReceivedSnapshot, directory: string, signal
 
 /** An archive whose control file has been read, and whose segments come next. Disposing it destroys the body. */
 export interface OpenedArchive extends ArchivedControlFile, Disposable {
-  readonly archive: TarReader;
+  readonly archive: ArchiveReader;
 }
 
 /**
@@ -52,10 +52,15 @@ export async function receive(
 }
 
 /** The first half of {@link receive}, for callers that need the control file first. */
-export async function openArchive(body: SnapshotBody, watch: BodyWatch, signal: AbortSignal): Promise<OpenedArchive> {
+export async function openArchive(
+  body: SnapshotBody,
+  watch: BodyWatch,
+  signal: AbortSignal,
+  read = (chunks: AsyncIterable<Uint8Array>): ArchiveReader => new TarReader(chunks),
+): Promise<OpenedArchive> {
   const chunks = new WatchedBody(body, watch, signal);
   try {
-    const archive = new TarReader(chunks);
+    const archive = read(chunks);
     const controlFile = await readArchivedControlFile(archive);
     return { ...controlFile, archive, [Symbol.dispose]: () => chunks[Symbol.dispose]() };
   } catch (error) {
@@ -82,7 +87,7 @@ export async function receiveSegments(
 }
 
 async function receiveSegment(
-  archive: TarReader,
+  archive: ArchiveReader,
   path: string,
   sizeBytes: number,
   buffers: WriteBuffers,

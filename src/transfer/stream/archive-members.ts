@@ -11,7 +11,7 @@ import {
   type SegmentNumber,
   type SegmentRange,
 } from '../../safekeeper/wal/wal-segment.ts';
-import type { TarMember, TarReader } from './tar-reader.ts';
+import type { ArchiveReader, TarMember } from './tar-reader.ts';
 import { invalidSnapshot } from '../transfer-failure.ts';
 
 /** The first entry of a snapshot archive. */
@@ -22,8 +22,8 @@ export interface ArchivedControlFile {
 }
 
 /** Reads the first entry of an archive. Throws a Failure `InvalidSnapshot` when it is not a control file. */
-export async function readArchivedControlFile(archive: TarReader): Promise<ArchivedControlFile> {
-  const member = await archive.next();
+export async function readArchivedControlFile(archive: ArchiveReader): Promise<ArchivedControlFile> {
+  const member = await archive.next(CONTROL_FILE_NAME);
   if (member === undefined) throw invalidSnapshot('the archive is empty');
   if (member.name !== CONTROL_FILE_NAME) {
     throw invalidSnapshot(`the first entry is ${quote(member.name)} instead of ${CONTROL_FILE_NAME}`);
@@ -55,12 +55,12 @@ export interface SegmentMember extends TarMember {
  * control file needs, and nothing else. Whether they reach far enough is checked later.
  */
 export class SegmentMembers {
-  private readonly archive: TarReader;
+  private readonly archive: ArchiveReader;
   private readonly walSegmentSize: number;
   private readonly first: SegmentNumber | undefined;
   private count = 0;
 
-  constructor(archive: TarReader, controlFile: ControlFile) {
+  constructor(archive: ArchiveReader, controlFile: ControlFile) {
     this.archive = archive;
     this.walSegmentSize = controlFile.server.walSegmentSize;
     this.first = firstSegment(controlFile);
@@ -70,7 +70,10 @@ export class SegmentMembers {
    * The next segment, or undefined at the end of the archive. Throws a Failure `InvalidSnapshot` for any other entry.
    */
   async next(): Promise<SegmentMember | undefined> {
-    const member = await this.archive.next();
+    const { expected, walSegmentSize } = this;
+    const member = await this.archive.next(
+      expected === undefined ? undefined : segmentFileName(expected, walSegmentSize),
+    );
     if (member === undefined) return undefined;
     const segment = this.check(member);
     if (++this.count > limits.copySegmentCountMax) {
@@ -87,11 +90,14 @@ export class SegmentMembers {
       : { first, last: (first + BigInt(count) - 1n) as SegmentNumber };
   }
 
+  private get expected(): SegmentNumber | undefined {
+    return this.first === undefined ? undefined : ((this.first + BigInt(this.count)) as SegmentNumber);
+  }
+
   private check(member: TarMember): SegmentNumber {
-    const { first, walSegmentSize } = this;
+    const { expected, walSegmentSize } = this;
     const shown = quote(member.name);
-    if (first === undefined) throw invalidSnapshot(`it holds ${shown} though its control file asks for no segments`);
-    const expected = (first + BigInt(this.count)) as SegmentNumber;
+    if (expected === undefined) throw invalidSnapshot(`it holds ${shown} though its control file asks for no segments`);
     const parsed = parseSegmentFileName(member.name, walSegmentSize);
     if (parsed === undefined) throw invalidSnapshot(`it holds ${shown}, which is not a name of a WAL segment`);
     if (parsed.segment !== expected) {

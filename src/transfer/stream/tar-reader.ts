@@ -2,7 +2,7 @@ import { limits } from '../../base/limits.ts';
 import { invalidSnapshot } from '../transfer-failure.ts';
 import { explainCompression } from './compression.ts';
 
-const BLOCK_BYTES = 512;
+export const BLOCK_BYTES = 512;
 const NAME_BYTES = 100;
 const TYPE_AT = 156;
 const MAGIC_AT = 257;
@@ -19,13 +19,21 @@ export interface TarMember {
   readonly sizeBytes: number;
 }
 
+/** The files of an archive, one after another. */
+export interface ArchiveReader {
+  /** Undefined at the end. A reader that can reorder files prefers one whose name begins with `wanted`. */
+  next(wanted?: string): Promise<TarMember | undefined>;
+  /** The next piece of the current file, valid until the next call; undefined at its end. */
+  readContent(): Promise<Uint8Array | undefined>;
+}
+
 /**
  * Reads the plain form of tar that safekeepers send: regular files with names of at most 100 bytes. Damage and
  * everything else (links, directories, extended headers, prefixes) are refused with a Failure `InvalidSnapshot`.
  * Content is returned in pieces as they arrive, each valid only until the next one. tar-stream needs a copy of each, and a
  * pull then takes three times the CPU time.
  */
-export class TarReader {
+export class TarReader implements ArchiveReader {
   private readonly source: AsyncIterator<Uint8Array>;
   private chunk: Uint8Array = new Uint8Array(0);
   /** Bytes of the current entry that were not read yet. */
@@ -116,7 +124,7 @@ export class TarReader {
 }
 
 /** Of the first block of a file that is no archive: what it is instead. */
-function explainOtherFormat(block: Buffer): string | undefined {
+export function explainOtherFormat(block: Buffer): string | undefined {
   if (isZero(block) || magicOf(block) === MAGIC) return undefined;
   return explainCompression(block) ?? 'it is not a tar archive: it must be what the command snapshot has written';
 }
