@@ -40,7 +40,8 @@ example:
 ## undeploy: remove the operator; the CRDs, your resources and the safekeepers stay
 undeploy:
 	kubectl delete -k deploy/operator --ignore-not-found --timeout=5m
-	kubectl delete rolebinding -A -l app.kubernetes.io/name=safekeeper-operator
+	kubectl delete rolebinding,clusterrolebinding -A -l app.kubernetes.io/name=safekeeper-operator
+	-kubectl delete -f deploy/protection/rollout-guard.yaml --ignore-not-found
 	kubectl delete pdb -A -l app.kubernetes.io/managed-by=safekeeper-operator
 
 ## test: the whole test suite (FILE=test/domain for a part of it)

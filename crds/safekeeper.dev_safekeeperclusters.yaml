@@ -284,6 +284,25 @@ spec:
                   description: Whether the operator only observes this cluster and its timelines. The annotation
                     safekeeper.dev/paused-until, an RFC 3339 time, does the same and expires by itself.
                   type: boolean
+                protection:
+                  description: Protection of pods that another chart or operator owns; needs discovery. When absent, it is off.
+                  properties:
+                    failurePolicy:
+                      default: Ignore
+                      description: While the webhook is down, pods are created without the container (Ignore) or not at all (Fail).
+                      enum:
+                        - Ignore
+                        - Fail
+                      type: string
+                    guardRollouts:
+                      default: false
+                      description: Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.
+                      type: boolean
+                    injectRestore:
+                      default: false
+                      description: Whether new pods get an init container that refills an empty disk before the safekeeper starts.
+                      type: boolean
+                  type: object
                 recovery:
                   default: {}
                   description: How lost replicas are restored.
@@ -630,6 +649,8 @@ spec:
               x-kubernetes-validations:
                 - message: must have exactly one of safekeepers and discovery
                   rule: has(self.safekeepers) != has(self.discovery)
+                - message: must have discovery for protection, which finds the pods by their labels
+                  rule: "!has(self.protection) || has(self.discovery)"
             status:
               default:
                 observedGeneration: -1
@@ -648,7 +669,7 @@ spec:
                   x-kubernetes-list-type: atomic
                 conditions:
                   description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
-                    QuorumIntact.
+                    QuorumIntact; on a cluster also Protected (True when a lost disk would be healed).
                   items:
                     properties:
                       lastTransitionTime:
@@ -778,6 +799,117 @@ spec:
                   maximum: 9007199254740991
                   minimum: -1
                   type: integer
+                protection:
+                  description: Whether a lost disk would be healed, and what the restore container has done.
+                  properties:
+                    findings:
+                      description: Why the condition Protected is not True.
+                      items:
+                        properties:
+                          fix:
+                            description: What to do about it.
+                            maxLength: 2048
+                            type: string
+                          message:
+                            description: What is wrong, or what cannot be determined.
+                            maxLength: 2048
+                            type: string
+                          reason:
+                            description: One CamelCase word; docs/protection.md lists all of them.
+                            maxLength: 64
+                            type: string
+                        required:
+                          - reason
+                          - message
+                          - fix
+                        type: object
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    identities:
+                      description: Which safekeeper belongs to which pod and disk, learned while they ran.
+                      items:
+                        properties:
+                          claim:
+                            description: The PersistentVolumeClaim with its data.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          dataDirectory:
+                            description: Its data directory, as it reports it.
+                            maxLength: 1024
+                            type: string
+                          hadTimelines:
+                            description: Whether it ever listed a timeline. Absent before its first list.
+                            type: boolean
+                          id:
+                            description: Id of the safekeeper.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          slot:
+                            description: "What outlives its pod: pod/NAME or deployment/NAME."
+                            maxLength: 1024
+                            type: string
+                          user:
+                            description: The user id of its process, if the kubelet reports it.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                        required:
+                          - id
+                        type: object
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - id
+                      x-kubernetes-list-type: map
+                    observedEmpty:
+                      description: Whether the operator saw the cluster before it had its first timeline.
+                      type: boolean
+                    restores:
+                      description: The last disks that the restore container refilled, newest first.
+                      items:
+                        properties:
+                          bytes:
+                            description: Bytes that it copied.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          finishedAt:
+                            description: When the container ended.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                          pod:
+                            description: Name of the pod.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          timelines:
+                            description: Timelines that it restored.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                        required:
+                          - pod
+                          - finishedAt
+                          - timelines
+                          - bytes
+                        type: object
+                      maxItems: 10
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - findings
+                    - identities
+                    - observedEmpty
+                    - restores
+                  type: object
                 replacements:
                   description: Progress of spec.replace and spec.drain.
                   items:

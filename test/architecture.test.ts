@@ -45,7 +45,7 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   },
   controllers: {
     folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'recovery', 'api', 'kube'],
-    packages: ['lru-cache'],
+    packages: ['@peculiar/x509', 'reflect-metadata', 'lru-cache'],
   },
   library: {
     folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'transfer'],
@@ -73,6 +73,7 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     discovery: ['connection', 'inventory'],
     objects: ['connection', 'inventory'],
   },
+  'controllers/protection': { pods: [], webhook: ['pods'], disruptions: ['pods'], findings: ['pods', 'disruptions'] },
   cli: {
     terminal: [],
     process: ['terminal'],
@@ -83,6 +84,7 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     'status-page': ['status', 'objects', 'terminal'],
     verbs: ['status', 'completion', 'objects', 'options', 'process', 'terminal'],
     report: ['status', 'objects', 'options', 'process'],
+    check: ['options', 'process', 'terminal'],
     restore: ['options', 'process', 'terminal'],
     inspect: ['options', 'process', 'terminal'],
     demo: ['options', 'process', 'terminal'],

@@ -27,6 +27,12 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
+protection:
+  # Where the operator may change pods, as spec.protection of a SafekeeperCluster needs it.
+  namespaces: []
+  # False installs no webhook: `kubectl safekeepers check --patch` then adds the restore container.
+  webhook: true
+
 # CRDs are upgraded with the chart. They stay when it is uninstalled, because all settings depend on them.
 crds:
   install: true
@@ -61,6 +67,6 @@ monitoring:
   labels: {}
   # By which Grafana's sidecar finds the dashboard. When empty, {grafana_dashboard: "1"}.
   dashboardLabels: {}
-# Allows connections to the operator only on port 8080.
+# Allows connections to the operator only on ports 8080 and 9443.
 networkPolicy:
   enabled: false

@@ -111,3 +111,12 @@ spec:
             summary: "A replica of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has been lost for {{ $value | humanizeDuration }}"
             description: Recovery has not begun, keeps failing or takes very long.
             runbook: docs/alerts.md#safekeeperreplicalostforlong
+        - alert: SafekeeperClusterUnprotected
+          expr: max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_protection_findings{reason!="Undetermined"}) > 0
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} is not protected: {{ $labels.reason }}"
+            description: A lost disk or node might not be healed, or might lose commits.
+            runbook: docs/alerts.md#safekeeperclusterunprotected

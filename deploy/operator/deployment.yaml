@@ -37,10 +37,12 @@ spec:
       containers:
         - name: operator
           image: safekeeper-operator
-          args: [operator, --health-listen, ":8080"]
+          args: [operator, --health-listen, ":8080", --webhook=safekeeper-operator-webhook]
           ports:
             - name: metrics
               containerPort: 8080
+            - name: webhook
+              containerPort: 9443
           # Liveness fails only when a restart helps. A standby is always ready, a leader once its caches are filled.
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }

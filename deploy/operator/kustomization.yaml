@@ -7,4 +7,5 @@ resources:
   - people.yaml
   - deployment.yaml
   - service.yaml
+  - protection.yaml
   - disruption-budget.yaml

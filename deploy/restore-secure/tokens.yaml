@@ -1,9 +1,9 @@
 - op: add
-  path: /spec/template/spec/volumes
+  path: /spec/template/spec/volumes/-
   value:
-    - name: token
-      secret:
-        secretName: safekeeper-token
+    name: token
+    secret:
+      secretName: safekeeper-token
 # The restore authenticates to the other safekeepers with the token.
 - op: add
   path: /spec/template/spec/initContainers/0/args/-

@@ -111,7 +111,9 @@ spec:
             - restore
             - --data-dir=/data
             - --id=$(POD_INDEX)
-            # All pods have the same list, and each leaves itself out.
+            # The operator's list of peers, which follows scaling and replacements.
+            - --roster=/run/safekeeper-operator/roster
+            # Until there is one. All pods have the same list, and each leaves itself out.
             - --peer=http://safekeeper-1.safekeepers:7676,http://safekeeper-2.safekeepers:7676,http://safekeeper-3.safekeepers:7676
             - --peer-claim=data-{pod}
             - --own-url=http://$(POD_NAME).safekeepers:7676
@@ -128,6 +130,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
             # Needs Kubernetes 1.28.
             - name: POD_INDEX
               valueFrom:
@@ -148,6 +154,9 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: safekeeper-operator
+              mountPath: /run/safekeeper-operator
+              readOnly: true
       containers:
         - name: safekeeper
           image: ghcr.io/neondatabase/neon:release-9129
@@ -190,6 +199,13 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+      volumes:
+        - name: safekeeper-operator
+          downwardAPI:
+            items:
+              - path: roster
+                fieldRef:
+                  fieldPath: metadata.annotations['safekeeper.dev/roster']
   volumeClaimTemplates:
     - metadata:
         name: data

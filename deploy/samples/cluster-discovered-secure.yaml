@@ -20,3 +20,7 @@ spec:
     tokenSecretRef:
       name: safekeeper-token
       key: token
+  # Needs the permissions of deploy/protection; see docs/protection.md.
+  protection:
+    injectRestore: true
+    guardRollouts: true

@@ -14,6 +14,7 @@ import {
 import { discoverySchema, type PodDiscovery } from './discovery.ts';
 import { celDuration, choice, duration, flag, safekeeperId, text, toSafekeeperId, URL_FORM } from './fields.ts';
 import { listMap } from './lists.ts';
+import { protectionSchema, type ProtectionSettings } from './protection.ts';
 import { recoverySchema, type RecoverySettings } from './recovery.ts';
 import { withRule } from './rules.ts';
 
@@ -46,6 +47,7 @@ export interface ClusterSpec {
   readonly tls: TlsSettings | undefined;
   readonly inventory: InventorySettings;
   readonly recovery: RecoverySettings;
+  readonly protection?: ProtectionSettings | undefined;
   /** Safekeepers that are gone for good, and their successors. */
   readonly replace: Replacements;
   /** Safekeepers that still run and give their timelines to others. */
@@ -166,6 +168,7 @@ export const clusterSpecSchema = withRule(
       .optional(),
     inventory: inventorySchema.prefault({}),
     recovery: recoverySchema.describe('How lost replicas are restored.').prefault({}),
+    protection: protectionSchema.optional(),
     replace: replaceSchema.optional(),
     drain: drainSchema.optional(),
     paused: flag()
@@ -179,6 +182,11 @@ export const clusterSpecSchema = withRule(
     cel: 'has(self.safekeepers) != has(self.discovery)',
     holds: ({ safekeepers, discovery }) => (safekeepers === undefined) !== (discovery === undefined),
     message: 'must have exactly one of safekeepers and discovery',
+  },
+  {
+    cel: '!has(self.protection) || has(self.discovery)',
+    holds: ({ protection, discovery }) => protection === undefined || discovery !== undefined,
+    message: 'must have discovery for protection, which finds the pods by their labels',
   },
 )
   .describe('Where the safekeepers are, and how lost replicas are restored.')

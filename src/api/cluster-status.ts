@@ -15,6 +15,7 @@ import {
   TIMELINE_FORM,
 } from './fields.ts';
 import { atomicList, listMap } from './lists.ts';
+import { protectionStatusSchema } from './protection.ts';
 
 export type SafekeeperClusterStatus = z.output<typeof clusterStatusSchema>;
 
@@ -109,6 +110,7 @@ export const clusterStatusSchema = z
           'election.',
       )
       .optional(),
+    protection: protectionStatusSchema.optional(),
     conditions: conditionsSchema.optional(),
   })
   .describe('What the operator observed. Only the operator writes it.');

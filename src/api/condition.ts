@@ -36,5 +36,5 @@ const conditionSchema = z.object({
 
 export const conditionsSchema = listMap(conditionSchema, 'type', bounds.conditionCountMax).describe(
   'Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused; ' +
-    'QuorumIntact.',
+    'QuorumIntact; on a cluster also Protected (True when a lost disk would be healed).',
 );

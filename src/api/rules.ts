@@ -18,10 +18,10 @@ export function celRules(...rules: readonly CelRule[]) {
 }
 
 /**
- * Adds a rule to a schema. Call it at most once per schema, because a second call would replace the first rule's CEL.
+ * Adds rules to a schema. Call it at most once per schema, because a second call would replace the first rule's CEL.
  */
-export function withRule<Schema extends z.ZodType>(schema: Schema, rule: Rule<z.output<Schema>>): Schema {
-  return schema.refine(rule.holds, rule.message).meta(celRules(rule));
+export function withRule<Schema extends z.ZodType>(schema: Schema, ...rules: Array<Rule<z.output<Schema>>>): Schema {
+  return rules.reduce((refined, { holds, message }) => refined.refine(holds, message), schema).meta(celRules(...rules));
 }
 
 /** The rule of an immutable field. Only the API server can check it, because it knows the old value. */

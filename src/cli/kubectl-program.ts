@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { checkCommand } from './check/command.ts';
 import { reportCommand } from './report/command.ts';
 import { addStatusOptions } from './status/command.ts';
 import { approveCommand } from './verbs/approve.ts';
@@ -20,7 +21,7 @@ export function kubectlProgram(): Command {
     replaceCommand(NAME),
     drainCommand(NAME),
   ];
-  const commands = [status, ...decisions, reportCommand(NAME)];
+  const commands = [status, checkCommand(NAME), ...decisions, reportCommand(NAME)];
   const program = addStatusOptions(new Command(NAME), {
     program: NAME,
     commands: [...commands.map((command) => command.name()), 'help'],

@@ -1,16 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
-import { Command, Option } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import { systemClock } from '../base/clock.ts';
 import { Failure } from '../base/failure.ts';
 import { createLogger, type Logger, type LogLevel } from '../base/log.ts';
+import { WebhookServer } from '../controllers/protection/webhook/server.ts';
 import { runControllers } from '../controllers/run-controllers.ts';
 import { HttpClient, type HttpClientOptions } from '../http/client.ts';
 import { isLinkLocal } from '../http/link-local.ts';
 import { listen } from '../http/server.ts';
 import { EventRecorder } from '../kube/reporting/events.ts';
-import { UNATTENDED } from '../kube/access/kube-access.ts';
+import { type AccessSource, UNATTENDED } from '../kube/access/kube-access.ts';
 import { KubeClient } from '../kube/kube-client.ts';
 import { lead } from '../kube/leadership/lead.ts';
 import { LeaderElector } from '../kube/leadership/lease.ts';
@@ -34,6 +35,8 @@ interface OperatorFlags extends NamespaceFlags {
   readonly leaseRenewDeadline: number;
   readonly leaseRetryPeriod: number;
   readonly healthListen: ListenAddress;
+  readonly webhook?: string;
+  readonly webhookListen: ListenAddress;
   readonly statusPage?: boolean;
   readonly allowLinkLocal?: boolean;
   readonly logLevel: LogLevel;
@@ -84,6 +87,12 @@ export function operatorCommand(): Command {
       '--status-page',
       'also serve the state of all clusters and timelines there, at /, for everybody who reaches the address',
     )
+    .option(
+      '--webhook <name>',
+      'in a pod: serve the webhook that adds restore to pods; the name of its Service, Secret and configuration',
+      parseServiceName,
+    )
+    .addOption(listenOption('--webhook-listen', 'where to serve it; its Service has the same port', ':9443'))
     .option('--allow-link-local', 'connect to safekeepers at link-local addresses too (169.254.0.0/16, fe80::/10)')
     .addOption(
       new Option('--log-level <level>', 'lowest level of log lines on standard error')
@@ -109,7 +118,11 @@ async function operate(flags: OperatorFlags): Promise<number> {
   registerProcessMetrics(registry);
   const runtime: Runtime = { clock: systemClock, random: Math.random, log, metrics: createRuntimeMetrics(registry) };
   const access = accessOf(flags, UNATTENDED);
-  const state: { phase: 'standby' | 'starting' | 'running'; elector?: LeaderElector | undefined } = {
+  const state: {
+    phase: 'standby' | 'starting' | 'running';
+    elector?: LeaderElector | undefined;
+    webhook?: WebhookServer | undefined;
+  } = {
     phase: 'standby',
   };
   try {
@@ -122,6 +135,9 @@ async function operate(flags: OperatorFlags): Promise<number> {
         ...(flags.leaderElect
           ? { lease: () => (state.elector === undefined ? NOT_CONNECTED : state.elector.unreadable) }
           : {}),
+        ...(flags.webhook === undefined
+          ? {}
+          : { webhook: () => (state.webhook?.isStarting === false ? undefined : 'the webhook is starting') }),
         caches: () => (state.phase === 'starting' ? 'the caches are being filled' : undefined),
       },
     });
@@ -129,6 +145,8 @@ async function operate(flags: OperatorFlags): Promise<number> {
     log.info({ url: server.url }, 'Serving metrics and health');
     keepHeapSmall();
     const leaseNamespace = flags.leaseNamespace ?? (await access.current()).namespace ?? 'default';
+    await using webhook = await serveWebhook(flags, client, access, log);
+    state.webhook = webhook;
     const identity = `${process.env.HOSTNAME ?? hostname()}_${randomBytes(8).toString('hex')}`;
     const lease = flags.leaderElect ? { namespace: leaseNamespace, name: leaseName(namespace) } : undefined;
     const senior = namespace === undefined ? {} : { senior: LEASE_NAME };
@@ -150,7 +168,7 @@ async function operate(flags: OperatorFlags): Promise<number> {
         const guard = flags.allowLinkLocal === true ? {} : { refuses: refuseLinkLocal };
         const openHttp = (options: HttpClientOptions) => new HttpClient({ ...options, ...guard });
         await runControllers(
-          { client, events, runtime, openHttp, registry, namespace, isLeading, lease, onSynced },
+          { client, events, runtime, openHttp, registry, namespace, isLeading, lease, webhook, onSynced },
           stop,
           signal,
         );
@@ -169,6 +187,29 @@ async function operate(flags: OperatorFlags): Promise<number> {
     // An open channel would keep the process running.
     if (process.connected) process.disconnect();
   }
+}
+
+async function serveWebhook(
+  { webhook: name, webhookListen: { host, port } }: OperatorFlags,
+  client: KubeClient,
+  access: AccessSource,
+  log: Logger,
+): Promise<WebhookServer | undefined> {
+  if (name === undefined) return undefined;
+  const service = { namespace: (await access.current()).namespace ?? 'default', name, port };
+  return new WebhookServer({
+    client,
+    service,
+    host,
+    podName: process.env.HOSTNAME ?? hostname(),
+    clock: systemClock,
+    log,
+  });
+}
+
+function parseServiceName(text: string): string {
+  if (/^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text)) return text;
+  throw new InvalidArgumentError('It must be the name of a Service, for example safekeeper-operator-webhook.');
 }
 
 /** An operator without clusters is ready and silent, also when its namespace is mistyped. */

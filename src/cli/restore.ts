@@ -21,6 +21,10 @@ import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { addRestoreOptions, peerUrlsOf, type RestoreFlags } from './restore/options.ts';
 import { describeDeparted, exitCodeOf, summaryJson, summaryLines } from './restore/summary.ts';
 import { openPeerClaims } from './restore/peer-claims.ts';
+import { followRoster } from './restore/follow-roster.ts';
+import { BY_FLAGS, type Placement } from './restore/placement.ts';
+import { PodReport } from './restore/pod-report.ts';
+import { prepareVolume } from './restore/pod-volume.ts';
 import { startCommand } from './restore/start-command.ts';
 import { startTextfile } from './restore/textfile.ts';
 import { readTimelinesFile } from './restore/timelines-file.ts';
@@ -48,7 +52,8 @@ export function restoreCommand(): Command {
 }
 
 async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
-  const peerUrls = peerUrlsOf(flags);
+  const { roster } = flags;
+  const peerUrls = roster !== undefined && flags.peer.length === 0 ? [] : peerUrlsOf(flags);
   if (flags.storageControllerTokenPath !== undefined && flags.storageController === undefined)
     throw badUsage('--storage-controller-token-path is the token for --storage-controller, which is not given');
   // Log lines would disturb the picture.
@@ -56,6 +61,11 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   const log = createLogger(tearsPicture ? 'silent' : flags.logLevel);
   const stop = stopSignal();
   const transfers = new TransferRegistry(systemClock);
+  const report = new PodReport(log);
+  if (roster !== undefined && !(await prepareVolume(flags.dataDir, report.addProblem))) {
+    await report.write(0);
+    return EXIT.done;
+  }
   const dataDirectory = await resolveDataDirectory(flags.dataDir);
   keepHeapSmall();
   optimizeLater();
@@ -69,9 +79,12 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       : startTextfile({ path: flags.textfile, files: nodeFileSystem, tally, ...common });
   const { tlsCert, tlsKey } = flags;
   const ownTls = { ...(tlsCert === undefined ? {} : { tlsCert }), ...(tlsKey === undefined ? {} : { tlsKey }) };
-  const work = async (): Promise<RestoreResult> => {
+  const connect = async ({ connection }: Placement) => {
     const outgoing = await openOutgoing(flags, process.env, log);
-    await using http = new HttpClient({ ...outgoing, connectionsPerHostMax: flags.concurrency + SPARE_CONNECTIONS });
+    return new HttpClient({ ...outgoing, ...connection, connectionsPerHostMax: flags.concurrency + SPARE_CONNECTIONS });
+  };
+  const restoreAs = async (placement: Placement, signal: AbortSignal): Promise<RestoreResult> => {
+    await using http = await connect(placement);
     await using controllerHttp = await openControllerHttp(flags, log);
     await using remoteStorage =
       flags.remoteStorage === undefined ? undefined : openRemoteStorage(flags.remoteStorage, randomName);
@@ -113,13 +126,23 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       random: randomName,
       ...common,
     };
-    return await restore(options, stop);
+    tally.restart();
+    return await restore({ ...options, ...placement.options }, signal);
+  };
+  const work = async (): Promise<RestoreResult> => {
+    await report.checkId(dataDirectory, flags.id);
+    if (roster === undefined) return await restoreAs(BY_FLAGS, stop);
+    const pod = { path: roster, podIp: process.env['POD_IP'], id: flags.id, hasPeerFlags: peerUrls.length > 0 };
+    const disk = { files: nodeFileSystem, dataDirectory, startCommand: startCommand(dataDirectory, process.env) };
+    const steps = { connect, restore: restoreAs, onProblem: report.addProblem };
+    return await followRoster({ ...common, ...pod, ...disk, ...steps, timeoutMs: flags.timeout }, stop);
   };
   let exitCode: number = EXIT.usage;
   try {
     exitCode = await tell(view, flags, isDebug, work, stop);
   } finally {
     await textfile?.finish(exitCode);
+    await report.write(tally.restoredInAllRuns, transfers.totals('Pull').bytes);
   }
   return exitCode;
 }

@@ -19,7 +19,11 @@ export function timelineObserver(): (timeline: SafekeeperTimeline) => ObservedTi
 }
 
 export function observeCluster(cluster: SafekeeperCluster): ObservedCluster {
-  return { ...observe(cluster, cluster.metadata.name), replacements: cluster.status?.replacements ?? [] };
+  return {
+    ...observe(cluster, cluster.metadata.name),
+    replacements: cluster.status?.replacements ?? [],
+    findings: cluster.status?.protection?.findings.map(({ reason }) => reason) ?? [],
+  };
 }
 
 function observe({ metadata, status }: SafekeeperTimeline | SafekeeperCluster, cluster: string): ObservedResource {

@@ -18,8 +18,11 @@ import { createOperatorMetrics } from '../observability/operator-metrics.ts';
 import { ClusterRegistry } from './cluster/cluster-runtime.ts';
 import { ClusterReconciler } from './cluster/reconcile.ts';
 import { ClusterReporter } from './cluster/report.ts';
+import { scannedCluster } from './cluster/scanned-cluster.ts';
 import { ClusterSummary } from './cluster/summary.ts';
 import { observeCluster, timelineObserver } from './observed-objects.ts';
+import { LEFTOVERS, ProtectionReconciler } from './protection/reconcile.ts';
+import type { WebhookEndpoint } from './protection/webhook/registration.ts';
 import { stillHolds } from './still-holds.ts';
 import { RefusedStatuses } from './refused-statuses.ts';
 import { isKept, type TimelineIndex, TimelineObjects } from './timeline-objects.ts';
@@ -43,6 +46,8 @@ export interface RunControllersOptions {
   readonly isLeading: () => boolean;
   /** Shows others that the controllers run; undefined without one. */
   readonly lease?: OperatorLease | undefined;
+  /** Undefined when this operator serves none. */
+  readonly webhook?: WebhookEndpoint | undefined;
   /** Called when both caches are filled. */
   readonly onSynced?: () => void;
 }
@@ -155,8 +160,36 @@ export async function runControllers(
     },
     signal: stop,
   });
+  const protection: ProtectionReconciler = new ProtectionReconciler({
+    ...shared,
+    client,
+    metrics,
+    stop,
+    webhook: options.webhook,
+    namespace: options.namespace,
+    isLeading: options.isLeading,
+    clusters: clusters.store,
+    scanned: (key) => scannedCluster(registry.get(key), objects.byIndex('cluster', key)),
+    enqueue: {
+      protection: (key) => protectionController.enqueue(key, 'user'),
+      scan: (key) => clusterController.enqueue(key, 'user'),
+      status: (key) => summaryController.enqueue(key, 'routine'),
+    },
+  });
+  const protectionController = new Controller({
+    name: 'protection',
+    runtime,
+    sources: [watches(clusters, (cluster) => [keyOf(cluster)], { when: intentChanged })],
+    reconcile: protection.reconcile,
+    retryDelayMaxMs: RETRY_DELAY_MAX_MS,
+    workerCount: CLUSTER_WORKERS,
+    drainTimeoutMs: DRAIN_TIMEOUT_MS,
+    reconcileTimeoutMs: CLUSTER_RECONCILE_TIMEOUT_MS,
+  });
+  protectionController.enqueue(LEFTOVERS, 'routine');
   const clusterReporter = new ClusterReporter({
     ...shared,
+    complete: protection.complete,
     lease: options.lease,
     outdated: () => gaps.clusters.problem ?? gaps.timelines.problem,
     storable: (status) => gaps.clusters.without(status),
@@ -232,6 +265,7 @@ export async function runControllers(
     clusterController.run(drain, signal),
     timelineController.run(drain, signal),
     summaryController.run(drain, signal),
+    protectionController.run(drain, signal),
   ]);
   await timelineReconciler.settled();
 }

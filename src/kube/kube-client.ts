@@ -154,6 +154,15 @@ export class KubeClient implements AsyncDisposable {
     await this.call({ method: 'DELETE', path: resourcePath(type, at), body, contentType: 'application/json' }, signal);
   }
 
+  /** Deletes a pod if its disruption budget allows that; otherwise it throws with the code 429. */
+  async evict(type: ResourceType, at: ObjectName, deleteOptions: DeleteOptions, signal: AbortSignal): Promise<void> {
+    const body = { kind: 'Eviction', apiVersion: 'policy/v1', metadata: { name: at.name }, deleteOptions };
+    await this.call(
+      { method: 'POST', path: resourcePath(type, at, 'eviction'), body, contentType: 'application/json' },
+      signal,
+    );
+  }
+
   /**
    * Opens a watch with bookmarks after `resourceVersion`, which the server ends after `timeoutSeconds`. The body's
    * lines are WatchMessages. The caller must read or destroy it, and detect its silence.

@@ -21,6 +21,8 @@ export interface ObservedReplacement {
 
 export interface ObservedCluster extends ObservedResource {
   readonly replacements: readonly ObservedReplacement[];
+  /** Reasons why it is not protected. */
+  readonly findings?: readonly string[];
 }
 
 /** The redundancy of a timeline in its status. */
@@ -62,6 +64,7 @@ export interface OperatorMetrics {
   readonly recoveries: Counter<'result' | 'fencing'>;
   readonly recoverySeconds: Histogram<'result'>;
   readonly restoredBytes: Counter;
+  readonly restoredAtStart: Counter;
   /** Elections of connected computes, because a recovery raised the terms. */
   readonly elections: Counter;
   /** Errors in the operator itself. */
@@ -99,6 +102,11 @@ export function createOperatorMetrics(registry: Registry, operator: ObservedOper
     restoredBytes: new Counter({
       name: `${PREFIX}restored_bytes_total`,
       help: 'Bytes of the replicas that were restored.',
+      registers,
+    }),
+    restoredAtStart: new Counter({
+      name: `${PREFIX}timelines_restored_at_start_total`,
+      help: 'Replicas that restore containers copied before their safekeepers started.',
       registers,
     }),
     elections: new Counter({
@@ -149,6 +157,18 @@ function registerState(registry: Registry, operator: ObservedOperator): void {
   gauge('timelines_stalled', 'SafekeeperTimelines that need a person, by reason.', timelines, ({ stalled }) => stalled);
   gauge('clusters', 'SafekeeperClusters by the reason of Ready.', clusters, ({ ready }) => ready);
   gauge('clusters_stalled', 'SafekeeperClusters that need a person, by reason.', clusters, ({ stalled }) => stalled);
+  const findings = () =>
+    tally(
+      [...operator.clusters()].flatMap((cluster) =>
+        (cluster.findings ?? []).map((stalled) => ({ ...cluster, stalled })),
+      ),
+    );
+  gauge(
+    'protection_findings',
+    'Why a lost disk of a cluster might not be healed, by reason.',
+    findings,
+    ({ stalled }) => stalled,
+  );
   registerRedundancy(registry, operator, timelines);
   registerReplacements(registry, operator);
   const running = new Gauge({

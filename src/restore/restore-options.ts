@@ -41,6 +41,8 @@ export interface RestoreOptions {
   readonly readList: ((signal: AbortSignal) => Promise<readonly TenantTimelineId[]>) | undefined;
   /** Members of timelines without a membership configuration ("Generations" in docs/safety.md). */
   readonly declared: readonly SafekeeperId[] | undefined;
+  /** Without `declared`: the sets of members that the operator has seen. */
+  readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
   /** Timelines restored at once, in all and from one donor. */
   readonly concurrencyMax: number;
   readonly perDonorMax: number;

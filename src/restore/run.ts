@@ -122,9 +122,9 @@ export class Run {
 
   /** True unless a configuration or a person names the members. Then the given id passes for the missing member. */
   private hasUnconfirmedId(): boolean {
-    const { isNewId, declared, map } = this.options;
+    const { isNewId, declared, memberSets, map } = this.options;
     const isGuessed = map.list().some(({ controlFile }) => controlFile.membership.generation === 0);
-    return isNewId && declared === undefined && isGuessed;
+    return isNewId && (declared ?? memberSets) === undefined && isGuessed;
   }
 
   /**

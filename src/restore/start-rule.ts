@@ -36,7 +36,7 @@ export function canBeLeftToOperator(summary: RestoreSummary): boolean {
 export interface StartOrderOptions {
   readonly files: FileSystem;
   readonly dataDirectory: string;
-  readonly tally: Tally;
+  readonly tally: Pick<Tally, 'waitsFor'>;
   readonly clock: Clock;
   readonly log: Logger;
   /** Command by which a person ends the wait. */

@@ -30,6 +30,7 @@ export class Tally {
   private readonly count = { restored: 0, kept: 0, notOurs: 0, refused: 0, failed: 0 };
   private readonly waiting = new Map<string, { readonly reason: string; readonly message: string }>();
   private readonly lackingFirst: Lacking[] = [];
+  private restoredBefore = 0;
   private knownCount = 0;
   private leftOutCount = 0;
   private silence = '';
@@ -77,11 +78,16 @@ export class Tally {
 
   /** Resets everything for another run. */
   restart(): void {
+    this.restoredBefore += this.count.restored;
     for (const name of Object.keys(this.count) as Array<keyof Counts>) this.count[name] = 0;
     this.waiting.clear();
     this.lackingFirst.length = 0;
     this.knownCount = 0;
     this.leftOutCount = 0;
+  }
+
+  get restoredInAllRuns(): number {
+    return this.restoredBefore + this.count.restored;
   }
 
   found(count: number): void {

@@ -21,6 +21,7 @@ import { walServiceRemedy } from '../transfer/wal-services.ts';
 import { judgeDeletion } from './deletion.ts';
 import type { Faults } from './disk-check.ts';
 import type { KnownTimeline } from './inventory.ts';
+import { knownMembers } from './known-members.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
@@ -32,6 +33,7 @@ export interface RestoreContext {
   readonly peers: Peers;
   readonly hasTimelines: (peer: SafekeeperId) => boolean;
   readonly declared: readonly SafekeeperId[] | undefined;
+  readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
   readonly replaceHollow: boolean;
   /** Monotonic time at which the data directory was locked. */
   readonly sinceMs: number;
@@ -101,7 +103,7 @@ export class TimelineRestore {
       ownId: map.safekeeperId,
       peers,
       listedBy: known.listedBy,
-      declared,
+      declared: declared ?? knownMembers(known, context.memberSets ?? [], peers.everybody),
       sinceMs,
       unknownTimeoutMs,
       fencing,

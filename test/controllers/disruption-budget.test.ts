@@ -1,8 +1,5 @@
 import { expect, test } from 'vitest';
-import {
-  DISRUPTION_BUDGETS,
-  type PodDisruptionBudget,
-} from '../../src/controllers/cluster/discovery/disruption-budget.ts';
+import { DISRUPTION_BUDGETS, type PodDisruptionBudget } from '../../src/controllers/protection/disruptions/budget.ts';
 import { KubeApiError } from '../../src/kube/api-error.ts';
 import { eventually } from '../support/eventually.ts';
 import { createPod, LABELS, PodNetwork } from './pod-network.ts';
@@ -33,10 +30,10 @@ async function budgets(world: TestWorld): Promise<readonly PodDisruptionBudget[]
   return (await world.client.list(DISRUPTION_BUDGETS, { namespace }, undefined, never)).items;
 }
 
-async function untilBudget(world: TestWorld, maxUnavailable: number): Promise<PodDisruptionBudget> {
-  return await eventually(`a budget of ${maxUnavailable}`, async () =>
+async function untilBudget(world: TestWorld, evictable: number): Promise<PodDisruptionBudget> {
+  return await eventually(`a budget of ${evictable}`, async () =>
     (await budgets(world)).find(
-      ({ metadata, spec }) => metadata.name === 'main-safekeepers' && spec?.maxUnavailable === maxUnavailable,
+      ({ metadata, spec }) => metadata.name === 'main-safekeepers' && spec?.minAvailable === 3 - evictable,
     ),
   );
 }
@@ -48,6 +45,8 @@ async function untilNames(world: TestWorld, ...names: readonly string[]): Promis
   });
 }
 
+const findingsOf = async (world: TestWorld) =>
+  (await world.cluster()).status?.protection?.findings.map(({ reason }) => reason);
 const maintenanceOf = async (world: TestWorld) => (await world.cluster()).status?.maintenance;
 
 test('no pod may be evicted while a timeline has no replica to spare', async () => {
@@ -55,7 +54,7 @@ test('no pod may be evicted while a timeline has no replica to spare', async () 
   const budget = await untilBudget(world, 1);
   expect(budget).toMatchObject({
     metadata: { ownerReferences: [{ kind: 'SafekeeperCluster', name: 'main', controller: true }] },
-    spec: { selector: { matchLabels: LABELS } },
+    spec: { selector: { matchLabels: { ...LABELS, 'safekeeper.dev/verified': 'main' } } },
   });
   await world.untilCluster('it may go on', ({ status }) => status?.maintenance?.budget !== undefined);
   expect(await maintenanceOf(world)).toEqual({ allowed: true, holding: 0, heldBy: [], budget: 'main-safekeepers' });
@@ -86,7 +85,7 @@ test('a budget of somebody else for the same pods is left alone, because Kuberne
   await world.client.create(DISRUPTION_BUDGETS, other('safekeeper', 'safekeeper'), never);
   await untilNames(world, 'pageserver', 'safekeeper');
   await world.untilCluster('it has none', ({ status }) => status?.maintenance?.budget === undefined);
-  expect(world.complaints()).toContain('No PodDisruptionBudget is steered');
+  expect(await findingsOf(world)).toContain('ForeignBudget');
 
   await world.client.delete(DISRUPTION_BUDGETS, { namespace: world.api.namespace, name: 'safekeeper' }, {}, never);
   await untilBudget(world, 1);
@@ -105,16 +104,12 @@ test('no budget is left behind when the safekeepers are listed instead', async (
 
 test('without the right to it the status still says whether maintenance may go on', async () => {
   await using world = await startWorld({ disruptionBudget: false });
-  let count = 0;
   const list = world.client.list.bind(world.client);
   world.client.list = async (type, ...rest) => {
     if (type.plural !== DISRUPTION_BUDGETS.plural) return await list(type, ...rest);
-    count++;
     throw new KubeApiError(403, 'Forbidden', 'poddisruptionbudgets is forbidden');
   };
   await world.patch('cluster', { spec: { discovery: { disruptionBudget: true } } });
-  await eventually('it is asked', () => count > 0);
-  await world.pass(30);
-  expect(count).toBe(1);
+  await eventually('it is said', async () => (await findingsOf(world))?.includes('PermissionMissing'));
   expect(await maintenanceOf(world)).toEqual({ allowed: true, holding: 0, heldBy: [] });
 });

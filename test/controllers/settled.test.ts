@@ -11,7 +11,10 @@ test('a settled cluster is written once and then never again, though its WAL and
   await world.createCluster({ inventory: { verifyInterval: '10s' } });
   world.startOperator();
   await world.untilTimelines('all are Ready', 3, isReady);
-  const cluster = await world.untilCluster('the cluster is Ready', isReady);
+  const cluster = await world.untilCluster(
+    'the cluster is Ready and surveyed',
+    (skc) => isReady(skc) && skc.status?.protection?.findings.length === 1,
+  );
   const versions = async () => [
     (await world.cluster()).metadata.resourceVersion,
     ...(await world.timelines()).map(({ metadata }) => metadata.resourceVersion),
@@ -42,6 +45,7 @@ test('a settled cluster is written once and then never again, though its WAL and
     'Stalled',
     'Paused',
     'QuorumIntact',
+    'Protected',
   ]);
   expect(await world.eventReasons()).toEqual([]);
 });

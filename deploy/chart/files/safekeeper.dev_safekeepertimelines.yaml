@@ -240,7 +240,7 @@ spec:
                   x-kubernetes-map-type: atomic
                 conditions:
                   description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
-                    QuorumIntact.
+                    QuorumIntact; on a cluster also Protected (True when a lost disk would be healed).
                   items:
                     properties:
                       lastTransitionTime:

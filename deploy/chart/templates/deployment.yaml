@@ -57,6 +57,9 @@ spec:
             - operator
             - --health-listen
             - ":8080"
+            {{- if dig "webhook" true (.Values.protection | default dict) }}
+            - --webhook={{ include "safekeeper-operator.name" . }}-webhook
+            {{- end }}
             {{- with .Values.watchNamespace }}
             - --namespace={{ . }}
             {{- end }}
@@ -73,6 +76,8 @@ spec:
           ports:
             - name: metrics
               containerPort: 8080
+            - name: webhook
+              containerPort: 9443
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }
             initialDelaySeconds: 5

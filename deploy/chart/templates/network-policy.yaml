@@ -12,4 +12,5 @@ spec:
   ingress:
     - ports:
         - port: metrics
+        - port: webhook
 {{- end }}

@@ -20,6 +20,7 @@ export interface RestoreFlags extends OutgoingFlags {
   readonly dataDir: string;
   readonly id?: SafekeeperId;
   readonly peer: readonly string[];
+  readonly roster?: string;
   readonly ownUrl?: string;
   readonly peerClaim?: string;
   readonly tlsCert?: string;
@@ -85,6 +86,10 @@ export function addRestoreOptions(command: Command): Command {
       parseSafekeeperIdArgument,
     )
     .option('--peer <url...>', 'the other safekeepers: repeated, or separated by commas', collectUrls, [])
+    .option(
+      '--roster <file>',
+      'in a pod: its annotation safekeeper.dev/roster, in which the operator names id, peers and members',
+    )
     .option(
       '--own-url <url>',
       'address of this safekeeper, written as in --peer: it is left out there, and answers peers that are being ' +

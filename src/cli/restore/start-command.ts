@@ -10,9 +10,9 @@ const CONTAINER = 'restore';
  */
 export function startCommand(dataDirectory: string, environment: Readonly<Record<string, string | undefined>>): string {
   const touch = `touch ${shellWord(join(dataDirectory, START_NOW_FILE_NAME))}`;
-  const { KUBERNETES_SERVICE_HOST: isPod, POD_NAME, HOSTNAME, POD_NAMESPACE } = environment;
+  const { KUBERNETES_SERVICE_HOST: isPod, POD_NAME, HOSTNAME, POD_NAMESPACE, CONTAINER_NAME = CONTAINER } = environment;
   const pod = POD_NAME ?? HOSTNAME;
   if (isPod === undefined || pod === undefined) return touch;
   const namespace = POD_NAMESPACE === undefined ? '' : ` -n ${POD_NAMESPACE}`;
-  return `kubectl exec${namespace} ${pod} -c ${CONTAINER} -- ${touch}`;
+  return `kubectl exec${namespace} ${pod} -c ${CONTAINER_NAME} -- ${touch}`;
 }

@@ -19,7 +19,6 @@ import { Suspects } from './inventory/suspects.ts';
 import { Migrations } from './migrations.ts';
 import type { Discovery } from './discovery/pod-directory.ts';
 import type { SafekeeperPod } from './discovery/pods.ts';
-import { DisruptionBudget, type DisruptionBudgetOptions } from './discovery/disruption-budget.ts';
 import { Pruner, type PrunerOptions } from './objects/prune.ts';
 import { absentSafekeeper, connectSafekeeper, type SafekeeperHandle } from './connection/safekeeper-handle.ts';
 import { Scrub } from './inventory/scrub.ts';
@@ -28,8 +27,7 @@ import { Sweep, type SweepOptions } from './inventory/sweep.ts';
 import { TimelineNames } from './inventory/timeline-names.ts';
 import { VanishedTimelines } from './inventory/vanished.ts';
 
-export interface ClusterRuntimeOptions extends PrunerOptions, SweepOptions, DisruptionBudgetOptions {
-  readonly client: PrunerOptions['client'] & DisruptionBudgetOptions['client'];
+export interface ClusterRuntimeOptions extends PrunerOptions, SweepOptions {
   /** Called with a timeline that should ask for a slot again. */
   readonly onSlotFree: (timeline: ObjectKey) => void;
 }
@@ -54,7 +52,6 @@ export class ClusterRuntime {
   readonly connection: ClusterConnection;
   readonly admission: Admission;
   readonly pruner: Pruner;
-  readonly budget: DisruptionBudget;
   readonly names = new TimelineNames();
   readonly sweep: Sweep;
   readonly scrub: Scrub;
@@ -127,7 +124,6 @@ export class ClusterRuntime {
     this.listedCounts = listedCounts;
     this.admission = new Admission(spec.recovery, options.onSlotFree, options.clock, connection.closed);
     this.pruner = new Pruner(options);
-    this.budget = new DisruptionBudget(options);
     this.sweep = new Sweep(options);
     this.scrub = new Scrub(options);
     this.baselines = new Baselines(baselines, options.clock.monotonicMs());

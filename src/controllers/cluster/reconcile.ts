@@ -27,7 +27,6 @@ import { takeInventory } from './inventory/take-inventory.ts';
 import { inventoryKeyOf } from './inventory/timelines.ts';
 import { knownBefore } from './missing.ts';
 import type { ClusterReporter } from './report.ts';
-import { holdEvictions } from './discovery/disruption-budget.ts';
 import { buildClusterStatus, buildProblemStatus } from './status.ts';
 import { judgeDeletion } from '../deletion.ts';
 import { isWantedAlike } from '../still-holds.ts';
@@ -108,9 +107,8 @@ export class ClusterReconciler {
       cluster.pruner.prune(object, cluster, timelines, signal),
     );
     const latest = this.latest(object);
-    const built = buildClusterStatus(latest, cluster, timelines, clock.wallTimeMs());
-    const status = await holdEvictions(latest, cluster, built, false, signal);
-    await this.options.reporter.report(this.latest(latest), status, signal);
+    const status = buildClusterStatus(latest, cluster, timelines, clock.wallTimeMs());
+    await this.options.reporter.report(latest, status, signal);
     const { intervalMs } = spec.inventory;
     const busyMs = isBacklogged === true ? BACKLOG_RECHECK_MS : Number.POSITIVE_INFINITY;
     const awaitedMs = recheckMs(cluster.inventory.views.values(), clock.wallTimeMs());

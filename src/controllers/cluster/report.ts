@@ -7,6 +7,7 @@ import { claimConditions, findCondition } from '../../kube/reporting/conditions.
 import type { EventRecorder } from '../../kube/reporting/events.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { StatusWriter } from '../../kube/reporting/status-writer.ts';
+import { hasProtectionChanged, type ProtectionReconciler } from '../protection/reconcile.ts';
 import { NOTICE_REASONS, Notices, type NoticesOptions } from './notices.ts';
 import { clusterEvents, isClusterNews } from './status.ts';
 
@@ -17,6 +18,8 @@ export interface ClusterReporterOptions {
   readonly log: Logger;
   /** The lease of this operator; undefined when it runs without one. */
   readonly lease?: OperatorLease | undefined;
+  /** Adds the parts of the protection controller. */
+  readonly complete?: ProtectionReconciler['complete'];
   readonly outdated: NoticesOptions['outdated'];
   /** Leaves out what the definition on the API server does not know, which would be news every time. */
   readonly storable: (status: SafekeeperClusterStatus) => SafekeeperClusterStatus;
@@ -38,8 +41,10 @@ export class ClusterReporter {
     const notices = this.notices.of(object);
     const { generation } = object.metadata;
     const added = claimConditions(before.conditions ?? [], notices, generation, clock.wallTimeMs());
-    const status = { ...seen, conditions: [...(seen.conditions ?? []), ...added], lease };
-    if (!isClusterNews(before, storable(status))) return;
+    const own = { ...seen, conditions: [...(seen.conditions ?? []), ...added], lease };
+    const status = this.options.complete?.(object, own) ?? own;
+    const stored = storable(status);
+    if (!isClusterNews(before, stored) && !hasProtectionChanged(before, stored)) return;
     await statusWriter.write(object, status, signal);
     const warnings = NOTICE_REASONS.flatMap((reason) => {
       const message = findCondition(status.conditions, reason)?.message;

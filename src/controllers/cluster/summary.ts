@@ -7,7 +7,6 @@ import type { Store } from '../../kube/watching/store.ts';
 import type { TimelineObjects } from '../timeline-objects.ts';
 import type { ClusterRegistry } from './cluster-runtime.ts';
 import type { ClusterReporter } from './report.ts';
-import { holdEvictions } from './discovery/disruption-budget.ts';
 import { buildClusterStatus } from './status.ts';
 
 export interface ClusterSummaryOptions {
@@ -67,7 +66,7 @@ export class ClusterSummary {
     if (waitMs > 0) return { kind: 'RequeueAfter', delayMs: waitMs };
     this.urgent.delete(key);
     const { cluster } = entry;
-    const built = buildClusterStatus(object, cluster, timelines.byIndex('cluster', key), clock.wallTimeMs());
+    const status = buildClusterStatus(object, cluster, timelines.byIndex('cluster', key), clock.wallTimeMs());
     const tookMs = clock.monotonicMs() - startedMs;
     const urgentPauseMs = Math.max(INTERVAL_MIN_MS, tookMs / URGENT_SHARE_MAX);
     const routinePauseMs = Math.max(urgentPauseMs, Math.min(ROUTINE_INTERVAL_MS, tookMs / ROUTINE_SHARE_MAX));
@@ -76,7 +75,6 @@ export class ClusterSummary {
       urgentMs: isUrgent ? startedMs + urgentPauseMs : turns.urgentMs,
     });
     try {
-      const status = await holdEvictions(object, cluster, built, true, signal);
       await reporter.report(object, status, signal);
     } catch (error) {
       if (isUrgent) this.urgent.add(key);

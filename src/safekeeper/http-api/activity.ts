@@ -1,7 +1,7 @@
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
-import { INVALID_LSN, type Lsn, minLsn } from '../../domain/lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../domain/lsn.ts';
 import { type Membership, NO_MEMBERSHIP } from '../../domain/membership.ts';
 import { boundedBody } from '../../http/bounded-body.ts';
 import { readJsonArray } from '../../http/json-array.ts';
@@ -20,6 +20,8 @@ export interface TimelineActivity extends TenantTimelineId {
   readonly peerHorizonLsn: Lsn;
   /** Bytes of WAL that a copy needs, because remote storage or the pageservers lack them. */
   readonly walBytes: number;
+  /** The same in segments; where nothing was ever uploaded, all of the replica's. */
+  readonly walSegments: number;
   /** Connections at this moment, the safekeeper's own recovery from a peer included. */
   readonly computes: number;
   /** Wall time; undefined when there is no WAL. */
@@ -39,7 +41,10 @@ const ITEM_BYTES_MAX = 4 * 1024 * 1024;
 
 const { tenantId, timelineId, lsn, u32 } = decoders;
 
+const segmentSize = record((field) => field('wal_seg_size', u32));
 const controlFile = record((field) => ({
+  segmentBytes: field('server', optional(segmentSize, 0)),
+  startLsn: field('local_start_lsn', optional(lsn, INVALID_LSN)),
   membership: field('mconf', optional(membership, NO_MEMBERSHIP)),
   peerHorizonLsn: field('peer_horizon_lsn', lsn),
   horizonLsn: minLsn(field('backup_lsn', lsn), field('remote_consistent_lsn', lsn)),
@@ -49,7 +54,7 @@ const memory = record((field) => ({
   computes: field('num_computes', optional(u32, 0)),
 }));
 const activity = record((field): TimelineActivity => {
-  const { horizonLsn, ...stored } = field('control_file', controlFile);
+  const { horizonLsn, segmentBytes, startLsn, ...stored } = field('control_file', controlFile);
   const { flushLsn, computes } = field('memory', memory);
   const modifiedMs = Date.parse(field('wal_last_modified', optional(text, '')));
   return {
@@ -59,6 +64,8 @@ const activity = record((field): TimelineActivity => {
     flushLsn,
     computes,
     walBytes: horizonLsn === INVALID_LSN ? 0 : Math.max(0, Number(flushLsn - horizonLsn)),
+    walSegments:
+      segmentBytes === 0 ? 0 : Math.max(0, Math.ceil(Number(flushLsn - maxLsn(horizonLsn, startLsn)) / segmentBytes)),
     walModifiedMs: Number.isNaN(modifiedMs) ? undefined : modifiedMs,
   };
 });

@@ -24,7 +24,7 @@ import {
   type Utilization,
 } from './api.ts';
 import { type CreateTimelineRequest, createTimelineRequestToJson } from './api-json.ts';
-import { parseWalPlacement, type WalPlacement, walPlacementQuery } from './debug-dump.ts';
+import { parseDataDirectory, parseWalPlacement, type WalPlacement, walPlacementQuery } from './debug-dump.ts';
 import { readErrorBody } from './error-body.ts';
 import { inheritedUploadsQuery, parseInheritedUploads } from './inherited-uploads.ts';
 import { readProcessStart } from './process-start.ts';
@@ -57,6 +57,13 @@ export class SafekeeperClient {
 
   async nodeStatus(signal: AbortSignal): Promise<NodeStatus> {
     return parseNodeStatus(await this.body({ method: 'GET', path: '/v1/status' }, signal));
+  }
+
+  /** An absolute path. The dump is that of a tenant that does not exist, so it has only the settings. */
+  async dataDirectory(signal: AbortSignal): Promise<string> {
+    return parseDataDirectory(
+      await this.body({ method: 'GET', path: `/v1/debug_dump?tenant_id=${'0'.repeat(32)}` }, signal),
+    );
   }
 
   async utilization(signal: AbortSignal): Promise<Utilization> {

@@ -72,3 +72,10 @@ export function parseWalPlacement({ tenantId, timelineId }: TenantTimelineId, te
     uploadedPartial: controlFile.partial_backup.segments.find(({ status }) => status === 'Uploaded')?.name,
   };
 }
+
+const configSchema = z.object({ config: z.object({ workdir: z.string().max(1024) }) });
+
+/** Throws a Failure `UnexpectedAnswer` that names the field. */
+export function parseDataDirectory(text: string): string {
+  return parseAnswer(configSchema, 'debug dump', text).config.workdir;
+}

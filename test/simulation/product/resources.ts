@@ -37,8 +37,10 @@ export class Resources {
 
   /** By the status, or by the PodDisruptionBudget. */
   get allowsStop(): boolean {
-    const budget = this.kubernetes.list('poddisruptionbudgets')[0]?.spec as { maxUnavailable: number } | undefined;
-    return budget === undefined ? this.status.maintenance?.allowed === true : budget.maxUnavailable > 0;
+    const budget = this.kubernetes.list('poddisruptionbudgets')[0];
+    return budget === undefined
+      ? this.status.maintenance?.allowed === true
+      : budget.metadata.annotations?.['safekeeper.dev/held-by'] === undefined;
   }
 
   /** A merge patch of the cluster's spec. */

@@ -31,6 +31,7 @@ export interface Pod extends KubeObject {
 export interface ContainerStatus {
   readonly name: string;
   readonly image: string;
+  readonly user?: { readonly linux?: { readonly uid: number } };
   readonly state?: ContainerState;
   /** How it ended before it was started again. */
   readonly lastState?: ContainerState;
@@ -40,7 +41,7 @@ export interface ContainerStatus {
 interface ContainerState {
   readonly waiting?: { readonly reason?: string; readonly message?: string };
   readonly running?: object;
-  readonly terminated?: { readonly exitCode: number };
+  readonly terminated?: { readonly exitCode: number; readonly message?: string; readonly finishedAt?: string | null };
 }
 
 export const SECRETS: ResourceType<Secret> = coreType('secrets', 'Secret');

@@ -1,7 +1,6 @@
 import { bounds } from '../../../api/bounds.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
-import type { OwnerReference } from '../../../kube/object.ts';
 import { type Pod, PODS } from '../connection/core-objects.ts';
 import { podTrouble } from './pod-trouble.ts';
 import { formatSelector } from './selector.ts';
@@ -15,9 +14,6 @@ export interface SafekeeperPod {
   /** Why its safekeeper does not run, if that is known. */
   readonly trouble?: string | undefined;
   readonly ip?: string | undefined;
-  readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** The object that replaces the pod when it is gone. */
-  readonly controller?: OwnerReference | undefined;
 }
 
 export type PodList =
@@ -44,15 +40,18 @@ export async function listPods(
     const url = urlOf(pod, namespace, settings);
     // A terminating pod may have the same address as its successor.
     const key = url ?? pod.metadata.uid ?? pod.metadata.name;
-    const { name, uid = '', labels, ownerReferences } = pod.metadata;
-    const controller = ownerReferences?.find((owner) => owner.controller === true);
+    const { name, uid = '' } = pod.metadata;
     const ip = pod.status?.podIP;
-    if (!pods.has(key)) pods.set(key, { name, uid, url, ip, trouble: podTrouble(pod), labels, controller });
+    if (!pods.has(key)) pods.set(key, { name, uid, url, ip, trouble: podTrouble(pod) });
   }
   return { kind: 'Pods', pods: [...pods.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
-function urlOf({ metadata, status }: Pod, namespace: string, { scheme, port, host }: PodDiscovery): string | undefined {
+export function urlOf(
+  { metadata, status }: Pod,
+  namespace: string,
+  { scheme, port, host }: PodDiscovery,
+): string | undefined {
   const ip = status?.podIP ?? '';
   if (ip === '') return undefined;
   const named = host?.replaceAll('{pod}', metadata.name).replaceAll('{namespace}', namespace);

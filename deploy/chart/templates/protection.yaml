@@ -1,0 +1,149 @@
+{{- $name := include "safekeeper-operator.name" . }}
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name }}-admission
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+rules:
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [{{ $name }}-webhook]
+    verbs: [get, update]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicybindings]
+    verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name }}-pods
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [patch, delete]
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
+  - apiGroups: [apps]
+    resources: [statefulsets, deployments, replicasets]
+    verbs: [get]
+{{- if dig "webhook" true (.Values.protection | default dict) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-webhook
+  namespace: {{ $.Release.Namespace }}
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+spec:
+  selector: {{- include "safekeeper-operator.selector" $ | nindent 4 }}
+  ports:
+    - name: webhook
+      port: 9443
+      targetPort: webhook
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
+  name: {{ $name }}-webhook
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}-webhook
+  namespace: {{ $.Release.Namespace }}
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ $name }}-webhook]
+    verbs: [get, update]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-webhook
+  namespace: {{ $.Release.Namespace }}
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ $name }}-webhook
+subjects: {{- include "safekeeper-operator.account" $ | nindent 2 }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}-webhook
+  namespace: {{ $.Release.Namespace }}
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+{{- end }}
+{{- with (.Values.protection | default dict).namespaces }}
+{{- range . }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-pods
+  namespace: {{ . | quote }}
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ $name }}-pods
+subjects: {{- include "safekeeper-operator.account" $ | nindent 2 }}
+{{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ $name }}-admission
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ $name }}-admission
+subjects: {{- include "safekeeper-operator.account" $ | nindent 2 }}
+{{- if semverCompare ">=1.30-0" $.Capabilities.KubeVersion.Version }}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}-rollouts
+  labels: {{- include "safekeeper-operator.labelsWith" (list $ (dict "safekeeper.dev/rollout-guard" "true")) | nindent 4 }}
+spec:
+  matchConstraints:
+    objectSelector:
+      matchExpressions:
+        - { key: safekeeper.dev/guarded, operator: Exists }
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE] }
+  matchConditions:
+    - name: controllers
+      expression: >-
+        request.userInfo.username in ['system:serviceaccount:kube-system:statefulset-controller',
+        'system:serviceaccount:kube-system:replicaset-controller', 'system:kube-controller-manager']
+  validations:
+    - expression: >-
+        has(oldObject.metadata.deletionTimestamp) ||
+        namespaceObject.status.phase == 'Terminating' ||
+        !has(oldObject.status.conditions) ||
+        !oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') ||
+        !authorizer.serviceAccount('{{ $.Release.Namespace }}', '{{ include "safekeeper-operator.accountName" $ }}').group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed()
+      message: safekeeper-operator replaces this pod when its timelines have a replica to spare
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $name }}-rollouts
+  labels: {{- include "safekeeper-operator.labelsWith" (list $ (dict "safekeeper.dev/rollout-guard" "true")) | nindent 4 }}
+spec:
+  policyName: {{ $name }}-rollouts
+  validationActions: [Deny]
+{{- end }}
+{{- end }}

@@ -1,0 +1,98 @@
+# What spec.protection needs. Nothing here touches a pod until deploy/protection binds the two ClusterRoles.
+apiVersion: v1
+kind: Service
+metadata:
+  name: safekeeper-operator-webhook
+  namespace: safekeeper-operator
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+spec:
+  selector:
+    app.kubernetes.io/name: safekeeper-operator
+  ports:
+    - name: webhook
+      port: 9443
+      targetPort: webhook
+---
+# The operator adds an entry for each cluster with spec.protection.injectRestore.
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
+  name: safekeeper-operator-webhook
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: safekeeper-operator-admission
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+rules:
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [safekeeper-operator-webhook]
+    verbs: [get, update]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicybindings]
+    verbs: [list]
+---
+# Bound in each namespace with protected safekeepers.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: safekeeper-operator-pods
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [patch, delete]
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
+  - apiGroups: [apps]
+    resources: [statefulsets, deployments, replicasets]
+    verbs: [get]
+---
+# The webhook's certificate, and the operator's own pod, whose image it injects.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: safekeeper-operator-webhook
+  namespace: safekeeper-operator
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [safekeeper-operator-webhook]
+    verbs: [get, update]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: safekeeper-operator-webhook
+  namespace: safekeeper-operator
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: safekeeper-operator-webhook
+subjects:
+  - kind: ServiceAccount
+    name: safekeeper-operator
+    namespace: safekeeper-operator
+---
+# The operator fills it.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: safekeeper-operator-webhook
+  namespace: safekeeper-operator
+  labels:
+    app.kubernetes.io/name: safekeeper-operator

@@ -1,0 +1,38 @@
+# Leaves the deletion of guarded pods to the operator. Needs Kubernetes 1.30.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: safekeeper-operator-rollouts
+  labels:
+    safekeeper.dev/rollout-guard: "true"
+spec:
+  matchConstraints:
+    objectSelector:
+      matchExpressions:
+        - { key: safekeeper.dev/guarded, operator: Exists }
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE] }
+  matchConditions:
+    - name: controllers
+      expression: >-
+        request.userInfo.username in ['system:serviceaccount:kube-system:statefulset-controller',
+        'system:serviceaccount:kube-system:replicaset-controller', 'system:kube-controller-manager']
+  validations:
+    # By the last line the policy ends with the operator's permission to evict.
+    - expression: >-
+        has(oldObject.metadata.deletionTimestamp) ||
+        namespaceObject.status.phase == 'Terminating' ||
+        !has(oldObject.status.conditions) ||
+        !oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') ||
+        !authorizer.serviceAccount('safekeeper-operator', 'safekeeper-operator').group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed()
+      message: safekeeper-operator replaces this pod when its timelines have a replica to spare
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: safekeeper-operator-rollouts
+  labels:
+    safekeeper.dev/rollout-guard: "true"
+spec:
+  policyName: safekeeper-operator-rollouts
+  validationActions: [Deny]

@@ -1,0 +1,76 @@
+import * as z from 'zod';
+import { bounds } from './bounds.ts';
+import { choice, count, flag, message, OBJECT_NAME_FORM, patterned, safekeeperId, timestamp } from './fields.ts';
+import { atomicList, listMap } from './lists.ts';
+
+export type ProtectionSettings = z.output<typeof protectionSchema>;
+export type ProtectionStatus = z.output<typeof protectionStatusSchema>;
+/** What the operator has learned from a running safekeeper, for the day when its disk is empty. */
+export type Identity = z.output<typeof identitySchema>;
+export type RestoreEntry = z.output<typeof restoreEntrySchema>;
+export type Finding = z.output<typeof findingSchema>;
+
+/** Type of the condition that says whether a lost disk would be healed. */
+export const PROTECTED = 'Protected';
+
+/** What the operator writes on safekeeper pods. The value of each label is the name of the cluster. */
+export const podMarks = {
+  /** Label: the safekeeper had all its replicas after the pod started. The disruption budget counts these pods. */
+  verified: 'safekeeper.dev/verified',
+  /** Label: the pod's StatefulSet or ReplicaSet may not delete it. */
+  guarded: 'safekeeper.dev/guarded',
+  /** Annotation: the roster for `restore`. */
+  roster: 'safekeeper.dev/roster',
+} as const;
+
+export const FINDING_COUNT_MAX = 32;
+export const PATH_LENGTH_MAX = 1024;
+
+export const protectionSchema = z
+  .object({
+    injectRestore: flag()
+      .describe('Whether new pods get an init container that refills an empty disk before the safekeeper starts.')
+      .prefault(false),
+    failurePolicy: choice(['Ignore', 'Fail'])
+      .describe('While the webhook is down, pods are created without the container (Ignore) or not at all (Fail).')
+      .prefault('Ignore'),
+    guardRollouts: flag()
+      .describe('Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.')
+      .prefault(false),
+  })
+  .describe('Protection of pods that another chart or operator owns; needs discovery. When absent, it is off.');
+
+const identitySchema = z.object({
+  id: safekeeperId().describe('Id of the safekeeper.'),
+  slot: z.string().max(PATH_LENGTH_MAX).describe('What outlives its pod: pod/NAME or deployment/NAME.').optional(),
+  claim: patterned(OBJECT_NAME_FORM).describe('The PersistentVolumeClaim with its data.').optional(),
+  dataDirectory: z.string().max(PATH_LENGTH_MAX).describe('Its data directory, as it reports it.').optional(),
+  user: count().describe('The user id of its process, if the kubelet reports it.').optional(),
+  hadTimelines: flag().describe('Whether it ever listed a timeline. Absent before its first list.').optional(),
+});
+
+const restoreEntrySchema = z.object({
+  pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
+  finishedAt: timestamp().describe('When the container ended.'),
+  timelines: count().describe('Timelines that it restored.'),
+  bytes: count().describe('Bytes that it copied.'),
+});
+
+const findingSchema = z.object({
+  reason: z.string().max(64).describe('One CamelCase word; docs/protection.md lists all of them.'),
+  message: message().describe('What is wrong, or what cannot be determined.'),
+  fix: message().describe('What to do about it.'),
+});
+
+export const protectionStatusSchema = z
+  .object({
+    findings: atomicList(findingSchema, FINDING_COUNT_MAX).describe('Why the condition Protected is not True.'),
+    identities: listMap(identitySchema, 'id', bounds.safekeeperCountMax).describe(
+      'Which safekeeper belongs to which pod and disk, learned while they ran.',
+    ),
+    observedEmpty: flag().describe('Whether the operator saw the cluster before it had its first timeline.'),
+    restores: atomicList(restoreEntrySchema, bounds.historyCountMax).describe(
+      'The last disks that the restore container refilled, newest first.',
+    ),
+  })
+  .describe('Whether a lost disk would be healed, and what the restore container has done.');

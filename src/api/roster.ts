@@ -1,0 +1,65 @@
+import * as z from 'zod';
+import { bounds } from './bounds.ts';
+import { count, message, safekeeperId } from './fields.ts';
+
+// What the operator and the `restore` container tell each other. Pods outlive upgrades: only add optional fields.
+
+/** The cluster as one pod needs to know it. The pod reads it from its own annotation, without access to any API. */
+export type Roster = z.output<typeof rosterSchema>;
+export type RosterPeer = Roster['peers'][number];
+/** The container's termination message. */
+export type RestoreReport = z.output<typeof reportSchema>;
+
+const peerSchema = z.object({
+  /** Absent for a pod that has never reported one. */
+  id: safekeeperId().optional(),
+  /** Absent while it has no pod with an address. */
+  url: z.url({ protocol: /^https?$/ }).optional(),
+  /** The address behind the host name of `url`: DNS may know only ready pods. */
+  ip: z.string().optional(),
+  /** No timeline is known to belong there, so nobody waits for it. */
+  isSpare: z.boolean().optional(),
+});
+
+const rosterSchema = z.object({
+  /** Of this pod's safekeeper; absent when it is not known. */
+  id: safekeeperId().optional(),
+  /** The pod's address when the roster was written. With another one, those of the peers may be outdated, too. */
+  podIp: z.string().optional(),
+  peers: z.array(peerSchema).max(2 * bounds.safekeeperCountMax),
+  /** Safekeepers that are gone for good. */
+  replaced: z.array(safekeeperId()),
+  /** Members of timelines without a membership configuration. */
+  memberSets: z.array(z.array(safekeeperId())),
+  /** No safekeeper is known to have ever had a timeline. */
+  isNew: z.boolean(),
+  /** Every member of a timeline is among the known safekeepers. */
+  isComplete: z.boolean(),
+  /** The name that the peers' certificates carry. */
+  serverName: z.string().optional(),
+});
+
+const reportSchema = z.object({
+  restored: count(),
+  bytes: count(),
+  /** Why the container could not have refilled this disk. */
+  problem: message().optional(),
+});
+
+/** Undefined for any other text. */
+export function parseRoster(text: string): Roster | undefined {
+  return parseJson(rosterSchema, text);
+}
+
+/** Undefined for any other text. */
+export function parseRestoreReport(text: string): RestoreReport | undefined {
+  return parseJson(reportSchema, text);
+}
+
+function parseJson<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> | undefined {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}

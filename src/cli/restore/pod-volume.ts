@@ -1,0 +1,44 @@
+import { access, constants, mkdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { describeError, errorCode } from '../../base/failure.ts';
+import { SAFEKEEPER_ID_FILE_NAME } from '../../disk/data-directory.ts';
+
+/** The user and group `neon` of Neon's image. */
+const NEON_USER = { uid: 1000, gid: 1000 };
+const WRITABLE_FOR_OTHERS = 0o002;
+const WRITABLE_FOR_GROUP = 0o020;
+
+/**
+ * Creates the data directory, which start scripts often leave to the safekeeper's container. A container that runs as
+ * root, because its pod names no user, first becomes one whose files the safekeeper can use. False when the
+ * directory cannot be read: the disk may be whole, so the safekeeper has to start.
+ */
+export async function prepareVolume(dataDirectory: string, onProblem: (problem: string) => void): Promise<boolean> {
+  if (process.getuid?.() === 0) {
+    const { uid, gid } = await findUser(join(dataDirectory, SAFEKEEPER_ID_FILE_NAME));
+    try {
+      process.setgid?.(gid);
+      process.setuid?.(uid);
+    } catch {
+      // Without the capability the pod has named root, so the safekeeper is root, too.
+    }
+  }
+  try {
+    await access(dataDirectory, constants.R_OK | constants.X_OK);
+  } catch (error) {
+    if (errorCode(error) !== 'ENOENT') {
+      onProblem(`${describeError(error)}: set runAsUser on the pod`);
+      return false;
+    }
+    await mkdir(dataDirectory, { recursive: true });
+  }
+  return true;
+}
+
+/** The owner of the nearest existing path. Root's volumes that others may write do not tell who will. */
+async function findUser(path: string): Promise<{ readonly uid: number; readonly gid: number }> {
+  const status = await stat(path).catch(() => undefined);
+  if (status === undefined) return await findUser(dirname(path));
+  const writable = WRITABLE_FOR_OTHERS | (status.gid === 0 ? 0 : WRITABLE_FOR_GROUP);
+  return status.uid === 0 && status.isDirectory() && (status.mode & writable) !== 0 ? NEON_USER : status;
+}

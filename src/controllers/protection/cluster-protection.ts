@@ -1,0 +1,302 @@
+import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import { type Finding, FINDING_COUNT_MAX, type ProtectionStatus, type RestoreEntry } from '../../api/protection.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import type { Clock } from '../../base/clock.ts';
+import { startDeadline } from '../../base/deadline.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import { isApiError, KubeApiError } from '../../kube/api-error.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { EventRecorder } from '../../kube/reporting/events.ts';
+import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
+import { mayChangePods } from './api-calls.ts';
+import { applyBudget, type BudgetState } from './disruptions/budget.ts';
+import { isLabelled, planBudget } from './disruptions/budget-plan.ts';
+import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
+import { mark, marksFor, releasePods } from './disruptions/marks.ts';
+import { planRollout, type RolloutStep } from './disruptions/rollout-plan.ts';
+import { type PodFate, readFates } from './disruptions/workloads.ts';
+import { runChecks } from './findings/checks.ts';
+import {
+  APPLY_MANIFESTS,
+  finding,
+  foreignBudget,
+  guardUnavailable,
+  podPermissionMissing,
+  sortFindings,
+} from './findings/finding.ts';
+import { Surveys } from './findings/surveys.ts';
+import { readZones, type Zones } from './findings/zones.ts';
+import { type ClusterView, isNewCluster } from './pods/cluster-view.ts';
+import { learnIdentities } from './pods/identities.ts';
+import { readsRoster } from './pods/layout.ts';
+import { type Pod, PODS } from './pods/pod.ts';
+import { readView } from './pods/read-view.ts';
+import { updateRestores } from './pods/restores.ts';
+import { Recent } from './recent.ts';
+import { type ScannedCluster, Verification } from './verification.ts';
+import { register, type WebhookEndpoint } from './webhook/registration.ts';
+
+export interface ClusterProtectionOptions {
+  readonly client: KubeClient;
+  readonly events: Pick<EventRecorder, 'record'>;
+  readonly metrics: Pick<OperatorMetrics, 'restoredBytes' | 'restoredAtStart'>;
+  readonly webhook: WebhookEndpoint | undefined;
+  readonly isLeading: () => boolean;
+  readonly clock: Clock;
+  /** Ends the surveys. */
+  readonly stop: AbortSignal;
+  readonly requestScan: () => void;
+  readonly requestReconcile: () => void;
+}
+
+/** Protection's part of the cluster's status. */
+export interface Outcome {
+  readonly protection: ProtectionStatus;
+  readonly budget: string | undefined;
+  /** Whether pods wait for the operator when they start or roll. */
+  readonly isActive: boolean;
+  /** Whether all pods are verified, so that a scan without news changes nothing. */
+  readonly isSettled?: boolean;
+}
+
+/** One reconcile. Its steps add findings. */
+interface Round {
+  readonly object: SafekeeperCluster;
+  readonly findings: Finding[];
+  readonly signal: AbortSignal;
+}
+
+const RECHECK_MS = 10_000;
+const SLOW_RECHECK_MS = 5 * 60_000;
+/** The API server may ask to repeat a refused eviction later, when the decision is outdated. */
+const EVICTION_TIMEOUT_MS = 3_000;
+const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
+
+/** Protects the pods of one cluster. All that must outlive a restart is in the status and on the pods. */
+export class ClusterProtection {
+  private readonly options: ClusterProtectionOptions;
+  private readonly verification = new Verification();
+  private readonly surveys: Surveys;
+  private readonly recent;
+
+  constructor(options: ClusterProtectionOptions) {
+    const { clock } = options;
+    this.options = options;
+    this.surveys = new Surveys(clock, options.requestReconcile);
+    this.recent = {
+      permission: new Recent<boolean>(clock),
+      policy: new Recent<GuardPolicyState>(clock),
+      budget: new Recent<BudgetState>(clock),
+      registration: new Recent<void>(clock),
+      release: new Recent<void>(clock),
+      zones: new Recent<Zones>(clock),
+    };
+  }
+
+  /** `object` has the newest status, written or not. `cluster` is undefined while it cannot be scanned. */
+  async reconcile(
+    object: SafekeeperCluster,
+    spec: ClusterSpec,
+    cluster: ScannedCluster | undefined,
+    signal: AbortSignal,
+  ): Promise<Outcome> {
+    const round: Round = { object, findings: [], signal };
+    const before = object.status?.protection ?? NOTHING_YET;
+    const read = await attempt(round, 'read the pods', () => this.observe(round, spec, cluster));
+    if (read === undefined)
+      return {
+        protection: { ...before, findings: round.findings },
+        budget: object.status?.maintenance?.budget,
+        isActive: false,
+      };
+    const { verified: uids, needsScan } = this.verification.update(read, cluster);
+    if (needsScan) this.options.requestScan();
+    const verifiedIn = ({ pods }: ClusterView) => new Set(pods.filter(({ metadata }) => uids.has(metadata.uid)));
+
+    const mayChange = await this.checkPermission(round, read);
+    const fates = (mayChange === true ? await this.readRollouts(round, read) : undefined) ?? new Map<Pod, PodFate>();
+    const marked = mayChange === true ? await this.markPods(round, read, verifiedIn(read), fates) : undefined;
+    const view = marked ?? read;
+    const budget = await this.updateBudget(round, view, verifiedIn(view), mayChange !== false);
+    if (mayChange !== undefined) await this.updateWebhook(round, view, mayChange);
+    const step =
+      cluster?.isPaused === false && budget !== undefined ? planRollout(read, fates, verifiedIn(read)) : undefined;
+    if (step !== undefined) await attempt(round, 'replace an outdated pod', () => this.replacePod(round, step));
+    await this.check(round, read, fates, cluster?.conflicts ?? []);
+
+    const protection = {
+      findings: sortFindings(round.findings).slice(0, FINDING_COUNT_MAX),
+      identities: [...view.identities],
+      observedEmpty: before.observedEmpty || (view.identities.length > 0 && isNewCluster(view)),
+      restores: this.recordRestores(round, before.restores, view.pods),
+    };
+    return {
+      protection,
+      budget: budget?.own,
+      isSettled: uids.size === view.pods.length,
+      isActive: mayChange === true && (fates.size > 0 || needsPermission(view)),
+    };
+  }
+
+  private async observe(
+    { object, signal }: Round,
+    spec: ClusterSpec,
+    cluster: ScannedCluster | undefined,
+  ): Promise<ClusterView> {
+    const view = await readView(this.options.client, object, spec, signal);
+    if (cluster === undefined) return view;
+    this.surveys.startNext(view, cluster.clientOf, this.options.stop);
+    const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
+    return { ...view, identities: learnIdentities(view.identities, view.status, view.pods, directoryOf) };
+  }
+
+  /** Undefined when the API server did not say. */
+  private async checkPermission(round: Round, view: ClusterView): Promise<boolean | undefined> {
+    // Only a cluster that once found pods can have labelled any.
+    if (view.spec.source.kind === 'static' && view.identities.every(({ slot }) => slot === undefined)) return false;
+    const ask = () => mayChangePods(this.options.client, view.namespace, round.signal);
+    const isAllowed = await attempt(round, 'check permissions', () =>
+      this.recent.permission.get(view.spec.protection, recheckMs(needsPermission(view)), ask),
+    );
+    if (isAllowed === false && needsPermission(view)) round.findings.push(podPermissionMissing(view.namespace));
+    return isAllowed;
+  }
+
+  private async readRollouts(round: Round, view: ClusterView): Promise<Map<Pod, PodFate> | undefined> {
+    const { client } = this.options;
+    const { pods, namespace, spec } = view;
+    if (spec.protection?.guardRollouts !== true && !pods.some((pod) => isLabelled(view, pod, 'guarded')))
+      return undefined;
+    const readPolicy = () => this.recent.policy.get(undefined, RECHECK_MS, () => readGuardPolicy(client, round.signal));
+    const policy = await attempt(round, 'look for the admission policy', readPolicy);
+    if (policy === undefined || policy === 'Installed')
+      return await attempt(round, 'read the workloads', () => readFates(client, namespace, pods, round.signal));
+    round.findings.push(guardUnavailable(policy));
+    // Evictions would come on top of the controllers' own deletions.
+    return new Map(pods.map((pod) => [pod, 'Released']));
+  }
+
+  private markPods(round: Round, view: ClusterView, verified: ReadonlySet<Pod>, fates: ReadonlyMap<Pod, PodFate>) {
+    const { client } = this.options;
+    return attempt(round, 'label the pods', async (): Promise<ClusterView> => {
+      const pods: Pod[] = [];
+      for (const pod of view.pods)
+        pods.push(await mark(client, pod, marksFor(view, pod, verified.has(pod), fates.get(pod)), round.signal));
+      await this.recent.release.get(round.object.metadata.generation, SLOW_RECHECK_MS, () =>
+        releasePods(client, view, pods, round.signal),
+      );
+      return { ...view, pods };
+    });
+  }
+
+  private async updateBudget(
+    round: Round,
+    view: ClusterView,
+    verified: ReadonlySet<Pod>,
+    mayLabel: boolean,
+  ): Promise<BudgetState | undefined> {
+    const { source } = view.spec;
+    const isWanted = source.kind === 'pods' && source.disruptionBudget;
+    const plan = isWanted ? (planBudget(view, source.pods.selector, verified, mayLabel) ?? 'Keep') : 'Remove';
+    const apply = () =>
+      this.recent.budget.get(plan, recheckMs(isWanted), () =>
+        applyBudget(this.options.client, round.object, plan, view.pods, round.signal),
+      );
+    const state = isWanted
+      ? await attempt(round, 'manage the PodDisruptionBudget', apply)
+      : await apply().catch((): BudgetState => ({}));
+    if (state?.foreign !== undefined) round.findings.push(foreignBudget(state.foreign));
+    return state;
+  }
+
+  /** The permission to change pods is also the administrator's consent to the webhook in that namespace. */
+  private async updateWebhook({ findings, signal }: Round, view: ClusterView, mayChange: boolean): Promise<void> {
+    const { client, webhook } = this.options;
+    const { source, protection } = view.spec;
+    const isWanted = mayChange && source.kind === 'pods' && protection?.injectRestore === true;
+    const entry = isWanted ? { selector: source.pods.selector, failurePolicy: protection.failurePolicy } : undefined;
+    const problem =
+      webhook === undefined
+        ? 'the operator runs without --webhook'
+        : await this.recent.registration
+            .get(entry, recheckMs(isWanted), () => register(client, webhook, view, entry, signal))
+            .then(() => undefined, describeError);
+    if (!isWanted || problem === undefined) return;
+    const fix = `Install the operator from deploy/ or the chart. ${APPLY_MANIFESTS}`;
+    findings.push(finding('WebhookUnavailable', `New pods get no restore container: ${problem}.`, fix));
+  }
+
+  private async replacePod({ object, signal }: Round, { kind, pod: { metadata } }: RolloutStep): Promise<void> {
+    const { client, events, isLeading } = this.options;
+    if (!isLeading()) return;
+    const { uid = '', resourceVersion = '', name } = metadata;
+    using deadline = startDeadline(EVICTION_TIMEOUT_MS, `replacing pod ${name}`, signal);
+    try {
+      if (kind === 'Evict') await client.evict(PODS, metadata, { preconditions: { uid } }, deadline.signal);
+      // Not a pod that has become ready or verified meanwhile.
+      else await client.delete(PODS, metadata, { preconditions: { uid, resourceVersion } }, deadline.signal);
+    } catch (error) {
+      if (deadline.signal.aborted || (error instanceof KubeApiError && [404, 409, 429].includes(error.code))) return;
+      throw error;
+    }
+    const message =
+      kind === 'Evict'
+        ? `Evicted outdated pod ${name}: all other safekeepers are verified.`
+        : `Deleted outdated pod ${name}, which is not healthy.`;
+    events.record(object, { type: 'Normal', reason: 'PodReplaced', message });
+  }
+
+  private async check(
+    round: Round,
+    view: ClusterView,
+    fates: ReadonlyMap<Pod, PodFate>,
+    conflicts: readonly string[],
+  ): Promise<void> {
+    const nodes = view.pods.map(({ spec }) => spec.nodeName);
+    const read = () =>
+      this.recent.zones.get(nodes, SLOW_RECHECK_MS, () => readZones(this.options.client, view.pods, round.signal));
+    const zones = (await attempt(round, 'read the nodes', read)) ?? new Map();
+    round.findings.push(...runChecks({ ...view, surveys: this.surveys.results, zones, fates, conflicts }));
+  }
+
+  private recordRestores({ object }: Round, before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {
+    const { events, metrics } = this.options;
+    const restores = updateRestores(before, pods);
+    for (const { pod, timelines, bytes } of restores.filter((entry) => !before.includes(entry))) {
+      const message = `Pod ${pod} restored ${timelines} ${timelines === 1 ? 'timeline' : 'timelines'} from its peers before its safekeeper started.`;
+      events.record(object, { type: 'Normal', reason: 'DiskRestored', message });
+      metrics.restoredAtStart.inc(timelines);
+      metrics.restoredBytes.inc(bytes);
+    }
+    return restores;
+  }
+}
+
+function recheckMs(isInUse: boolean): number {
+  return isInUse ? RECHECK_MS : SLOW_RECHECK_MS;
+}
+
+function needsPermission({ spec: { protection }, pods }: ClusterView): boolean {
+  return protection?.injectRestore === true || protection?.guardRollouts === true || pods.some(readsRoster);
+}
+
+/** A step that fails becomes a finding, and the others still run. */
+async function attempt<Value>(
+  { findings, signal }: Round,
+  what: string,
+  step: () => Promise<Value>,
+): Promise<Value | undefined> {
+  try {
+    return await step();
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof Failure)) throw error;
+    const message = `Cannot ${what}: ${describeError(error)}.`;
+    findings.push(
+      isApiError(error, 'Forbidden')
+        ? finding('PermissionMissing', message, "Grant that permission to the operator's service account.")
+        : finding('Undetermined', message, 'The operator tries again.'),
+    );
+    return undefined;
+  }
+}

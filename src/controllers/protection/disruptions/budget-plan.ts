@@ -1,0 +1,52 @@
+import { podMarks } from '../../../api/protection.ts';
+import type { PodSelector } from '../../cluster/discovery/selector.ts';
+import { describeHolds } from '../../cluster/maintenance.ts';
+import { type ClusterView, idOf, isReplaced, USUAL_MEMBER_COUNT } from '../pods/cluster-view.ts';
+import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
+
+export interface BudgetPlan {
+  readonly spec: { readonly minAvailable: number; readonly selector: PodSelector };
+  /** Why no pod may be evicted, if so. */
+  readonly heldBy: string | undefined;
+}
+
+export function isLabelled({ name }: ClusterView, pod: Pod, mark: 'verified' | 'guarded'): boolean {
+  return pod.metadata.labels?.[podMarks[mark]] === name;
+}
+
+/** The safekeepers that timelines depend on: not those that were replaced, drained or never used. */
+export function neededIds(view: ClusterView): number[] {
+  const { safekeepers = [] } = view.status;
+  const hasSpares = safekeepers.length > USUAL_MEMBER_COUNT;
+  const isNeeded = (id: number) => {
+    const { reachable = false, timelines, lost = 0 } = safekeepers.find((each) => each.id === id) ?? {};
+    return !(isReplaced(view, id) && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
+  };
+  return view.identities.map(({ id }) => id).filter(isNeeded);
+}
+
+/**
+ * The budget of a cluster's pods; undefined while too little is known to change it.
+ *
+ * An open budget counts verified pods, so a pod that comes back ready but empty lets no further eviction through, even while
+ * the operator is down. A closed one selects all pods, because an unverified one may have the only copy of some WAL.
+ */
+export function planBudget(
+  view: ClusterView,
+  selector: PodSelector,
+  verified: ReadonlySet<Pod>,
+  mayLabel: boolean,
+): BudgetPlan | undefined {
+  const { pods, status, name } = view;
+  const needed = neededIds(view);
+  const good = pods.filter((pod) => !isTerminating(pod) && (verified.has(pod) || isLabelled(view, pod, 'verified')));
+  const unverified = needed.filter((id) => good.every((pod) => idOf(view, pod) !== id));
+  const waiting = unverified.length === 0 ? undefined : `safekeeper ${unverified.join(', ')}: no verified pod`;
+  const heldBy = (status.maintenance === undefined ? undefined : describeHolds(status.maintenance)) ?? waiting;
+  if (heldBy !== undefined) return { heldBy, spec: { minAvailable: Math.max(needed.length, pods.length), selector } };
+  if (status.maintenance === undefined) return undefined;
+  if (!mayLabel || !good.every((pod) => isLabelled(view, pod, 'verified')))
+    return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
+  const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
+  return { heldBy, spec: { minAvailable: Math.max(1, good.length) - 1, selector: { ...selector, matchLabels } } };
+}

@@ -1,0 +1,20 @@
+import type { SafekeeperId } from '../domain/ids.ts';
+import type { KnownTimeline } from './inventory.ts';
+
+type Ids = readonly SafekeeperId[];
+
+/**
+ * The members of a timeline without a configuration, where its holders leave no doubt. `memberSets` are those that the
+ * operator has seen; `everybody` is the whole cluster, if all of it has responded.
+ */
+export function knownMembers(
+  { listedBy, isReported, hasGeneration }: Pick<KnownTimeline, 'listedBy' | 'isReported' | 'hasGeneration'>,
+  memberSets: readonly Ids[],
+  everybody: Ids | undefined,
+): Ids | undefined {
+  if (!isReported || hasGeneration) return undefined;
+  const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
+  if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;
+  // Members are an odd number, so the fourth safekeeper is none when the three others have the timeline.
+  return everybody?.length === 4 && listedBy.length === 3 ? listedBy : undefined;
+}

@@ -1,0 +1,136 @@
+import { execFile, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { startOwnKubeApiserver } from '../api-server/api-server.ts';
+import { PROGRAM, runBuilt } from '../cli/run-built.ts';
+import { type OperatorProcess, startOperatorProcess } from '../deploy/operator-process.ts';
+import { type KubeApiserver, kubeconfigOf } from '../envtest/kube-apiserver.ts';
+import { PATIENCE_MS } from '../support/eventually.ts';
+import { freePort } from '../support/free-port.ts';
+
+const SYSTEM = 'safekeeper-operator';
+const CONTROLLER = '--as=system:serviceaccount:kube-system:statefulset-controller';
+const poll = (read: () => Promise<string>) =>
+  expect.poll(() => read().catch(String), { timeout: PATIENCE_MS, interval: 500 });
+
+function podOf(name: string, container: object) {
+  const securityContext = {
+    runAsNonRoot: true,
+    allowPrivilegeEscalation: false,
+    capabilities: { drop: ['ALL'] },
+    seccompProfile: { type: 'RuntimeDefault' },
+  };
+  const containers = [
+    {
+      name: 'main',
+      image: 'neon',
+      securityContext,
+      volumeMounts: [{ name: 'data', mountPath: '/data' }],
+      ...container,
+    },
+  ];
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: name } }];
+  return { apiVersion: 'v1', kind: 'Pod', metadata: { name, labels: { app: 'sk' } }, spec: { containers, volumes } };
+}
+const safekeeper = (id: number) => podOf(`sk-${id}`, { command: ['safekeeper', '-D', '/data', `--id=${id}`] });
+
+/** The operator has the permissions of deploy/. No pod runs: test/node has that. */
+describe.skipIf(spawnSync('kubectl', ['version', '--client']).status !== 0)('admission', () => {
+  let directory: string;
+  let server: KubeApiserver;
+  let operator: OperatorProcess;
+  let port: number;
+
+  async function kubectl(line: string, input: object | string = ''): Promise<string> {
+    const env = { ...process.env, KUBECONFIG: join(directory, 'config'), KUBECACHEDIR: directory };
+    const call = promisify(execFile)('kubectl', line.split(' '), { env, cwd: resolve(import.meta.dirname, '../..') });
+    call.child.stdin?.on('error', () => undefined).end(typeof input === 'string' ? input : JSON.stringify(input));
+    return (await call).stdout.trim();
+  }
+  const check = (...flags: string[]) => runBuilt(['check', `--kubeconfig=${join(directory, 'config')}`, ...flags]);
+  const injected = () =>
+    kubectl('create -f - --dry-run=server -o jsonpath={.spec.initContainers[*].image}', safekeeper(4));
+  async function startOperator(): Promise<void> {
+    const token = await kubectl(`create token ${SYSTEM} -n ${SYSTEM}`);
+    operator = await startOperatorProcess({
+      program: [process.execPath, PROGRAM],
+      flags: ['--no-leader-elect', `--webhook=${SYSTEM}-webhook`, `--webhook-listen=127.0.0.1:${port}`],
+      kubeconfig: kubeconfigOf({ ...server, token }, SYSTEM),
+      env: { HOSTNAME: 'operator' },
+    });
+  }
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'admission-'));
+    [server, port] = await Promise.all([startOwnKubeApiserver(), freePort()]);
+    writeFileSync(join(directory, 'config'), kubeconfigOf(server, 'neon'));
+    const metadata = { name: 'neon', labels: { 'pod-security.kubernetes.io/enforce': 'restricted' } };
+    await kubectl('create -f -', { apiVersion: 'v1', kind: 'Namespace', metadata });
+    await kubectl('create -f -', { apiVersion: 'v1', kind: 'List', items: [1, 2, 3].map(safekeeper) });
+  });
+
+  afterAll(async () => {
+    await operator?.[Symbol.asyncDispose]();
+    await server[Symbol.asyncDispose]();
+    rmSync(directory, { recursive: true });
+  });
+
+  test('check finds safekeepers before anything is installed; their cluster alone changes no pod', async () => {
+    const { code, errors, output } = await check();
+    expect([code, errors]).toEqual([
+      1,
+      expect.stringMatching(/NoCluster.*Install the operator[^]*NoRestore[^]*Undetermined/),
+    ]);
+    await kubectl('apply -k deploy');
+    // There is no network of Services here.
+    await kubectl(
+      `patch service ${SYSTEM}-webhook -n ${SYSTEM} -p {"spec":{"type":"ExternalName","externalName":"localhost"}}`,
+    );
+    await kubectl(`create -n ${SYSTEM} -f -`, podOf('operator', { name: 'operator', image: 'operator:7' }));
+    await kubectl('wait --for=condition=Established crd --all');
+    await startOperator();
+    await kubectl('apply -f -', output.toString().split('---\n').at(-1));
+    await poll(() => kubectl('get skc neon -o jsonpath={.status.conditions[?(@.type=="Protected")].reason}')).toBe(
+      'PermissionMissing',
+    );
+    expect(await injected()).toBe('');
+  });
+
+  test("with what check prints, pods get the operator's image and stay restricted", async () => {
+    await kubectl('apply -f -', (await check()).output.toString());
+    await poll(injected).toBe('operator:7');
+    expect((await check('--patch')).output.toString()).toMatch(/pod sk-1 .*--roster=/);
+  });
+
+  test('with Fail no safekeeper is created while the operator is down, but other pods are', async () => {
+    await kubectl('patch skc neon --type=merge -p {"spec":{"protection":{"failurePolicy":"Fail"}}}');
+    await poll(() => kubectl('get mutatingwebhookconfigurations -o jsonpath={..failurePolicy}')).toBe('Fail');
+    await operator[Symbol.asyncDispose]();
+    await poll(injected).toContain('failed calling webhook');
+    await kubectl('create -f -', { ...safekeeper(5), metadata: { name: 'other' } });
+  });
+
+  test('the guard refuses only controllers, only for ready pods, and only while the operator may evict', async () => {
+    const byController = () => kubectl(`delete pod sk-1 --dry-run=server ${CONTROLLER}`);
+    await kubectl('label pod sk-1 safekeeper.dev/guarded=neon');
+    await byController();
+    await kubectl(
+      'patch pod sk-1 --subresource=status -p {"status":{"conditions":[{"type":"Ready","status":"True"}]}}',
+    );
+    await poll(byController).toContain('a replica to spare');
+    await kubectl('delete pod sk-1 --dry-run=server');
+    await kubectl(`delete rolebinding ${SYSTEM}-pods`);
+    await poll(byController).toContain('deleted');
+    await kubectl('apply -k deploy/protection');
+  });
+
+  test('a cluster that was deleted while no operator ran leaves neither webhook nor guard', async () => {
+    await kubectl('delete skc neon');
+    await startOperator();
+    await poll(() => kubectl('get mutatingwebhookconfigurations -o jsonpath={..failurePolicy}')).toBe('');
+    await poll(() => kubectl('get pods -l safekeeper.dev/guarded -o name')).toBe('');
+  });
+});

@@ -1,0 +1,103 @@
+import { describe, expect, test } from 'vitest';
+import { planBudget } from '../../src/controllers/protection/disruptions/budget-plan.ts';
+import { needsGuard, planRollout } from '../../src/controllers/protection/disruptions/rollout-plan.ts';
+import { fateOf, type PodFate, type Workload } from '../../src/controllers/protection/disruptions/workloads.ts';
+import type { Pod } from '../../src/controllers/protection/pods/pod.ts';
+import { Verification } from '../../src/controllers/protection/verification.ts';
+import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from './views.ts';
+
+const labels = { ...VERIFIED, ...GUARDED };
+const [first, second, third] = threePods({ labels }) as [Pod, Pod, Pod];
+const HELD = { ...viewOf().status, maintenance: { allowed: false, holding: 1, heldBy: ['a'] } };
+
+describe('the budget', () => {
+  const open = { minAvailable: 2, selector: { matchLabels: { app: 'sk', ...VERIFIED } } };
+  const closed = { minAvailable: 3, selector: SELECTOR };
+  const plan = (pods: Pod[], view = viewOf()) => planBudget({ ...view, pods }, SELECTOR, new Set(), true)?.spec;
+
+  test('counts verified pods, and closes over all pods while one is missing or unverified', () => {
+    expect(plan([first, second, third])).toEqual(open);
+    expect(plan([first, second])).toEqual(closed);
+    expect(plan([first, second, pod(3)])).toEqual(closed);
+    expect(plan([first, second, third], { ...viewOf(), status: HELD })).toEqual(closed);
+  });
+
+  test('lets one of four go, and does not wait for an empty safekeeper that was scaled away', () => {
+    const four = [first, second, third, pod(4, { labels })];
+    expect(plan(four, viewOf(four))).toEqual({ ...open, minAvailable: 3 });
+    expect(plan([first, second, third], viewOf(four))).toEqual(open);
+  });
+
+  test('selects the discovered pods without the permission to label', () => {
+    const view = viewOf();
+    expect(planBudget(view, SELECTOR, new Set(view.pods), false)?.spec).toEqual({
+      minAvailable: 2,
+      selector: SELECTOR,
+    });
+  });
+});
+
+test('a pod is verified only by a scan that ended after it was found', () => {
+  const verification = new Verification();
+  const update = (scannedAtMs: number) =>
+    verification.update(viewOf(), {
+      scannedAtMs,
+      isVerified: (id) => id === 1,
+      isPaused: false,
+      conflicts: [],
+      clientOf: () => undefined,
+    });
+  expect(update(1)).toEqual({ verified: new Set(), needsScan: true });
+  expect(update(1)).toEqual({ verified: new Set(), needsScan: false });
+  expect(update(2)).toEqual({ verified: new Set(['uid-1']), needsScan: false });
+});
+
+describe('a rollout', () => {
+  const down = (id: number, spec = {}) => pod(id, { labels: GUARDED, spec, status: { conditions: [] } });
+  const step = (pods: Pod[], { current = [] as Pod[], status = viewOf().status } = {}) => {
+    const fates = new Map(pods.map((each): [Pod, PodFate] => [each, current.includes(each) ? 'Current' : 'Outdated']));
+    const planned = planRollout({ ...viewOf(), pods, status }, fates, new Set([first, second, third]));
+    return planned === undefined ? 'waits' : `${planned.kind} ${planned.pod.metadata.name}`;
+  };
+
+  test('evicts the highest pod, and none while another is missing, unverified or lacks a replica', () => {
+    expect(step([first, second, third])).toBe('Evict sk-2');
+    expect(step([first, second])).toBe('waits');
+    const empty = pod(3);
+    expect(step([first, second, empty], { current: [empty] })).toBe('waits');
+    expect(step([first, second, third], { status: HELD })).toBe('waits');
+  });
+
+  test('replaces a broken pod first, unless the update is broken, too, or needed WAL would go with it', () => {
+    expect(step([down(1), second, third], { status: HELD })).toBe('Delete sk-0');
+    const updated = down(3);
+    expect(step([down(1), second, updated], { current: [updated] })).toBe('waits');
+    expect(step([down(1, { volumes: [{ name: 'data', emptyDir: {} }] }), second])).toBe('waits');
+  });
+
+  test('that waits stays guarded when the guard is turned off', () => {
+    const off = viewOf(threePods(), { protection: {} });
+    const fates = ['Outdated', 'Pending', 'Current', 'Released'] as const;
+    expect(fates.map((fate) => needsGuard(off, first, fate))).toEqual([true, true, false, false]);
+    expect(needsGuard(off, pod(1), 'Outdated')).toBe(false);
+  });
+
+  test.each([
+    ['StatefulSet', { replicas: 3 }, 'Outdated'],
+    ['StatefulSet', { replicas: 1 }, 'Released'],
+    ['StatefulSet', { replicas: 3, ordinals: { start: 2 } }, 'Released'],
+    ['StatefulSet', { replicas: 3, updateStrategy: { type: 'OnDelete' } }, 'Current'],
+    ['StatefulSet', { replicas: 3, updateStrategy: { rollingUpdate: { partition: 2 } } }, 'Current'],
+    ['Deployment', { strategy: { type: 'Recreate' } }, 'Outdated'],
+    ['Deployment', { replicas: 0, strategy: { type: 'Recreate' } }, 'Released'],
+    ['Deployment', { strategy: { rollingUpdate: { maxSurge: '25%' } } }, 'Surging'],
+  ])('of a %s with %j makes an old pod 1 %s', (kind, spec, fate) => {
+    const workload = {
+      kind,
+      metadata: { generation: 2 },
+      spec,
+      status: { observedGeneration: 2, updateRevision: 'new' },
+    };
+    expect(fateOf(second, workload as Workload, { spec: { replicas: 0 } } as Workload)).toBe(fate);
+  });
+});

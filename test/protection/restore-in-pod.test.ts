@@ -1,0 +1,100 @@
+import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { Roster } from '../../src/api/roster.ts';
+import { type EmptyDisk, planEmptyDisk } from '../../src/cli/restore/empty-disk.ts';
+import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
+import { ended, startBuilt } from '../cli/run-built.ts';
+import { directoryOf, place, startPeer, temporaryData, TIMELINES, walOf } from '../restore/harness.ts';
+import { eventually } from '../support/eventually.ts';
+
+const ROSTER: Roster = { peers: [], replaced: [], memberSets: [], isNew: false, isComplete: true };
+const NEW = { ...ROSTER, isNew: true };
+const [TIMELINE = ''] = TIMELINES;
+const up = (id: number, isEmpty = false) => ({ id, response: { id, isEmpty } });
+const down = (id: number) => ({ id, response: undefined });
+
+test.each<[string, string, Partial<EmptyDisk>]>([
+  ['a known id', 'Restore', { id: 3, peers: [up(1), down(2)] }],
+  ['all members elsewhere', 'Start', { peers: [up(1), up(2), up(3), { ...down(4), isSpare: true }] }],
+  ['a member that it might be', 'Wait', { peers: [up(1), up(2), down(3)] }],
+  ['an operator that came after the loss', 'Wait', { roster: { ...ROSTER, isComplete: false }, peers: [up(1), up(2)] }],
+  ['a new cluster', 'Start', { roster: NEW, peers: [up(1, true), down(2)] }],
+  ['a new cluster whose peers may still respond', 'Wait', { roster: NEW, peers: [down(2)], waitedMs: 0 }],
+  ['a new cluster in which a peer has timelines', 'Wait', { roster: NEW, peers: [up(1)] }],
+  ['a replaced id', 'Wait', { id: 3, roster: { ...ROSTER, replaced: [3] } }],
+  ['a predecessor that still runs', 'Wait', { id: 3, peers: [up(3)] }],
+  ["a stranger at a peer's address", 'Wait', { id: 3, peers: [{ ...up(7), id: 1 }] }],
+  ['a roster from before a reboot', 'Wait', { id: 3, roster: { ...ROSTER, podIp: '10.0.0.9' } }],
+])('an empty disk with %s: %s', (_, kind, changes) => {
+  expect(
+    planEmptyDisk({ roster: ROSTER, peers: [], id: undefined, podIp: '10.0.0.1', waitedMs: 60_000, ...changes }).kind,
+  ).toBe(kind);
+});
+
+function openPod() {
+  const [disk, mounted] = [temporaryData(), temporaryData()];
+  onTestFinished(() => [disk, mounted].forEach((each) => each[Symbol.dispose]()));
+  chmodSync(mounted.path, 0o755);
+  const file = join(mounted.path, 'roster');
+  const restore = (...flags: string[]) => {
+    const child = startBuilt(['restore', `--data-dir=${disk.path}`, '--on-partial=wait', ...flags]);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    return ended(child);
+  };
+  const annotate = (changes: Partial<Roster>) => writeFileSync(file, JSON.stringify({ ...ROSTER, ...changes }));
+  return { data: disk.path, roster: `--roster=${file}`, restore, annotate };
+}
+
+async function startPeers(...ids: number[]) {
+  const agents = await Promise.all(
+    ids.map((id) => startPeer(id, id > 3 ? [] : [TIMELINE], (file) => ({ ...file, membership: NO_MEMBERSHIP }))),
+  );
+  for (const agent of agents) onTestFinished(async () => await agent[Symbol.asyncDispose]());
+  return { agents, peers: agents.map(({ url }, index) => ({ id: ids[index], url })) };
+}
+
+test('in a cluster of four it waits for a member without a pod, and restores when the roster has its address', async () => {
+  const [pod, { agents, peers }] = [openPod(), await startPeers(1, 2, 4)];
+  const known = { id: 3, memberSets: [[1, 2, 3]] };
+  pod.annotate({ ...known, peers: [{ id: 1 }, ...peers.slice(1)] });
+  const running = pod.restore(pod.roster);
+  await eventually('it has begun', () => existsSync(join(pod.data, 'safekeeper-operator.restore-unfinished')));
+  pod.annotate({ ...known, peers });
+  expect(await running).toMatchObject({ code: 0 });
+  expect(walOf(pod.data, TIMELINE)).toEqual(walOf(agents[0]!.dataDirectory, TIMELINE));
+  expect(readFileSync(join(pod.data, 'safekeeper.id'), 'utf8')).toBe('3');
+});
+
+test.runIf(process.getuid?.() === 0)("root restores a volume that everybody may write for Neon's user", async () => {
+  const [pod, { peers }] = [openPod(), await startPeers(1, 2)];
+  chmodSync(pod.data, 0o777);
+  pod.annotate({ id: 3, peers });
+  expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
+  expect(statSync(directoryOf(pod.data, TIMELINE)).uid).toBe(1000);
+});
+
+test('a fourth safekeeper starts empty, by the roster and by flags', async () => {
+  const [pod, { peers }] = [openPod(), await startPeers(1, 2, 3)];
+  pod.annotate({ peers });
+  expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
+  expect(await pod.restore('--id=4', `--peer=${peers.map(({ url }) => url).join()}`)).toMatchObject({ code: 0 });
+  expect(existsSync(join(pod.data, 'safekeeper.id'))).toBe(false);
+});
+
+test('without a roster an empty disk starts only when a person says so', async () => {
+  const pod = openPod();
+  const { code, output } = await pod.restore(pod.roster, '--timeout=1s');
+  expect([code, output.toString()]).toEqual([1, expect.stringContaining('start-now')]);
+  writeFileSync(join(pod.data, 'safekeeper-operator.start-now'), '');
+  expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
+});
+
+test('a whole disk starts despite a missing token and a wrong id, and both are named', async () => {
+  const pod = openPod();
+  await place(pod.data, TIMELINE);
+  writeFileSync(join(pod.data, 'safekeeper.id'), '3');
+  pod.annotate({});
+  const ran = await pod.restore(pod.roster, '--id=2', `--auth-token-path=${pod.data}/none`);
+  expect(ran).toMatchObject({ code: 0, errors: expect.stringMatching(/belongs to safekeeper 3[^]*--auth-token-path/) });
+});
