@@ -36,7 +36,7 @@ export function explainMissingDonor(
     return (
       problem +
       (mayGrow ? ' As long as hollow replicas grow, a compute refills them: wait, and do not restart it.' : '') +
-      ` Otherwise stop the computes of this timeline and ${nameAll(unusable)}, move its directory there away, and start ` +
+      ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameAll(unusable)}, move its directory there away, and start ` +
       `${unusable.length === 1 ? 'that one' : 'these'} again without it: force-donor can then accept what ${nameAll(usable)} has.`
     );
   }

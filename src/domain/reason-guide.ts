@@ -71,11 +71,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl safekeepers approve NAME'],
   },
   QuorumLost: {
-    todo: 'Take your time: the operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back. Accept the loss only when there is no other way: the command says how much WAL it gives up, and asks before it acts.',
+    todo: 'Do not stop a running compute: it may have the last copy of commits. The operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back. Accept the loss only when there is no other way: the command says how much WAL it gives up, and asks before it acts.',
     commands: ['kubectl safekeepers force-donor NAME'],
   },
   AllReplicasLost: {
-    todo: 'Take your time: the operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back.',
+    todo: 'Do not stop a running compute: it may have the last copy of commits. The operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back.',
     commands: DETAILS,
   },
   TimelineDeleted: {

@@ -26,6 +26,7 @@ export interface PartialUpload {
   readonly term: Term;
   readonly flushLsn: Lsn;
   readonly commitLsn: Lsn;
+  readonly modifiedMs?: number | undefined;
 }
 
 /** What remote storage has of a timeline's WAL. */
@@ -54,6 +55,8 @@ export interface StoredWal {
 }
 
 const USUAL_SEGMENT_BYTES = 16 * 1024 * 1024;
+/** Objects that were copied together have about the same time, in any order. */
+const SAME_TIME_MS = 2_000;
 const CONTENT = /^[0-9A-F]{24}_([0-9]{1,20})_([0-9A-F]{16})_([0-9A-F]{16})$/;
 
 /** Reads names and sizes only. Failures are those of the remote storage. */
@@ -67,7 +70,7 @@ export async function readRemoteWal(
   let otherCount = 0;
   for await (const object of storage.list(remoteObjectKey(id, ''), signal)) {
     const partial = parsePartial(object.name);
-    if (partial !== undefined) partials.push(partial);
+    if (partial !== undefined) partials.push({ ...partial, modifiedMs: object.modifiedMs });
     else if (isWalSegmentSize(object.sizeBytes) && parseSegmentFileName(object.name, object.sizeBytes) !== undefined)
       whole.push(object);
     else otherCount++;
@@ -112,17 +115,39 @@ function lastOf(
   sizeBytes: number | undefined,
 ): StoredWal | undefined {
   const range = ranges.at(-1);
-  const [furthest] = partials;
+  const [furthest] = withoutStale(partials);
   const walSegmentSize = sizeBytes ?? (furthest === undefined ? undefined : segmentSizeOf(furthest));
   if (walSegmentSize === undefined) return undefined;
   const startOf = ({ flushLsn }: PartialUpload) =>
     segmentStart(segmentNumber(flushLsn, walSegmentSize), walSegmentSize);
   const toLsn = range?.toLsn ?? (furthest === undefined ? undefined : startOf(furthest));
   if (toLsn === undefined) return undefined;
-  const following = partials.filter((partial) => startOf(partial) === toLsn);
+  const following = withoutStale(partials.filter((partial) => startOf(partial) === toLsn));
   // The later term first: a longer log of an earlier one may end in WAL that was given up.
   const [partial] = following.sort((a, b) => Number(b.term - a.term) || Number(b.flushLsn - a.flushLsn));
   return { fromLsn: range?.fromLsn ?? toLsn, toLsn, walSegmentSize, partial };
+}
+
+/**
+ * Leaves out uploads from before the timeline was lost and created again. Nobody deletes them, and their terms say
+ * nothing about the new log.
+ */
+function withoutStale(partials: readonly PartialUpload[]): PartialUpload[] {
+  const current = partials.filter((partial) => !partials.some((other) => supersedes(other, partial)));
+  return current.length > 0 ? current : [...partials];
+}
+
+function supersedes(one: PartialUpload, other: PartialUpload): boolean {
+  const laterByMs = one.modifiedMs === undefined ? 0 : one.modifiedMs - (other.modifiedMs ?? one.modifiedMs);
+  if (Math.abs(laterByMs) <= SAME_TIME_MS) return contradicts(other, one);
+  return (
+    laterByMs > 0 && (one.safekeeperId === other.safekeeperId || contradicts(one, other) || contradicts(other, one))
+  );
+}
+
+/** In one log a later term has everything that an earlier one has committed. */
+function contradicts(later: PartialUpload, earlier: PartialUpload): boolean {
+  return later.term > earlier.term && later.flushLsn < earlier.commitLsn;
 }
 
 /** The size with which the segment's name fits its position. */

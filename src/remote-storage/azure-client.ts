@@ -73,7 +73,11 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
       for await (const { segment, continuationToken: next } of pages) {
         const whole = segment.blobItems.filter(({ properties }) => isWhole(properties.copyStatus));
         return {
-          objects: whole.map(({ name, properties }) => ({ name, sizeBytes: properties.contentLength ?? 0 })),
+          objects: whole.map(({ name, properties }) => ({
+            name,
+            sizeBytes: properties.contentLength ?? 0,
+            modifiedMs: (properties.lastModified as Date | undefined)?.getTime(),
+          })),
           nextToken: isSet(next) ? next : undefined,
         };
       }

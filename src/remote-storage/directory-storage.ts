@@ -94,7 +94,7 @@ export class DirectoryStorage implements RemoteStorage {
         if (name.endsWith(TEMP_SUFFIX) || name.endsWith(METADATA_SUFFIX)) continue;
         // Undefined when a safekeeper has deleted it since.
         const status = await this.status(join(prefix, name));
-        if (status?.isFile() === true) yield { name, sizeBytes: status.size };
+        if (status?.isFile() === true) yield { name, sizeBytes: status.size, modifiedMs: status.mtimeMs };
       }
     } catch (cause) {
       signal.throwIfAborted();

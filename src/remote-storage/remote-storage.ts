@@ -24,6 +24,8 @@ export interface RemoteObject {
   /** The key without the prefix. */
   readonly name: string;
   readonly sizeBytes: number;
+  /** Wall time of the upload, if the storage reports it. */
+  readonly modifiedMs?: number | undefined;
 }
 
 export function remoteObjectMissing(storage: RemoteStorage, key: string, cause?: unknown): Failure {

@@ -53,7 +53,11 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
       const command = new ListObjectsV2Command({ Bucket: bucket, Prefix: prefix, Delimiter: '/', ...page });
       const answer = await client.send(command, { abortSignal });
       if (answer.Name === undefined && answer.IsTruncated === undefined) throw notFromS3('is no list of objects');
-      const objects = (answer.Contents ?? []).map(({ Key = '', Size = 0 }) => ({ name: Key, sizeBytes: Size }));
+      const objects = (answer.Contents ?? []).map(({ Key = '', Size = 0, LastModified }) => ({
+        name: Key,
+        sizeBytes: Size,
+        modifiedMs: LastModified?.getTime(),
+      }));
       return { objects, nextToken: answer.NextContinuationToken };
     },
     close: () => client.destroy(),

@@ -91,8 +91,8 @@ export class ServiceStorage implements RemoteStorage {
       const page = await this.send(`listing ${prefix}`, prefix, signal, (service, abortSignal) =>
         service.list(whole, token, abortSignal),
       );
-      for (const { name, sizeBytes } of page.objects)
-        if (name !== whole) yield { name: name.slice(whole.length), sizeBytes };
+      for (const { name, ...rest } of page.objects)
+        if (name !== whole) yield { name: name.slice(whole.length), ...rest };
       token = page.nextToken;
       if (token === undefined) return;
     }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -161,10 +161,11 @@ test('says what is missing, and begins behind gaps or where it is told to', asyn
 });
 
 test.each([
-  ['behind the header', 0x28],
-  ['on its first page', 0x340],
-  ['on a later page', 0x12340],
-])('the first segment of a timeline that begins %s is enough', async (_, offset) => {
+  ['behind the header', 0x28, true],
+  ['on its first page', 0x340, true],
+  ['on a later page', 0x12340, true],
+  ['without a page header, as after a creation over HTTP', 0x12340, false],
+])('the first segment of a timeline that begins %s is enough', async (_, offset, hasHeaders) => {
   for (const name of readdirSync(objects)) rmSync(join(objects, name));
   const segment = Buffer.alloc(1024 * 1024);
   const segmentLsn = BigInt(16 * segment.length);
@@ -175,13 +176,25 @@ test.each([
     const at = Number(piece.lsn - segmentLsn);
     if (at < segment.length) segment.set(piece.bytes, at);
   }
-  addHeaders(segment, segmentLsn, offset);
+  if (hasHeaders) addHeaders(segment, segmentLsn, offset);
+  else segment.fill(0, 0, offset);
   writeFileSync(join(objects, '000000010000000000000010'), segment);
   const { code, errors, said } = await snapshot();
   expect(code, errors).toBe(0);
   expect(said).toMatchObject({ segments: 1, flushLsn: expect.stringMatching(/^0\/10F[A-F]/) as string });
   const [control] = (await readTar(readFileSync(file))).values();
   expect(decodeControlFile(control!).timelineStartLsn).toBe(startLsn);
+});
+
+test.each([
+  ['a higher term and less WAL', '9000_0000000005300100_0000000005300100_sk2', 0],
+  ['a higher term and more WAL', '9000_00000000053F0000_00000000053F0000_sk1', 3_600],
+])('a partial segment of an earlier incarnation with %s is not used', async (_, name, ageSeconds) => {
+  const path = join(objects, `000000010000000000000053_${name}.partial`);
+  writeFileSync(path, Buffer.alloc(256));
+  utimesSync(join(objects, PARTIAL), 10_000, 10_000);
+  utimesSync(path, 10_000, 10_000 - ageSeconds);
+  expect((await snapshot()).said).toMatchObject({ flushLsn: '0/53A00A0' });
 });
 
 test('says when a gap hides WAL that is known to have been committed', async () => {

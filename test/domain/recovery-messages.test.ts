@@ -74,7 +74,9 @@ test('the only whole replica is not called old, and can be copied when the unusa
   };
   const idle = message('None', present({ flushLsn: 0 }));
   expect(idle).toContain('(1 Present, 2 Hollow, 3 Hollow)');
-  expect(idle).toContain('stop the computes of this timeline and safekeeper 2 and 3, move its directory there away');
+  expect(idle).toContain(
+    'Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeeper 2 and 3, move its directory there away',
+  );
   expect(idle).toMatch(/force-donor can then accept what safekeeper 1 has\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
   expect(message('Streaming', CORRUPT)).toContain('a compute refills them: wait, and do not restart it');

@@ -41,7 +41,7 @@ describe.skipIf('missing' in azurite)('Azure Blob Storage, on Azurite', () => {
     await storage.copy('t/l/1', 't/l/copy', never);
     const found = [];
     for await (const object of storage.list('t/l/', never)) found.push(object);
-    expect(found).toEqual(['1', '2', 'copy'].map((name) => ({ name, sizeBytes: 5 })));
+    expect(found).toMatchObject(['1', '2', 'copy'].map((name) => ({ name, sizeBytes: 5 })));
     for await (const object of storage.list('t/none/', never)) throw new Error(`unexpected: ${object.name}`);
   });
 
@@ -172,7 +172,7 @@ describe('Azure Blob Storage that misbehaves', () => {
     await using storage = open(stub.url);
     const found = [];
     for await (const object of storage.list('t/', never)) found.push(object);
-    expect(found).toEqual(['1', '2', '3'].map((name) => ({ name, sizeBytes: 5 })));
+    expect(found).toMatchObject(['1', '2', '3'].map((name) => ({ name, sizeBytes: 5 })));
   });
 
   test('sends the whole object for a part of it, which is refused', async () => {

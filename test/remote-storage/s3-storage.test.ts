@@ -46,7 +46,7 @@ describe.skipIf('missing' in versitygw)('S3, on versitygw', () => {
     await server.put('of many/t/l/deeper/segment', Buffer.from('1'));
     const found = [];
     for await (const object of storage.list('t/l/', never)) found.push(object);
-    expect(found).toEqual(names.map((name) => ({ name, sizeBytes: 5 })));
+    expect(found).toMatchObject(names.map((name) => ({ name, sizeBytes: 5 })));
     for await (const object of storage.list('t/other/', never)) throw new Error(`unexpected: ${object.name}`);
   });
 

@@ -77,13 +77,19 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
       `  safekeeper ${safekeeperId}: ${state}` +
       `${flushLsn === undefined ? '' : `, WAL until ${flushLsn}`}${commitLsn === undefined ? '' : `, known to be committed until ${commitLsn}`}`,
   );
+  const donorEnd =
+    timeline.status?.replicas?.find(({ safekeeperId }) => safekeeperId === donor)?.flushLsn ?? "the donor's WAL";
   return [
     `Forcing the donor of timeline ${tenantId}/${timelineId} ` +
       `(${timeline.metadata.namespace}/${timeline.metadata.name}), proposal ${id}:`,
     ...replicas.map(printable),
-    `Safekeeper ${recipient} is restored from safekeeper ${donor}. WAL that only the lost replicas had is gone ` +
-      'forever:',
+    `Safekeeper ${recipient} is restored from safekeeper ${donor}. That gives up the WAL that the donor lacks:`,
     `  ${describeLoss(walLostBytes)}.`,
     'It may include acknowledged commits. If possible, bring a lost disk back instead.',
+    'Check these first (docs/lost-timelines.md):',
+    '  A running compute may have that WAL, and sends it to the donor by itself. Do not stop it.',
+    '  Remote storage may have that WAL:',
+    `    safekeeper-operator inspect --remote-storage URL --tenant ${tenantId} --timeline ${timelineId}`,
+    `  No compute starts afterwards if a pageserver's last_record_lsn is beyond ${printable(donorEnd)}.`,
   ];
 }

@@ -84,7 +84,8 @@ export async function openRemoteSnapshot(
   const objects = new UploadedObjects(storage, id, wal, signal);
   const { walSegmentSize } = wal;
   const cluster = await findCluster(objects, wal);
-  if (cluster === undefined) throw missing(id, `what is there is not WAL of Postgres ${POSTGRES_VERSIONS}`);
+  if (cluster === undefined)
+    throw missing(id, `what is there is not WAL of Postgres ${POSTGRES_VERSIONS}, or too short to have a page header`);
   const server = { ...cluster, walSegmentSize };
   const usualLsn = wal.toLsn - BigInt(USUAL_SEGMENT_COUNT * walSegmentSize);
   const wantedLsn = maxLsn(wal.fromLsn, sinceLsn ?? lsn(usualLsn < 0n ? 0n : usualLsn));
@@ -197,11 +198,19 @@ async function findCluster(
   { fromLsn, toLsn, partial, walSegmentSize }: UploadedWal,
 ): Promise<WalCluster | undefined> {
   const newest = partial === undefined ? toLsn - BigInt(walSegmentSize) : toLsn;
-  for (const start of new Set([newest, toLsn - BigInt(walSegmentSize), fromLsn])) {
+  for (const start of new Set([newest, toLsn - BigInt(walSegmentSize)])) {
     if (start < fromLsn) continue;
     const bytes = await objects.read(segmentNumber(lsn(start), walSegmentSize), 0, LONG_PAGE_HEADER_BYTES);
     const cluster = readWalCluster(bytes, start);
     if (cluster !== undefined) return cluster;
+  }
+  // A timeline that was created over HTTP has no page header before its first record.
+  for (let position = 0; position < walSegmentSize; position += PIECE_BYTES) {
+    const bytes = await objects.read(segmentNumber(fromLsn, walSegmentSize), position, PIECE_BYTES);
+    for (let page = 0; page < bytes.length; page += WAL_PAGE_BYTES) {
+      const cluster = readWalCluster(bytes.subarray(page), fromLsn + BigInt(position + page));
+      if (cluster !== undefined) return cluster;
+    }
   }
   return undefined;
 }
