@@ -31,7 +31,7 @@ export interface History {
 
 const KINDS = Object.keys(ACTIONS) as Kind[];
 const LOSSES: readonly Kind[] = ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'];
-const PAUSES: readonly Pause[] = [0, 0, 1, 5, 12, 25, 45, 45, 90, 'fence', 'copy', 'write'];
+const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
 
 /** Each history draws from only a few kinds of steps ("swarm testing"), so that rare combinations come up. */
 export function historyOf(seed: number): History {
@@ -40,5 +40,5 @@ export function historyOf(seed: number): History {
   const kinds = Array.from({ length: random.between(2, 9) }, () => random.pick(KINDS));
   if (random.chance(0.75)) kinds.push(random.pick(LOSSES));
   const step = (): Step => [random.pick(kinds), random.between(0, 999), random.pick(PAUSES)];
-  return { seed, setup, steps: Array.from({ length: random.between(3, 12) }, step) };
+  return { seed, setup, steps: Array.from({ length: random.between(3, 10) }, step) };
 }

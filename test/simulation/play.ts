@@ -2,7 +2,7 @@ import { type Assumption, brokenAssumption } from './checks/findings.ts';
 import { ROUND_S, SCAN_S } from './checks/knowledge.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
-import { isHealthy } from './checks/truth.ts';
+import { hasAllData, isHealthy } from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import { PLAIN_SETUP, type Setup } from './setup.ts';
@@ -22,7 +22,7 @@ export interface Outcome {
 
 /** Longer than the longest backoff and a recovery after it. */
 const HEALING_S = 480;
-const PAUSE_MAX_S = 50;
+const PAUSE_MAX_S = 45;
 
 /** Plays a history, lets the world come to rest, and judges the product all along. */
 export async function play({ seed, setup, steps }: History, print?: (line: string) => void): Promise<Outcome> {
@@ -60,9 +60,9 @@ class Game {
     const { findings } = referee;
     await world.time.run(async () => {
       if (!world.setup.installedLate) world.operator.start();
-      await world.pass(20);
+      await world.pass(10);
       world.backUp();
-      await world.pass(ROUND_S - 10);
+      await world.pass(SCAN_S - 5);
       await script();
     });
     const counts = { ...referee.counts, seconds: world.time.nowMs / 1_000 };
@@ -92,18 +92,19 @@ class Game {
     await this.expectHealing();
     if (this.hasFailed) return;
     await this.expectRest();
+    await this.expectHealing();
     await this.referee.checkMetrics();
     await this.expectSameAfterRestart();
     if (this.hasFailed) return;
     const repairs = [...followAdvice(world)];
     if (repairs.length === 0) return;
     this.tell(`a person ${repairs.join(', ')}`);
+ await world.pass(SCAN_S + 5);
     await this.expectHealing();
   }
 
   private async expectHealing(): Promise<void> {
     const { world, referee } = this;
-    await world.pass(SCAN_S + 5);
     await world.within(HEALING_S, () => {
       if (updateComputeLists(world)) this.tell('computes get their new lists');
       return referee.unfinishedWork().every(brokenAssumption);
@@ -131,7 +132,7 @@ class Game {
     const [before, said] = [this.outcome(), world.resources.describe()];
     world.operator.start();
     this.tell('the operator restarts once more');
-    await world.pass(world.resources.saysSafe ? 15 : ROUND_S);
+    await world.pass(world.resources.saysSafe ? 5 : SCAN_S + 10);
     if (await world.within(ROUND_S, () => this.outcome() === before)) return;
     const detail = `${before} (${said}) becomes ${this.outcome()} (${world.resources.describe()})`;
     referee.findings.add([{ kind: 'a restart changes the outcome', detail }]);
@@ -150,11 +151,12 @@ class Game {
   private wait(pause: Pause): Promise<unknown> {
     const { world } = this;
     if (typeof pause === 'number') return world.pass(pause);
+    if (pause !== 'write' && world.neon.liveTimelines.every((timeline) => hasAllData(world, timeline))) return world.pass(1);
     const request = new Promise((resolve) => {
       if (pause === 'write') world.kubernetes.observers.add(resolve);
       else world.neon.once(pause, resolve);
     });
-    return Promise.race([request, world.pass(PAUSE_MAX_S)]);
+    return Promise.race([request, world.pass(pause === 'write' ? 12 : PAUSE_MAX_S)]);
   }
 
   get hasFailed(): boolean {

@@ -58,7 +58,9 @@ export class Knowledge {
     const { resources, neon, moves } = this.world;
     if (timeline.membership.generation > 0 || (neon.safekeepers.length === 3 && timeline.members.length === 3))
       return true;
-    const named = resources.objectOf(timeline)?.spec.members ?? this.of(timeline).members;
+    const seen = this.of(timeline).members;
+ // One or two may be the survivors of three.
+ const named = resources.objectOf(timeline)?.spec.members ?? (seen.length < Math.min(3, neon.safekeepers.length) ? [] : seen);
     const current = named.map((id) => moves.find(({ from }) => from === id)?.to ?? id);
     return timeline.members.every((id) => current.includes(id)) && straysOf(this.world, timeline).length === 0;
   }
@@ -98,7 +100,7 @@ export class Knowledge {
         neon.holdersOf(timeline).length === 3 &&
         world.retired.size === 0);
     const isReplaced = world.moves.length > 0 && known.members.length > 0 && this.knowsMembers(timeline);
-    if (this.watched(`${name} shows ${members.join()}`, isWhole && (isEvident || isReplaced)) >= ROUND_S)
+    if (this.watched(`${name} shows ${members.join()}`, isWhole && (isEvident || isReplaced)) >= (isOnAll ? SCAN_S : ROUND_S))
       known.members = members;
 
     const round = `${name} is healthy`;

@@ -1,6 +1,6 @@
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
-import { type Knowledge, ROUND_S } from './knowledge.ts';
+import { type Knowledge, SCAN_S } from './knowledge.ts';
 import { isAbsent, isHealthy } from './truth.ts';
 
 /** Two scans, and less than the grace period. */
@@ -27,7 +27,7 @@ export class Storm {
     const isWell = neon.liveTimelines.every(
       (timeline) => isHealthy(world, timeline) && knowledge.knowsMembers(timeline),
     );
-    const isCalm = knowledge.watched('no storm', isWell) > ROUND_S;
+    const isCalm = knowledge.watched('no storm', isWell) > SCAN_S;
     if (this.wasCalm && !isCalm) this.beganAtMs = time.nowMs;
     this.wasCalm = isCalm;
     if (this.beganAtMs === time.nowMs) {

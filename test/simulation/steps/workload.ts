@@ -42,8 +42,8 @@ export const WORKLOAD_ACTIONS = {
     const first = pick(timeline.members.filter(neon.isReachable));
     if (neon.liveTimelines.length === 1 || first === undefined) return;
     neon.deleteTimeline(timeline, [first]);
-    time.after(150_000, () => neon.deleteTimeline(timeline, [...timeline.members, ...timeline.computeList]));
-    return `${timeline.name} is deleted on ${first}, and 150 s later on the others`;
+    time.after(70_000, () => neon.deleteTimeline(timeline, [...timeline.members, ...timeline.computeList]));
+    return `${timeline.name} is deleted on ${first}, and 70 s later on the others`;
   },
 
   expireTombstones({ neon }) {
