@@ -1,4 +1,5 @@
 import { type History, historyOf } from './history.ts';
+import type { Mutant } from './mutants.ts';
 import { type Outcome, play } from './play.ts';
 import { PLAIN_SETUP } from './setup.ts';
 import { shrink } from './shrink.ts';
@@ -6,6 +7,7 @@ import { shrink } from './shrink.ts';
 type Print = (line: string) => void;
 
 const PROGRESS_INTERVAL = 1_000;
+const HUNTED_MAX = 300;
 const SEEDS_SHOWN = 12;
 
 /** Plays the seeds, and prints the first `shrunkMax` failures of each kind. Returns the failing seeds by kind. */
@@ -43,6 +45,17 @@ export async function replay(text: string, print: Print): Promise<boolean> {
 
 export async function failuresOf(seed: number): Promise<string[]> {
   return [...(await attempt(historyOf(seed))).failures.keys()];
+}
+
+/** The first seed in which the mutant's check fails. */
+export async function hunt({ fails, needs }: Mutant): Promise<{ seed: number; played: number } | undefined> {
+  for (let seed = 1, played = 0; played < HUNTED_MAX; seed++) {
+    const { steps } = historyOf(seed);
+    if (!needs.every((needed) => steps.some(([kind]) => kind === needed))) continue;
+    played++;
+    if ((await failuresOf(seed)).includes(fails)) return { seed, played };
+  }
+  return undefined;
 }
 
 async function explain(seed: number, kind: string): Promise<string> {

@@ -99,7 +99,7 @@ class Game {
     const repairs = [...followAdvice(world)];
     if (repairs.length === 0) return;
     this.tell(`a person ${repairs.join(', ')}`);
- await world.pass(SCAN_S + 5);
+    await world.pass(SCAN_S + 5);
     await this.expectHealing();
   }
 
@@ -151,7 +151,8 @@ class Game {
   private wait(pause: Pause): Promise<unknown> {
     const { world } = this;
     if (typeof pause === 'number') return world.pass(pause);
-    if (pause !== 'write' && world.neon.liveTimelines.every((timeline) => hasAllData(world, timeline))) return world.pass(1);
+    if (pause !== 'write' && world.neon.liveTimelines.every((timeline) => hasAllData(world, timeline)))
+      return world.pass(1);
     const request = new Promise((resolve) => {
       if (pause === 'write') world.kubernetes.observers.add(resolve);
       else world.neon.once(pause, resolve);

@@ -1,14 +1,17 @@
 import { randomInt } from 'node:crypto';
 import { loadSimulator } from './bundle.ts';
+import { MUTANTS } from './mutants.ts';
 
 // `make simulate`; docs/simulation.md has its settings.
-const { COUNT = '500', SEEDS, SHRINK = '1', REPLAY } = process.env;
+const { COUNT = '500', SEEDS, SHRINK = '1', REPLAY, WITHOUT } = process.env;
 
 process.exitCode = (await main()) ? 0 : 1;
 
 async function main(): Promise<boolean> {
   const simulator = await loadSimulator();
   if (REPLAY) return await simulator.replay(REPLAY, console.log);
+  if (WITHOUT)
+    return await findMutants(WITHOUT === 'each' ? Object.keys(MUTANTS) : WITHOUT.split(','), simulator.failuresOf);
   const first = randomInt(1e6, 2e9);
   const range = SEEDS || `${first}-${first + parseCount('COUNT', COUNT) - 1}`;
   console.log(`SEEDS=${range}`);
@@ -16,6 +19,22 @@ async function main(): Promise<boolean> {
   const { user, system } = process.cpuUsage();
   console.log(`${((user + system) / 1e6).toFixed(0)} s of CPU time`);
   return failing.size === 0;
+}
+
+/** A rule is found by a history that fails without it, and passes with it. */
+async function findMutants(
+  rules: readonly string[],
+  failuresOf: (seed: number) => Promise<string[]>,
+): Promise<boolean> {
+  let foundCount = 0;
+  for (const rule of rules) {
+    const mutant = MUTANTS[rule] ?? refuse(`WITHOUT must be "each" or some of: ${Object.keys(MUTANTS).join(',')}`);
+    const hit = await (await loadSimulator(mutant.edits)).hunt(mutant);
+    const isFound = hit !== undefined && (await failuresOf(hit.seed)).length === 0;
+    console.log(`${rule}: ${isFound ? `${mutant.fails} (seed ${hit.seed}, history ${hit.played})` : 'NOT FOUND'}`);
+    if (isFound) foundCount++;
+  }
+  return foundCount === rules.length;
 }
 
 function parseCount(name: string, text: string): number {

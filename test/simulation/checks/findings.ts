@@ -6,6 +6,7 @@ export const ASSUMPTIONS = [
   'Members were seen',
   'A deletion was seen',
   'A donor lasts for its copy',
+  'Clocks agree',
 ] as const;
 
 export type Assumption = (typeof ASSUMPTIONS)[number];

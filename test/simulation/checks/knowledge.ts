@@ -7,6 +7,8 @@ import { isHealthy, straysOf } from './truth.ts';
 export const SCAN_S = 35;
 /** In a small cluster the status of every replica is read once a minute. */
 export const ROUND_S = 75;
+/** After an outage: the longest backoff of a watch, and of the list that follows it. */
+const RECONNECT_S = 60;
 
 export interface Known {
   exists: boolean;
@@ -27,6 +29,10 @@ export class Knowledge {
   private readonly world: World;
   private readonly spells: Spells;
   private readonly timelines = new Map<Timeline, Known>();
+  /** Timelines whose members were unknown, and have not been given for a whole scan since. */
+  private readonly inDoubt = new Set<Timeline>();
+  private readonly returned = new Set<Timeline>();
+  private reconnectedAtMs = 0;
   private operatorStarts = 0;
   private isWatching = false;
 
@@ -55,12 +61,17 @@ export class Knowledge {
   }
 
   knowsMembers(timeline: Timeline): boolean {
+    return !this.inDoubt.has(timeline) && this.areMembersGiven(timeline);
+  }
+
+  private areMembersGiven(timeline: Timeline): boolean {
     const { resources, neon, moves } = this.world;
     if (timeline.membership.generation > 0 || (neon.safekeepers.length === 3 && timeline.members.length === 3))
       return true;
     const seen = this.of(timeline).members;
- // One or two may be the survivors of three.
- const named = resources.objectOf(timeline)?.spec.members ?? (seen.length < Math.min(3, neon.safekeepers.length) ? [] : seen);
+    // One or two may be the survivors of three.
+    const named =
+      resources.objectOf(timeline)?.spec.members ?? (seen.length < Math.min(3, neon.safekeepers.length) ? [] : seen);
     const current = named.map((id) => moves.find(({ from }) => from === id)?.to ?? id);
     return timeline.members.every((id) => current.includes(id)) && straysOf(this.world, timeline).length === 0;
   }
@@ -69,8 +80,9 @@ export class Knowledge {
     const { operator, kubernetes, network, resources, neon } = this.world;
     const hasRestarted = operator.starts !== this.operatorStarts;
     this.operatorStarts = operator.starts;
+    if (!kubernetes.isUp || !network.isReliable) this.reconnectedAtMs = neon.time.nowMs + RECONNECT_S * 1_000;
     this.isWatching =
-      operator.isRunning && !hasRestarted && kubernetes.isUp && network.isReliable && !resources.spec.auth;
+      operator.isRunning && !hasRestarted && neon.time.nowMs >= this.reconnectedAtMs && !resources.spec.auth;
     for (const timeline of neon.timelines) {
       const known = this.of(timeline);
       if (hasRestarted || !operator.isRunning) known.committed = 0;
@@ -78,6 +90,7 @@ export class Knowledge {
         Object.assign(known, { exists: false, deletion: false, committed: 0, nextCommitted: 0 });
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);
+      known.holderCount = neon.holdersOf(timeline).length;
     }
   }
 
@@ -100,8 +113,15 @@ export class Knowledge {
         neon.holdersOf(timeline).length === 3 &&
         world.retired.size === 0);
     const isReplaced = world.moves.length > 0 && known.members.length > 0 && this.knowsMembers(timeline);
-    if (this.watched(`${name} shows ${members.join()}`, isWhole && (isEvident || isReplaced)) >= (isOnAll ? SCAN_S : ROUND_S))
+    if (
+      this.watched(`${name} shows ${members.join()}`, isWhole && (isEvident || isReplaced)) >=
+      (isOnAll ? SCAN_S : ROUND_S)
+    )
       known.members = members;
+
+    const areGiven = this.areMembersGiven(timeline);
+    if (!areGiven) this.inDoubt.add(timeline);
+    if (this.watched(`${name} has members`, areGiven) >= SCAN_S) this.inDoubt.delete(timeline);
 
     const round = `${name} is healthy`;
     const healthyS = this.watched(round, isWhole && this.knowsMembers(timeline));
@@ -114,11 +134,10 @@ export class Knowledge {
 
   private learnDeletion(timeline: Timeline, known: Known): void {
     const { neon } = this.world;
-    const holderCount = neon.holdersOf(timeline).length;
-    // Nobody remembers for ever what has left no trace, and a backup may bring it back at any time.
-    if (holderCount > known.holderCount) known.deletion = this.watched(`${timeline.name} is deleted`, false) > 0;
-    known.holderCount = holderCount;
-    known.deletion ||= this.watched(`${timeline.name} is deleted`, showsDeletion(this.world, timeline)) >= SCAN_S;
+    // What a backup brings back may be wanted again.
+    if (neon.holdersOf(timeline).length > known.holderCount) this.returned.add(timeline);
+    const isShown = this.watched(`${timeline.name} is deleted`, showsDeletion(this.world, timeline)) >= SCAN_S;
+    known.deletion = !this.returned.has(timeline) && (known.deletion || isShown);
   }
 }
 

@@ -12,12 +12,14 @@ import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts'
 
 /** From a decision to its effect: a last look and a request, both of which the network may delay. */
 const IN_FLIGHT_S = 30;
+const GRACE_S = 30;
 
 /** Judges what the product does to safekeepers, at the moment at which it does it. */
 export class Safety {
   private readonly world: World;
   private readonly knowledge: Knowledge;
   private readonly spells: Spells;
+  private haveClocksAgreed = true;
   private readonly storm: Storm;
 
   constructor(world: World, knowledge: Knowledge) {
@@ -32,11 +34,15 @@ export class Safety {
     const { paused, recovery } = world.resources.spec;
     spells.track('told to wait', paused === true || recovery?.mode !== 'Automatic');
     this.storm.update();
+    this.haveClocksAgreed &&= Object.values(world.clockErrorsMs).every(
+      (errorMs) => 2 * Math.abs(errorMs) < GRACE_S * 1_000,
+    );
     for (const id of world.retired)
       spells.track(`${id} is back`, world.neon.isReachable(id) && world.network.isReliable);
     for (const timeline of world.neon.timelines) {
       spells.track(`${timeline.name} has all data`, hasAllData(world, timeline));
       spells.track(`${timeline.name} shows its deletion`, timeline.isDeleted && showsDeletion(world, timeline));
+      if (!hasAllData(world, timeline)) spells.track(`${timeline.name} has ever lacked data`, true);
       spells.track(`${timeline.name} stays`, timeline.membership.newMembers === undefined);
     }
   }
@@ -68,6 +74,14 @@ export class Safety {
       ({ from, to }) => to === recipient.id && timeline.computeList.includes(from) && hasLasted(`${from} is back`),
     );
     if (!isMember && hasLasted(`${timeline.name} stays`)) yield { kind: 'a copy goes to no member', detail, assuming };
+    // A clock that steps forward may take the rest.
+    const isEarly = spells.seconds(`${timeline.name} has ever lacked data`) < GRACE_S / 3;
+    if (isEarly && by === 'operator')
+      yield {
+        kind: 'a copy does not wait for the grace period',
+        detail,
+        assuming: { ...assuming, 'Clocks agree': this.haveClocksAgreed },
+      };
     if (isDoubled && by === 'operator')
       yield { kind: 'a copy goes to the successor of a safekeeper that runs', detail };
     if (timeline.heldIn(replica.log) < promise.stored) yield { kind: 'a copy lacks commits', detail, assuming };

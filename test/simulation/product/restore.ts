@@ -156,6 +156,7 @@ function timelineMapOf(neon: Neon, safekeeper: Safekeeper): TimelineMap {
   return {
     safekeeperId: BigInt(safekeeper.id),
     files: { status: async () => ({ kind: 'Directory' }) },
+    dataDirectory: SETTINGS.dataDirectory,
     unloaded: [],
     find,
     get: (id: TenantTimelineId) => find(id).timeline,

@@ -34,6 +34,18 @@ export const DISK_ACTIONS = {
     return `safekeeper ${lagging} misses the last commits of ${timeline.name}; ${safekeeper.id} loses its disk`;
   },
 
+  /** The reason for a term above all old votes. */
+  wipeAfterVote(world, { safekeeper, timeline }) {
+    const replica = safekeeper.replica(timeline);
+    if (timeline.compute !== undefined || !safekeeper.process || !replica) return;
+    // A candidate takes the next term after those of a quorum.
+    const others = timeline.members.filter((id) => id !== safekeeper.id);
+    if (!others.every((id) => world.neon.safekeeper(id).replica(timeline)?.term === replica.term)) return;
+    timeline.promiseOf(safekeeper.id).term = ++replica.term;
+    world.wipe(safekeeper);
+    return `safekeeper ${safekeeper.id} alone votes for a compute of ${timeline.name}, and loses its disk`;
+  },
+
   loseReplica(world, { safekeeper, timeline }) {
     if (!safekeeper.process || !safekeeper.lose(timeline)) return;
     world.restart(safekeeper);

@@ -1,0 +1,108 @@
+import type { Edit } from './bundle.ts';
+import type { Kind } from './history.ts';
+
+/** A rule of docs/safety.md, switched off. */
+export interface Mutant {
+  readonly edits: readonly Edit[];
+  /** The check that has to notice. */
+  readonly fails: string;
+  /** To save time, only random histories with all these kinds of steps are played. */
+  readonly needs: readonly Kind[];
+}
+
+/** Makes an exported function return this, whatever it is asked. */
+function stub(file: string, name: string, result: string): Edit {
+  return [
+    `domain/${file}.ts`,
+    `export function ${name}(`,
+    `export const ${name} = (...given) => (${result});\nfunction unused_${name}(`,
+  ];
+}
+
+export const MUTANTS: Readonly<Record<string, Mutant>> = {
+  'The witness bound': {
+    edits: [stub('membership', 'witnessBound', '1'), stub('storm-brake', 'stormBrake', 'undefined')],
+    fails: 'a copy lacks commits',
+    needs: ['wipeWhileOneLags', 'wipe'],
+  },
+  'The fence': {
+    edits: [stub('fence', 'fenceTerm', 'given[0]')],
+    fails: 'a compute counts WAL that a copy lacks',
+    needs: ['wipeAhead'],
+  },
+  'The most advanced donor': {
+    edits: [stub('recovery-intent', 'possibleDonors', '[...given[0]]')],
+    fails: 'a copy lacks commits',
+    needs: ['wipeWhileOneLags'],
+  },
+  'Old votes': {
+    edits: [stub('fence', 'fenceTerm', '0n')],
+    fails: 'a copy can vote twice',
+    needs: ['wipeAfterVote'],
+  },
+  'The last look': {
+    edits: [
+      stub(
+        'recovery-confirm',
+        'confirmIntent',
+        `{ kind: 'Confirmed', floor: 0n, highestTerm: 0n, expected: given[0].planned, donor: { id: given[0].donor, status: given[0].planned } }`,
+      ),
+    ],
+    fails: 'a compute counts WAL that a copy lacks',
+    needs: ['wipeAhead', 'network'],
+  },
+  'No witness without its WAL': {
+    edits: [['domain/replica-state.ts', "disk?.kind === 'Missing'", 'false']],
+    fails: 'a copy lacks WAL files',
+    needs: ['damageWal', 'wipe'],
+  },
+  'Deleted means deleted': {
+    edits: [stub('deletion', 'deletersOf', '[]')],
+    fails: 'a deleted timeline returns',
+    needs: ['deleteSlowly', 'expireTombstones'],
+  },
+  'No resurrection': {
+    edits: [stub('ownership', 'controllerObjection', 'undefined')],
+    fails: 'a deleted timeline returns',
+    needs: ['deleteSlowly', 'expireTombstones'],
+  },
+  'Replaced safekeepers': {
+    edits: [stub('replacement', 'findReturned', 'undefined')],
+    fails: '"Safe" while a replaced safekeeper runs',
+    needs: ['replace', 'replacedReturns'],
+  },
+  'Hollow replicas': {
+    edits: [['domain/replica-state.ts', 'hollow !== undefined', 'false']],
+    fails: '"Safe" is untrue',
+    needs: ['rollBack', 'compute'],
+  },
+  'Created again': {
+    edits: [
+      stub('baseline', 'judgeByBaseline', 'given[1]'),
+      ['domain/replica-state.ts', 'before === undefined', 'true'],
+    ],
+    fails: '"Safe" is untrue',
+    needs: ['rollBackAll'],
+  },
+  Generations: {
+    edits: [
+      stub(
+        'derived-members',
+        'withoutGeneration',
+        `{ kind: 'Members', members: plainMembers(given[1].cluster ?? []) }`,
+      ),
+    ],
+    fails: 'a copy goes to no member',
+    needs: ['exchange'],
+  },
+  'The storm brake': {
+    edits: [stub('storm-brake', 'stormBrake', 'undefined')],
+    fails: 'a copy ignores the storm brake',
+    needs: ['storm'],
+  },
+  'The grace period': {
+    edits: [stub('recovery-rules', 'grace', 'undefined')],
+    fails: 'a copy does not wait for the grace period',
+    needs: ['wipe'],
+  },
+};
