@@ -1,5 +1,6 @@
 import { Kubernetes } from './machine/kubernetes.ts';
 import { Network, type Server } from './machine/network.ts';
+import { POD_LABELS, Pods } from './machine/pods.ts';
 import { Random } from './machine/random.ts';
 import { Time } from './machine/time.ts';
 import { Neon } from './neon/neon.ts';
@@ -12,8 +13,6 @@ import { KUBERNETES_URL, Operator } from './product/operator.ts';
 import { Resources } from './product/resources.ts';
 import { Restore } from './product/restore.ts';
 import type { Setup } from './setup.ts';
-
-const POD_LABELS = { app: 'safekeeper' };
 
 /** Neon on Kubernetes, and the product that looks after it. */
 export class World {
@@ -39,7 +38,7 @@ export class World {
   private readonly random: Random;
   /** Safekeepers whose `restore` has not finished, so that it runs again before their next start. */
   private readonly restoring = new Set<Safekeeper>();
-  private podCount = 0;
+  private readonly pods = new Pods(this.kubernetes);
 
   constructor(setup: Setup, seed: number, print?: (line: string) => void) {
     this.setup = setup;
@@ -115,9 +114,11 @@ export class World {
     this.deletePod(safekeeper);
     if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
     safekeeper.disk = disk;
-    this.createPod(safekeeper);
+    if (this.setup.source === 'Pods')
+      safekeeper.podUrl = this.pods.create(safekeeper.id, () => safekeeper.process !== undefined);
     if (this.restoring.has(safekeeper)) void this.runRestore(safekeeper);
     else safekeeper.start(this.time.wallMs);
+    this.neon.emit('pod');
   }
 
   wipe(safekeeper: Safekeeper): void {
@@ -149,20 +150,8 @@ export class World {
   deletePod(safekeeper: Safekeeper): void {
     safekeeper.stop();
     safekeeper.podUrl = undefined;
-    this.kubernetes.delete('pods', `safekeeper-${safekeeper.id}`);
-  }
-
-  private createPod(safekeeper: Safekeeper): void {
-    if (this.setup.source !== 'Pods') return;
-    const podIP = `192.0.2.${++this.podCount}`;
-    safekeeper.podUrl = `http://${podIP}:7676`;
-    this.kubernetes.put('pods', {
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: { name: `safekeeper-${safekeeper.id}`, labels: POD_LABELS },
-      spec: { nodeName: `node-${safekeeper.id}`, containers: [{ name: 'safekeeper' }] },
-      status: { phase: 'Running', podIP, podIPs: [{ ip: podIP }] },
-    });
+    this.pods.delete(safekeeper.id);
+    this.neon.emit('pod');
   }
 
   private async runRestore(safekeeper: Safekeeper): Promise<void> {

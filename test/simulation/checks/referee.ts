@@ -60,6 +60,7 @@ export class Referee {
   private subscribe(): void {
     const { findings, safety, reports, counts } = this;
     const { neon, network, kubernetes } = this.world;
+    neon.on('pod', () => this.noteDisturbance());
     neon.on('fence', (timeline) => {
       counts.fences++;
       findings.add(safety.ofFence(timeline));
@@ -73,7 +74,6 @@ export class Referee {
     neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));
     network.observers.add(() => counts.requests++);
     kubernetes.observers.add(({ plural, type, object }) => {
-      if (plural === 'pods') return this.noteDisturbance();
       if (plural === 'events') return findings.add(reports.ofReason(object.reason, object.message));
       counts.writes++;
       const { state, message } = (object.status ?? {}) as Record<string, unknown>;

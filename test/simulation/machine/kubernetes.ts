@@ -88,6 +88,7 @@ export class Kubernetes {
     if (!this.isUp) return 'Reset';
     const [, plural = '', name, isStatus] = PATH.exec(path) ?? [];
     const sent = JSON.parse(body ?? '{}');
+    if (plural === 'selfsubjectaccessreviews') return json({ ...sent, status: { allowed: true } }, 201);
     if (method === 'POST') {
       return this.get(plural, sent.metadata.name) ? refusal(409, 'AlreadyExists') : json(this.put(plural, sent), 201);
     }

@@ -23,6 +23,8 @@ export interface Copy {
 }
 
 interface Events {
+  /** The pod of a safekeeper is gone, or it has a new one. */
+  pod: [];
   fence: [Timeline];
   copy: [Copy];
   exclusion: [Timeline, Safekeeper];

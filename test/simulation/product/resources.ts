@@ -3,6 +3,7 @@ import { API_VERSION, CLUSTER_RESOURCE, TIMELINE_RESOURCE, timelineObjectName } 
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../../src/api/resources.ts';
 import { findCondition } from '../../../src/kube/reporting/conditions.ts';
 import type { Kubernetes } from '../machine/kubernetes.ts';
+import { allowsEviction } from '../machine/pods.ts';
 import { TENANT_ID, type Timeline } from '../neon/timeline.ts';
 
 const NAME = 'main';
@@ -35,12 +36,10 @@ export class Resources {
     return this.condition('Ready') === 'True';
   }
 
-  /** By the status, or by the PodDisruptionBudget. */
+  /** By the PodDisruptionBudget, and without one by the status. */
   get allowsStop(): boolean {
-    const budget = this.kubernetes.list('poddisruptionbudgets')[0];
-    return budget === undefined
-      ? this.status.maintenance?.allowed === true
-      : budget.metadata.annotations?.['safekeeper.dev/held-by'] === undefined;
+    const [budget] = this.kubernetes.list('poddisruptionbudgets');
+    return budget === undefined ? this.status.maintenance?.allowed === true : allowsEviction(this.kubernetes, budget);
   }
 
   /** A merge patch of the cluster's spec. */

@@ -1,0 +1,68 @@
+import type { Kubernetes, Stored } from './kubernetes.ts';
+
+export const POD_LABELS = { app: 'safekeeper' };
+
+const PROBE_INTERVAL_MS = 2_000;
+
+interface Budget {
+  readonly minAvailable: number;
+  readonly selector: { readonly matchLabels: Readonly<Record<string, string>> };
+}
+
+/** The safekeepers' pods, as a StatefulSet and the kubelet keep them. Each new pod has a new address. */
+export class Pods {
+  private readonly kubernetes: Kubernetes;
+  private readonly probes = new Map<string, () => boolean>();
+  private createdCount = 0;
+
+  constructor(kubernetes: Kubernetes) {
+    this.kubernetes = kubernetes;
+    kubernetes.time.every(PROBE_INTERVAL_MS, () => this.probe());
+  }
+
+  /** Returns its URL. */
+  create(ordinal: number, probe: () => boolean): string {
+    const name = nameOf(ordinal);
+    const podIP = `192.0.2.${++this.createdCount}`;
+    this.probes.set(name, probe);
+    this.kubernetes.put('pods', {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name, labels: POD_LABELS },
+      spec: { nodeName: `node-${ordinal}`, containers: [{ name: 'safekeeper' }] },
+      status: { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false) },
+    });
+    return `http://${podIP}:7676`;
+  }
+
+  delete(ordinal: number): void {
+    this.kubernetes.delete('pods', nameOf(ordinal));
+  }
+
+  private probe(): void {
+    for (const pod of this.kubernetes.list('pods')) {
+      const responds = this.probes.get(pod.metadata.name)!();
+      if (responds !== isReady(pod)) this.kubernetes.patch('pods', pod.metadata.name, { status: readiness(responds) });
+    }
+  }
+}
+
+/** As Kubernetes' disruption controller counts. */
+export function allowsEviction(kubernetes: Kubernetes, budget: Stored): boolean {
+  const { minAvailable, selector } = budget.spec as Budget;
+  const isSelected = ({ metadata }: Stored) =>
+    Object.entries(selector.matchLabels).every(([name, value]) => metadata.labels?.[name] === value);
+  return kubernetes.list('pods').filter(isSelected).filter(isReady).length > minAvailable;
+}
+
+function nameOf(ordinal: number): string {
+  return `safekeeper-${ordinal}`;
+}
+
+function readiness(responds: boolean) {
+  return { conditions: [{ type: 'Ready', status: responds ? 'True' : 'False' }] };
+}
+
+function isReady({ status }: Stored): boolean {
+  return (status as ReturnType<typeof readiness>).conditions[0]?.status === 'True';
+}
