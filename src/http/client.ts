@@ -121,7 +121,7 @@ export class HttpClient implements AsyncDisposable {
 
   /**
    * Like {@link HttpClient.stream}, for gigabytes: a chunk of the body is valid until the next one is requested. Each
-   * download has its own connection. Over plain HTTP it does not use undici, which needs several times the CPU time.
+   * download has its own connection. Over plain HTTP it does not use undici, which needs much more CPU time.
    */
   async download(request: DownloadRequest, signal: AbortSignal): Promise<Download> {
     const get: HttpRequest = { ...request, method: 'GET' };
