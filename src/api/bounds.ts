@@ -3,13 +3,17 @@
  * the cost of CEL rules, and refuses rules over unbounded values.
  */
 export const bounds = {
+  /** Safekeepers of one cluster. */
   safekeeperCountMax: 128,
   /** Members of one timeline; 3 or 5 in practice. */
   memberCountMax: 32,
   /** Both member sets of a joint configuration. */
   replicaCountMax: 64,
+  /** Past recoveries in a timeline's status. */
   historyCountMax: 10,
+  /** Conditions in a status. */
   conditionCountMax: 16,
+  /** Labels or expressions of a selector. */
   labelCountMax: 16,
   /** Timelines that a cluster's status names when they hold back maintenance. */
   heldByCountMax: 5,
@@ -18,12 +22,18 @@ export const bounds = {
   /** Timelines without an object whose positions a cluster's status has. */
   baselineCountMax: 100,
 
+  /** Characters of a URL. */
   urlLengthMax: 512,
+  /** Characters of the name of a referenced object. */
   objectNameLengthMax: 253,
+  /** Characters of a key of a Secret or ConfigMap. */
   secretKeyLengthMax: 253,
+  /** Characters of a duration in a status. */
   durationLengthMax: 16,
+  /** Characters of a message in a status. */
   messageLengthMax: 2048,
   /** Length of an annotation's value that the status remembers. */
   handledValueLengthMax: 256,
+  /** Characters of a proposal's id. */
   proposalIdLengthMax: 64,
 } as const;

@@ -1,5 +1,6 @@
 import { commandsPage } from './commands.ts';
 import { fieldsPage } from './fields.ts';
+import { limitsPage } from './limits.ts';
 import { metricsPage } from './metrics.ts';
 import { troubleshootingPage } from './troubleshooting.ts';
 
@@ -8,6 +9,7 @@ export async function pages(): Promise<Readonly<Record<string, string>>> {
   return {
     'commands.md': await commandsPage(),
     'custom-resources.md': fieldsPage(),
+    'limits.md': limitsPage(),
     'metrics.md': await metricsPage(),
     'troubleshooting.md': troubleshootingPage(),
   };

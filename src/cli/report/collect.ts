@@ -1,6 +1,7 @@
 import { version } from '../../../package.json';
 import { describeError } from '../../base/failure.ts';
 import { parseJson } from '../../base/json.ts';
+import { limits } from '../../base/limits.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import { EVENTS, type KubeEvent } from '../../kube/reporting/events.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
@@ -12,9 +13,6 @@ import { describeCounts } from '../status/severity.ts';
 import type { Section } from './format.ts';
 import { readOperatorLogs } from './operator-logs.ts';
 
-/** The number of objects in a report, the worst first. */
-const OBJECTS_MAX = 200;
-const EVENTS_MAX = 1_000;
 const LAST_APPLIED = 'kubectl.kubernetes.io/last-applied-configuration';
 
 /**
@@ -27,12 +25,12 @@ export async function collectReport(
   signal: AbortSignal,
 ): Promise<readonly Section[]> {
   const scope = { namespace, targets: { kinds: [], named: [] } };
-  const options = { limit: OBJECTS_MAX, transform: <T>(timeline: T) => timeline, commands: [] };
+  const options = { limit: limits.reportObjectsMax, transform: <T>(timeline: T) => timeline, commands: [] };
   const overview = await readOverview(client, scope, options, signal);
   const { clusters, clusterCounts, timelines, timelineCounts } = overview;
   const listed = (title: string, objects: readonly KubeObject[], counts: typeof clusterCounts): Section => ({
     title,
-    about: `${objects.length === OBJECTS_MAX ? `the worst ${OBJECTS_MAX} of ` : ''}${describeCounts(counts) || 'none'}`,
+    about: `${objects.length === limits.reportObjectsMax ? `the worst ${limits.reportObjectsMax} of ` : ''}${describeCounts(counts) || 'none'}`,
     text: formatObjects(objects.map(withoutCopy), 'yaml', false),
   });
   return [
@@ -69,7 +67,7 @@ async function readEvents(
   const selection = namespace === undefined ? {} : { namespace };
   const all = listObjects<KubeEvent>(client, EVENTS, selection, signal, () => (events = []));
   for await (const event of all) if (event.involvedObject.apiVersion?.startsWith('safekeeper.dev/')) events.push(event);
-  const last = events.toSorted((a, b) => (a.lastTimestamp < b.lastTimestamp ? -1 : 1)).slice(-EVENTS_MAX);
+  const last = events.toSorted((a, b) => (a.lastTimestamp < b.lastTimestamp ? -1 : 1)).slice(-limits.reportEventsMax);
   const lines = last.map(({ lastTimestamp, count, type, reason, involvedObject: of, message }) =>
     [lastTimestamp, `x${count}`, type, reason, `${of.kind}/${objectKey(of)}`, message].join('  '),
   );

@@ -1,5 +1,6 @@
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { describeError } from '../../base/failure.ts';
+import { limits } from '../../base/limits.ts';
 import { type ContainerStatus, type Pod, PODS } from '../../controllers/cluster/connection/core-objects.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
@@ -8,9 +9,6 @@ import { objectKey } from '../../kube/object.ts';
 import { getOrNothing, listObjects } from '../objects/objects.ts';
 import type { Section } from './format.ts';
 
-const PODS_MAX = 10;
-const LOG_LINES_MAX = 5_000;
-const LOG_BYTES_MAX = 4 * 1024 * 1024;
 /** In all installations. Names and labels of the pods are the user's choice. */
 const CONTAINER = 'operator';
 const IMAGE = 'safekeeper-operator';
@@ -46,7 +44,7 @@ export async function readOperatorLogs(
   const found = await Promise.all(places.map((namespace) => podsOf(client, namespace, isOperator, signal)));
   const pods = found.flat().sort((a, b) => Number(isLeader(b)) - Number(isLeader(a)));
   if (pods.length === 0) return [{ title: 'log', about: 'nothing: there is no pod of an operator', text: '' }];
-  const sources = pods.slice(0, PODS_MAX).flatMap(sourcesOf);
+  const sources = pods.slice(0, limits.reportPodsMax).flatMap(sourcesOf);
   return await Promise.all(sources.map((source) => readLog(client, source, isLeader(source.pod), signal)));
 }
 
@@ -98,8 +96,8 @@ async function readLog(
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(name)}/log`;
   const query = {
     container: CONTAINER,
-    tailLines: String(LOG_LINES_MAX),
-    limitBytes: String(LOG_BYTES_MAX),
+    tailLines: String(limits.reportLogLinesMax),
+    limitBytes: String(limits.reportLogBytesMax),
     ...(isPrevious ? { previous: 'true' } : {}),
   };
   const what = `${namespace}/${name}${isLeader ? ', which leads' : ''}`;

@@ -36,9 +36,6 @@ export const ACTIVITY_QUERY = [
   'dump_wal_last_modified=true',
 ].join('&');
 
-/** A timeline has about 1.5 KiB, and 100 bytes more for each connection. */
-const ITEM_BYTES_MAX = 4 * 1024 * 1024;
-
 const { tenantId, timelineId, lsn, u32 } = decoders;
 
 const segmentSize = record((field) => field('wal_seg_size', u32));
@@ -79,7 +76,7 @@ export async function* readActivity(body: AsyncIterable<Buffer>): AsyncGenerator
   let count = 0;
   try {
     const list = readJsonMember(boundedBody(body, limits.activityBytesMax), 'timelines');
-    for await (const items of readJsonArray(list, ITEM_BYTES_MAX, parseLosslessJson)) {
+    for await (const items of readJsonArray(list, limits.activityItemBytesMax, parseLosslessJson)) {
       yield items.map((item) => parseItem(item, count++));
     }
   } catch (cause) {

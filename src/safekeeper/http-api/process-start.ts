@@ -1,7 +1,6 @@
+import { limits } from '../../base/limits.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
 
-/** Metrics are sorted by name, so this one is near the beginning, whatever the number of timelines. */
-const HEAD_BYTES_MAX = 1024 * 1024;
 const LINE = /\nprocess_start_time_seconds ([0-9.e+]{1,32})\r?\n/;
 /** Longer than the line, which may be split across two pieces. */
 const TAIL_LENGTH = 256;
@@ -20,7 +19,7 @@ export async function readProcessStart(body: AsyncIterable<Buffer>): Promise<Pro
       return Math.round(seconds * 1_000) as ProcessStart;
     }
     readBytes += piece.length;
-    if (readBytes > HEAD_BYTES_MAX) break;
+    if (readBytes > limits.metricsHeadBytesMax) break;
   }
   return 'NotOffered';
 }

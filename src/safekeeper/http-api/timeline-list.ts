@@ -4,9 +4,6 @@ import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../dom
 import { boundedBody } from '../../http/bounded-body.ts';
 import { readJsonArray } from '../../http/json-array.ts';
 
-/** An item has about 100 bytes; later versions may add fields. */
-const ITEM_BYTES_MAX = 64 * 1024;
-
 /**
  * Reads `GET /v1/tenant/timeline` in batches as they arrive, in no particular order. It parses plain JSON without a
  * schema, because the list may have hundreds of thousands of items that hold only ids. Throws a Failure
@@ -15,7 +12,10 @@ const ITEM_BYTES_MAX = 64 * 1024;
 export async function* readTimelineList(body: AsyncIterable<Buffer>): AsyncGenerator<readonly TenantTimelineId[]> {
   let count = 0;
   try {
-    for await (const items of readJsonArray(boundedBody(body, limits.timelineListBytesMax), ITEM_BYTES_MAX)) {
+    for await (const items of readJsonArray(
+      boundedBody(body, limits.timelineListBytesMax),
+      limits.timelineListItemBytesMax,
+    )) {
       const start = count;
       count += items.length;
       if (count > limits.timelineListItemsMax) {
