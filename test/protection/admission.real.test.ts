@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startOwnKubeApiserver } from '../api-server/api-server.ts';
 import { PROGRAM, runBuilt } from '../cli/run-built.ts';
-import { type OperatorProcess, startOperatorProcess } from '../deploy/operator-process.ts';
+import { complaints, type OperatorProcess, startOperatorProcess } from '../deploy/operator-process.ts';
 import { type KubeApiserver, kubeconfigOf } from '../envtest/kube-apiserver.ts';
 import { PATIENCE_MS } from '../support/eventually.ts';
 import { freePort } from '../support/free-port.ts';
@@ -101,6 +101,10 @@ describe.skipIf(spawnSync('kubectl', ['version', '--client']).status !== 0)('adm
 
   test("with what check prints, pods get the operator's image and stay restricted", async () => {
     await kubectl('apply -f -', (await check()).output.toString());
+    expect(complaints(operator)).toEqual([]);
+    await poll(() => kubectl('get skc neon -o jsonpath={.status.protection.findings}')).not.toMatch(
+      /Missing|Unavailable/,
+    );
     await poll(injected).toBe('operator:7');
     expect((await check('--patch')).output.toString()).toMatch(/pod sk-1 .*--roster=/);
   });

@@ -1,4 +1,4 @@
-import { KeyObject, webcrypto, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import { MANAGED_BY } from '../../../api/names.ts';
 import { type KeyPair, parseKeyPair } from '../../../http/tls.ts';
 import { isApiError } from '../../../kube/api-error.ts';
@@ -28,7 +28,9 @@ export async function ensureCertificate(
   const stored = await client.get(SECRETS, { namespace, name }, signal);
   const isEmpty = (stored.data?.['tls.crt'] ?? '') === '';
   if (!isEmpty && !needsRenewal(stored, nowMs)) return decode(stored);
-  const { cert, key } = await issue(`${name}.${namespace}.svc`, nowMs);
+  // Large, and needed once in years.
+  const { selfSign } = await import('./self-sign.ts');
+  const { cert, key } = await selfSign(ISSUER, `${name}.${namespace}.svc`, nowMs - DAY_MS, nowMs + LIFETIME_MS);
   // The other replica serves the previous certificate for a moment longer.
   const ca = isEmpty ? cert : `${cert}\n${decode(stored).cert}`;
   const secret = {
@@ -52,25 +54,4 @@ function needsRenewal(secret: Secret, nowMs: number): boolean {
 function decode({ data = {} }: Secret): WebhookCertificate {
   const pair = parseKeyPair({ cert: [atob(data['tls.crt'] ?? '')], key: [atob(data['tls.key'] ?? '')] });
   return { ...pair, ca: atob(data['ca.crt'] ?? '') || pair.cert };
-}
-
-async function issue(host: string, nowMs: number): Promise<KeyPair> {
-  // Needed once in years. The second package needs the first.
-  await import('reflect-metadata');
-  const x509 = await import('@peculiar/x509');
-  const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
-  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    name: ISSUER,
-    notBefore: new Date(nowMs - DAY_MS),
-    notAfter: new Date(nowMs + LIFETIME_MS),
-    signingAlgorithm: algorithm,
-    keys,
-    extensions: [
-      new x509.SubjectAlternativeNameExtension([{ type: 'dns', value: host }]),
-      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
-    ],
-  });
-  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' }).toString();
-  return { cert: certificate.toString('pem'), key };
 }
