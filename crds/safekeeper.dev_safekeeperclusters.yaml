@@ -659,7 +659,7 @@ spec:
                 baselines:
                   description: Timelines without an object, each with the start of its WAL and the end of what all members had committed.
                     By these a restarted operator notices that timelines were lost everywhere and created again. Of many
-                    timelines it is a sample. Growing WAL alone does not update it.
+                    timelines it is a sample. Growing WAL alone updates it once an hour.
                   items:
                     maxLength: 128
                     pattern: ^[0-9a-f]{32}/[0-9a-f]{32}( [0-9A-F]{1,8}/[0-9A-F]{1,8}){2}$
@@ -669,7 +669,8 @@ spec:
                   x-kubernetes-list-type: atomic
                 conditions:
                   description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
-                    QuorumIntact; on a cluster also Protected (True when a lost disk would be healed).
+                    QuorumIntact (False when commits may be lost); Available (False when commits have probably stopped);
+                    on a cluster also Protected (True when a lost disk would be healed).
                   items:
                     properties:
                       lastTransitionTime:
@@ -701,7 +702,7 @@ spec:
                           - Unknown
                         type: string
                       type:
-                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact."
+                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string
@@ -910,6 +911,142 @@ spec:
                     - observedEmpty
                     - restores
                   type: object
+                records:
+                  description: What a restarted operator has to know of timelines without an object.
+                  properties:
+                    groups:
+                      description: Timelines of which the same is known. Every set of members without a configuration has a group.
+                      items:
+                        properties:
+                          computeHasList:
+                            description: Whether computes know the successors.
+                            type: boolean
+                          damaged:
+                            description: Members that lack WAL files.
+                            items:
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          deletedOn:
+                            description: Members that have answered "deleted".
+                            items:
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          hasMoved:
+                            description: Whether their successors have had the timelines.
+                            type: boolean
+                          holders:
+                            description: Safekeepers that have had them since then.
+                            items:
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          hollow:
+                            description: Members that lack their history.
+                            items:
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          isConfigured:
+                            description: Whether they have a membership configuration.
+                            type: boolean
+                          lost:
+                            description: Lost replicas, which the storm brake counts.
+                            items:
+                              properties:
+                                lostSince:
+                                  description: Start of the loss.
+                                  format: date-time
+                                  maxLength: 64
+                                  type: string
+                                processStartedAt:
+                                  description: Start time of the process that has reported it since then.
+                                  format: date-time
+                                  maxLength: 64
+                                  type: string
+                                safekeeperId:
+                                  description: The safekeeper that lacks the timelines.
+                                  format: int64
+                                  maximum: 9007199254740991
+                                  minimum: 0
+                                  type: integer
+                              required:
+                                - safekeeperId
+                              type: object
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          members:
+                            description: Their members.
+                            items:
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          membersWhenWhole:
+                            description: The members when all of them last had the timelines.
+                            items:
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          replaced:
+                            description: Members that were replaced, or are being replaced.
+                            items:
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            maxItems: 128
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          timelines:
+                            description: For each timeline the first 8 characters of the SHA-256 of tenant/timeline, in base64url.
+                            maxLength: 160000
+                            type: string
+                        required:
+                          - timelines
+                        type: object
+                      maxItems: 500
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    positions:
+                      description: "For a sample of the timelines: tenant/timeline, START:COMMITTED, and for each replica
+                        ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal."
+                      items:
+                        maxLength: 16384
+                        type: string
+                      maxItems: 100
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                    - groups
+                    - positions
+                  type: object
+                  x-kubernetes-map-type: atomic
                 replacements:
                   description: Progress of spec.replace and spec.drain.
                   items:
@@ -1043,6 +1180,12 @@ spec:
                       type: integer
                     total:
                       description: Timelines known.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    unavailable:
+                      description: Timelines without a reachable majority. Absent when there are none.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0

@@ -221,7 +221,7 @@ spec:
               properties:
                 baseline:
                   description: What all members last had together. It shows that a timeline was created again after all of its replicas
-                    had been lost. Growing WAL alone does not update it.
+                    had been lost. Growing WAL alone updates it once an hour at most.
                   properties:
                     commitLsn:
                       description: End of the WAL that every member knew to be committed.
@@ -240,7 +240,8 @@ spec:
                   x-kubernetes-map-type: atomic
                 conditions:
                   description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
-                    QuorumIntact; on a cluster also Protected (True when a lost disk would be healed).
+                    QuorumIntact (False when commits may be lost); Available (False when commits have probably stopped);
+                    on a cluster also Protected (True when a lost disk would be healed).
                   items:
                     properties:
                       lastTransitionTime:
@@ -272,7 +273,7 @@ spec:
                           - Unknown
                         type: string
                       type:
-                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact."
+                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string
@@ -288,6 +289,16 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map
+                deletedOn:
+                  description: Members that have answered "deleted", which they forget at a restart.
+                  items:
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  maxItems: 32
+                  type: array
+                  x-kubernetes-list-type: atomic
                 donor:
                   description: The safekeeper that a lost replica is, or would be, restored from.
                   format: int64
@@ -410,6 +421,16 @@ spec:
                       - outcome
                     type: object
                   maxItems: 10
+                  type: array
+                  x-kubernetes-list-type: atomic
+                holders:
+                  description: Safekeepers that have had the timeline since then. Absent while all members have it.
+                  items:
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
+                  maxItems: 32
                   type: array
                   x-kubernetes-list-type: atomic
                 lastHandledApprove:
@@ -580,6 +601,10 @@ spec:
                   description: Replicas present / members, like 2/3.
                   maxLength: 16
                   type: string
+                remedy:
+                  description: What the message advises as one CamelCase word, where the reason does not say it.
+                  maxLength: 64
+                  type: string
                 replacement:
                   description: Set when members are replaced by spec.replace or spec.drain of the cluster.
                   properties:
@@ -650,7 +675,7 @@ spec:
                         maxLength: 2048
                         type: string
                       observedAt:
-                        description: When the terms and LSNs were read. Growing WAL alone does not update them.
+                        description: When the terms and LSNs were read. Growing WAL alone updates them once an hour at most.
                         format: date-time
                         maxLength: 64
                         type: string
@@ -684,6 +709,9 @@ spec:
                         maxLength: 20
                         pattern: ^[0-9]+$
                         type: string
+                      wasDamaged:
+                        description: The same for one that was Damaged.
+                        type: boolean
                       wasHollow:
                         description: True while a replica that was Hollow is in a state that does not show whether it still lacks WAL.
                         type: boolean

@@ -34,10 +34,21 @@ spec:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have been down to a bare quorum for 15 minutes"
             description: The next lost disk may lose acknowledged commits, and the operator has not healed them.
             runbook: docs/alerts.md#safekeepernextfailuremaylosecommits
-        # Not every timeline has an object that is counted above.
+        - alert: SafekeeperCommitsStopped
+          expr: >-
+            max by (namespace, exported_namespace, cluster) (safekeeper_operator_timelines_unavailable) > 0
+            unless on (namespace, exported_namespace, cluster) safekeeper_operator_cluster_asleep
+          for: 1m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have no reachable majority"
+            description: Their commits have probably stopped. Bring the safekeepers back.
+            runbook: docs/alerts.md#safekeepercommitsstopped
         - alert: SafekeeperDoesNotAnswer
           expr: >-
             max by (namespace, exported_namespace, cluster) (safekeeper_operator_clusters{reason="ReplicaUnreachable"}) > 0
+            unless on (namespace, exported_namespace, cluster) safekeeper_operator_cluster_asleep
             or max by (namespace, exported_namespace, cluster) (last_over_time(safekeeper_operator_clusters{reason="ReplicaUnreachable"}[5m])) > 0
             unless on (namespace, exported_namespace, cluster) safekeeper_operator_last_scan_timestamp_seconds
           for: 15m

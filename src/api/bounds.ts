@@ -22,6 +22,10 @@ export const bounds = {
   /** Timelines without an object whose positions a cluster's status has. */
   baselineCountMax: 100,
 
+  /** Groups of timelines without an object that a cluster's status stores. */
+  recordGroupCountMax: 500,
+  /** Timelines in all of these groups; each takes 8 bytes. */
+  recordCountMax: 20_000,
   /** Characters of a URL. */
   urlLengthMax: 512,
   /** Characters of the name of a referenced object. */

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { bounds } from './bounds.ts';
+import { recordsSchema } from './cluster-records.ts';
 import { conditionsSchema } from './condition.ts';
 import {
   BASELINE_FORM,
@@ -11,8 +12,8 @@ import {
   patterned,
   safekeeperId,
   statusState,
-  timestamp,
   TIMELINE_FORM,
+  timestamp,
 } from './fields.ts';
 import { atomicList, listMap } from './lists.ts';
 import { protectionStatusSchema } from './protection.ts';
@@ -37,6 +38,7 @@ const timelineCountsSchema = z.object({
   degraded: count().describe('Timelines that lack a replica.'),
   recovering: count().describe('Timelines with a restore under way or about to start.'),
   blocked: count().describe('Timelines that need a person.'),
+  unavailable: count().describe('Timelines without a reachable majority. Absent when there are none.').optional(),
 });
 
 const missingSchema = z.object({
@@ -95,9 +97,10 @@ export const clusterStatusSchema = z
       .describe(
         'Timelines without an object, each with the start of its WAL and the end of what all members had committed. ' +
           'By these a restarted operator notices that timelines were lost everywhere and created again. Of many ' +
-          'timelines it is a sample. Growing WAL alone does not update it.',
+          'timelines it is a sample. Growing WAL alone updates it once an hour.',
       )
       .optional(),
+    records: recordsSchema.optional(),
     maintenance: maintenanceSchema
       .describe('Whether maintenance may go on. Absent until the timelines were read.')
       .optional(),

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { ConditionType } from '../domain/conditions.ts';
+import type { ConditionType } from '../domain/reasons.ts';
 import { bounds } from './bounds.ts';
 import { choice, count, timestamp } from './fields.ts';
 import { listMap } from './lists.ts';
@@ -14,6 +14,7 @@ export const CONDITION_TYPES = [
   'Stalled',
   'Paused',
   'QuorumIntact',
+  'Available',
 ] as const satisfies readonly ConditionType[];
 
 const conditionSchema = z.object({
@@ -36,5 +37,6 @@ const conditionSchema = z.object({
 
 export const conditionsSchema = listMap(conditionSchema, 'type', bounds.conditionCountMax).describe(
   'Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused; ' +
-    'QuorumIntact; on a cluster also Protected (True when a lost disk would be healed).',
+    'QuorumIntact (False when commits may be lost); Available (False when commits have probably stopped); ' +
+    'on a cluster also Protected (True when a lost disk would be healed).',
 );

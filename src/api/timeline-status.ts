@@ -65,7 +65,7 @@ const replicaSchema = z.object({
   flushLsn: lsn().describe('End of its durable WAL at observedAt.').optional(),
   commitLsn: lsn().describe('End of the WAL that it knew to be committed at observedAt.').optional(),
   observedAt: timestamp()
-    .describe('When the terms and LSNs were read. Growing WAL alone does not update them.')
+    .describe('When the terms and LSNs were read. Growing WAL alone updates them once an hour at most.')
     .optional(),
   lostSince: timestamp().describe('Start of the current loss.').optional(),
   processStartedAt: timestamp()
@@ -74,6 +74,7 @@ const replicaSchema = z.object({
   wasHollow: flag()
     .describe('True while a replica that was Hollow is in a state that does not show whether it still lacks WAL.')
     .optional(),
+  wasDamaged: flag().describe('The same for one that was Damaged.').optional(),
   message: message().describe('What is wrong with it, in one sentence.').optional(),
 });
 
@@ -177,11 +178,20 @@ export const timelineStatusSchema = z
     membersWhenWhole: memberIds()
       .describe('The members when all of them last had the timeline. Absent while all of them have it.')
       .optional(),
+    holders: memberIds()
+      .describe('Safekeepers that have had the timeline since then. Absent while all members have it.')
+      .optional(),
+    deletedOn: memberIds().describe('Members that have answered "deleted", which they forget at a restart.').optional(),
+    remedy: z
+      .string()
+      .max(64)
+      .describe('What the message advises as one CamelCase word, where the reason does not say it.')
+      .optional(),
     baseline: baselineSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe(
         'What all members last had together. It shows that a timeline was created again after all of its replicas had ' +
-          'been lost. Growing WAL alone does not update it.',
+          'been lost. Growing WAL alone updates it once an hour at most.',
       )
       .optional(),
     replicas: atomicList(replicaSchema, bounds.replicaCountMax).describe('The replicas, as last observed.').optional(),

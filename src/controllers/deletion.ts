@@ -1,4 +1,5 @@
-import { formatTimestamp, type Clock } from '../base/clock.ts';
+import { TIMELINE_NAMES } from '../api/names.ts';
+import { type Clock, formatTimestamp } from '../base/clock.ts';
 import type { KubeObject } from '../kube/object.ts';
 
 /** Time for Kubernetes to remove an object whose deletion has begun. */
@@ -9,7 +10,7 @@ export type Deletion =
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
 /** Judges an object whose deletion has begun; undefined for any other. Its last status must not go on claiming safety. */
-export function judgeDeletion({ metadata }: KubeObject, clock: Pick<Clock, 'wallTimeMs'>): Deletion | undefined {
+export function judgeDeletion({ kind, metadata }: KubeObject, clock: Pick<Clock, 'wallTimeMs'>): Deletion | undefined {
   const { deletionTimestamp, finalizers = [] } = metadata;
   if (deletionTimestamp === undefined) return undefined;
   const sinceMs = Date.parse(deletionTimestamp);
@@ -17,6 +18,8 @@ export function judgeDeletion({ metadata }: KubeObject, clock: Pick<Clock, 'wall
   // A clock that is far behind must not postpone this for long.
   if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, PATIENCE_MS) };
   const holder = finalizers.length === 0 ? '' : `, and the finalizer ${finalizers.join(', ')} holds it up`;
-  const message = `deletion began at ${formatTimestamp(sinceMs)}${holder}: nothing is restored any more.`;
+  const result =
+    kind === TIMELINE_NAMES.kind ? 'the operator no longer uses this object' : 'nothing is restored any more';
+  const message = `deletion began at ${formatTimestamp(sinceMs)}${holder}: ${result}.`;
   return { kind: 'Held', message };
 }

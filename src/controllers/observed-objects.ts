@@ -1,21 +1,49 @@
-import { LRUCache } from 'lru-cache';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
+import { nameOf, type ObjectKey } from '../kube/object.ts';
 import { findCondition } from '../kube/reporting/conditions.ts';
 import {
   type ObservedCluster,
   type ObservedResource,
+  type ObservedScan,
   type ObservedTimeline,
   redundancyLevel,
 } from '../observability/operator-metrics.ts';
+import type { ClusterRegistry } from './cluster/registry.ts';
+import { type Assessment, assessor } from './table/assessment.ts';
+import { memoized } from './table/shared.ts';
 
-// What the metrics show of the custom resources.
+// What the metrics show.
 
-/** Different observations of timelines: most timelines of a cluster are in the same state. */
-const SHARED_MAX = 1_000;
-
-/** Each scrape reads all timelines, so the result for an object is computed once, and equal results are one object. */
-export function timelineObserver(): (timeline: SafekeeperTimeline) => ObservedTimeline {
-  return computedOnce(sharedWhenEqual(observeTimeline));
+/** The timelines of all tables, and objects that show none of them. Equal ones are one object. */
+export function* observeTimelines(
+  registry: ClusterRegistry,
+  objects: Iterable<SafekeeperTimeline>,
+): Generator<ObservedTimeline> {
+  const shown = new Set<string | undefined>();
+  for (const { key, timelines } of registry.usable()) {
+    const labels = labelsOf(key);
+    const assess = assessor(timelines.inventory);
+    const observed = memoized((assessment: Assessment) => ({ ...labels, ...assessment, lostSinceMs: undefined }));
+    for (const record of timelines.values()) {
+      shown.add(record.object?.uid);
+      const timeline = observed(assess(record));
+      if (record.losses.size === 0 || record.verdict?.isObsolete === true) yield timeline;
+      else
+        yield {
+          ...timeline,
+          lostSinceMs: Math.min(...[...record.losses.values()].map(({ since }) => Date.parse(since))),
+        };
+    }
+  }
+  for (const object of objects) {
+    if (shown.has(object.metadata.uid)) continue;
+    const { status, spec } = object;
+    const redundancy = redundancyLevel(
+      status?.redundancy,
+      findCondition(status?.conditions, 'QuorumIntact')?.status === 'False',
+    );
+    yield { ...observe(object, spec.clusterRef.name), redundancy, lostSinceMs: undefined };
+  }
 }
 
 export function observeCluster(cluster: SafekeeperCluster): ObservedCluster {
@@ -26,6 +54,18 @@ export function observeCluster(cluster: SafekeeperCluster): ObservedCluster {
   };
 }
 
+export function* observeScans(registry: ClusterRegistry): Generator<ObservedScan> {
+  for (const { key, scannedAtMs, paused, expected } of registry.usable()) {
+    const isAsleep = paused !== undefined && expected.every(({ state }) => state.kind === 'Unreachable');
+    if (scannedAtMs !== undefined) yield { ...labelsOf(key), scannedAtMs, isAsleep };
+  }
+}
+
+function labelsOf(key: ObjectKey) {
+  const { namespace = '', name } = nameOf(key);
+  return { namespace, cluster: name };
+}
+
 function observe({ metadata, status }: SafekeeperTimeline | SafekeeperCluster, cluster: string): ObservedResource {
   const stalled = findCondition(status?.conditions, 'Stalled');
   return {
@@ -33,42 +73,5 @@ function observe({ metadata, status }: SafekeeperTimeline | SafekeeperCluster, c
     cluster,
     ready: findCondition(status?.conditions, 'Ready')?.reason ?? '',
     stalled: stalled?.status === 'True' ? stalled.reason : undefined,
-  };
-}
-
-function observeTimeline(timeline: SafekeeperTimeline): ObservedTimeline {
-  const { status, spec } = timeline;
-  const isQuorumLost = findCondition(status?.conditions, 'QuorumIntact')?.status === 'False';
-  const lostSince = (status?.replicas ?? [])
-    .map((replica) => Date.parse(replica.lostSince ?? ''))
-    .filter(Number.isFinite);
-  return {
-    ...observe(timeline, spec.clusterRef.name),
-    redundancy: redundancyLevel(status?.redundancy, isQuorumLost),
-    lostSinceMs: lostSince.length === 0 ? undefined : Math.min(...lostSince),
-  };
-}
-
-/** Returns the same object for equal results, of which it remembers a bounded number. */
-function sharedWhenEqual<From, To extends object>(compute: (from: From) => To): (from: From) => To {
-  const shared = new LRUCache<string, To>({ max: SHARED_MAX });
-  return (from) => {
-    const value = compute(from);
-    const key = JSON.stringify(value);
-    const known = shared.get(key);
-    if (known !== undefined) return known;
-    shared.set(key, value);
-    return value;
-  };
-}
-
-function computedOnce<From extends object, To>(compute: (from: From) => To): (from: From) => To {
-  const computed = new WeakMap<From, To>();
-  return (from) => {
-    const known = computed.get(from);
-    if (known !== undefined) return known;
-    const value = compute(from);
-    computed.set(from, value);
-    return value;
   };
 }

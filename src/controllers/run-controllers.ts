@@ -1,35 +1,33 @@
 import type { OperatorLease, SafekeeperClusterStatus } from '../api/cluster-status.ts';
-import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../api/names.ts';
+import { CLUSTER_RESOURCE, isMadeByInventory, TIMELINE_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../api/timeline-status.ts';
 import type { OpenHttp } from '../http/renewable-client.ts';
+import type { KubeClient } from '../kube/kube-client.ts';
+import { keyOf, nameOf } from '../kube/object.ts';
 import { Controller } from '../kube/queue/controller.ts';
+import { intentChanged, type Source, watches } from '../kube/queue/source.ts';
 import { DefinitionGaps } from '../kube/reporting/definition-gaps.ts';
 import type { EventRecorder } from '../kube/reporting/events.ts';
-import type { KubeClient } from '../kube/kube-client.ts';
-import { keyOf, nameOf, type ObjectKey, objectKey } from '../kube/object.ts';
+import { StatusWriter } from '../kube/reporting/status-writer.ts';
+import type { Runtime } from '../kube/runtime.ts';
 import { Reflector } from '../kube/watching/reflector.ts';
 import type { Change } from '../kube/watching/store.ts';
-import type { Runtime } from '../kube/runtime.ts';
-import { intentChanged, type Source, watches } from '../kube/queue/source.ts';
-import { StatusWriter } from '../kube/reporting/status-writer.ts';
 import type { Registry } from '../observability/metrics.ts';
 import { createOperatorMetrics } from '../observability/operator-metrics.ts';
-import { ClusterRegistry } from './cluster/cluster-runtime.ts';
 import { ClusterReconciler } from './cluster/reconcile.ts';
+import { ClusterRegistry } from './cluster/registry.ts';
 import { ClusterReporter } from './cluster/report.ts';
 import { scannedCluster } from './cluster/scanned-cluster.ts';
 import { ClusterSummary } from './cluster/summary.ts';
-import { observeCluster, timelineObserver } from './observed-objects.ts';
+import { observeCluster, observeScans, observeTimelines } from './observed-objects.ts';
 import { LEFTOVERS, ProtectionReconciler } from './protection/reconcile.ts';
 import type { WebhookEndpoint } from './protection/webhook/registration.ts';
 import { stillHolds } from './still-holds.ts';
-import { RefusedStatuses } from './refused-statuses.ts';
-import { isKept, type TimelineIndex, TimelineObjects } from './timeline-objects.ts';
-import { checkTimeline } from './timeline/check-timeline.ts';
+import { TIMELINE_INDEXES, timelineKeyOf } from './timeline-keys.ts';
 import { sharedClusters, unlessGone } from './timeline/objection.ts';
+import { InventoryObjects } from './timeline/objects.ts';
 import { TimelineReconciler } from './timeline/reconcile.ts';
-import { timelineIdentity } from './timeline/resource.ts';
 import { reportingErrors } from './unexpected.ts';
 
 export interface RunControllersOptions {
@@ -73,26 +71,21 @@ export async function runControllers(
   const { client, runtime, events, openHttp } = options;
   const selection = options.namespace === undefined ? {} : { namespace: options.namespace };
   const clusters = new Reflector<SafekeeperCluster, never>({ client, runtime, type: CLUSTER_RESOURCE, selection });
-  const indexes = {
-    identity: timelineIdentity,
-    cluster: (timeline: SafekeeperTimeline) => [clusterKeyOf(timeline)],
-  };
-  const timelines = new Reflector<SafekeeperTimeline, TimelineIndex>({
+  const timelines = new Reflector<SafekeeperTimeline, keyof typeof TIMELINE_INDEXES>({
     client,
     runtime,
     type: TIMELINE_RESOURCE,
     selection,
-    indexes,
+    indexes: TIMELINE_INDEXES,
   });
-  const refused = new RefusedStatuses(runtime.clock, events);
-  const objects = new TimelineObjects(refused.over(timelines.store), indexes);
+  const objects = timelines.store;
+  const inventory = new InventoryObjects({ client, cache: timelines, log: runtime.log });
   await using registry = new ClusterRegistry();
-  const observeTimeline = timelineObserver();
   const metrics = createOperatorMetrics(options.registry, {
-    timelines: () => map(objects.values(map(timelines.store.values(), refused.complete)), observeTimeline),
-    clusters: () => map(clusters.store.values(), observeCluster),
-    scans: () => registry.scans(),
-    runningRecoveries: () => timelineReconciler.runningCount,
+    timelines: () => observeTimelines(registry, objects.values()),
+    clusters: () => [...clusters.store.values()].map(observeCluster),
+    scans: () => observeScans(registry),
+    runningRecoveries: () => timelineReconciler.executor.runningCount,
   });
   const stop = AbortSignal.any([drain, signal]);
   const shared = { events, clock: runtime.clock, log: runtime.log };
@@ -102,52 +95,27 @@ export async function runControllers(
     timelines: new DefinitionGaps(TIMELINE_RESOURCE, runtime.clock, runtime.log),
   };
 
-  /** Objects of the same timeline: all but the oldest are duplicates. */
-  const withSiblings = (timeline: SafekeeperTimeline) => {
-    const siblings = timelineIdentity(timeline).flatMap((identity) => [
-      ...timelines.store.byIndex('identity', identity),
-      ...objects.keptUnder('identity', identity),
-    ]);
-    return [timeline, ...siblings].map(keyOf);
-  };
-  const readTimeline = objects.reader(async ({ metadata }, stopped) =>
-    refused.complete(await client.get(TIMELINE_RESOURCE, metadata, stopped)),
-  );
   const timelineReconciler: TimelineReconciler = new TimelineReconciler({
     ...shared,
     metrics,
-    events: {
-      // Events of timelines without an object go to their cluster.
-      record: (about, note) => {
-        const timeline = about as SafekeeperTimeline;
-        if (!isKept(timeline)) return events.record(about, note);
-        const cluster = clusters.store.get(clusterKeyOf(timeline));
-        const { tenantId, timelineId } = timeline.spec;
-        if (cluster === undefined) return;
-        events.record(cluster, { ...note, message: `Timeline ${tenantId}/${timelineId}: ${note.message}` });
-      },
-    },
-    timelines: objects,
-    clusterExists: (key) => clusters.store.get(key) !== undefined,
-    clusters: registry,
-    statusDueAfterMs: refused.dueAfterMs,
+    objects,
+    inventory,
+    registry,
+    clusterObject: (key) => clusters.store.get(key),
     storable: (status) => gaps.timelines.without(status),
-    statusWriter: objects.writer(
-      refused.writer(
-        new StatusWriter<SafekeeperTimelineStatus, SafekeeperTimeline>({
-          client,
-          type: TIMELINE_RESOURCE,
-          reflector: timelines,
-          fieldManager: 'safekeeper-operator-timeline',
-          stillHolds,
-          gaps: gaps.timelines,
-        }),
-      ),
-    ),
+    statusWriter: new StatusWriter<SafekeeperTimelineStatus, SafekeeperTimeline>({
+      client,
+      type: TIMELINE_RESOURCE,
+      reflector: timelines,
+      fieldManager: 'safekeeper-operator-timeline',
+      stillHolds,
+      gaps: gaps.timelines,
+    }),
     random: runtime.random,
     isLeading: options.isLeading,
     current: {
-      timeline: (timeline, stopped) => unlessGone(readTimeline(timeline, stopped)),
+      timeline: ({ metadata }, stopped) =>
+        unlessGone(client.get<SafekeeperTimeline>(TIMELINE_RESOURCE, metadata, stopped)),
       cluster: sharedClusters(
         (key, stopped) => client.get<SafekeeperCluster>(CLUSTER_RESOURCE, nameOf(key), stopped),
         runtime.clock,
@@ -155,7 +123,7 @@ export async function runControllers(
     },
     enqueue: (key) => timelineController.enqueue(key, 'user'),
     onChanged: (cluster, hasLostRedundancy) => {
-      if (hasLostRedundancy) summary.hurry(cluster);
+      if (hasLostRedundancy) summary.prioritize(cluster);
       summaryController.enqueue(cluster, 'routine');
     },
     signal: stop,
@@ -169,7 +137,7 @@ export async function runControllers(
     namespace: options.namespace,
     isLeading: options.isLeading,
     clusters: clusters.store,
-    scanned: (key) => scannedCluster(registry.get(key), objects.byIndex('cluster', key)),
+    scanned: (key) => scannedCluster(registry.get(key)),
     enqueue: {
       protection: (key) => protectionController.enqueue(key, 'user'),
       scan: (key) => clusterController.enqueue(key, 'user'),
@@ -202,23 +170,26 @@ export async function runControllers(
       gaps: gaps.clusters,
     }),
   });
-  const cached = { ...shared, clusters: clusters.store, timelines: objects, registry, reporter: clusterReporter };
+  const cached = { ...shared, clusters: clusters.store, objects, registry, reporter: clusterReporter };
   const clusterReconciler = new ClusterReconciler({
     ...cached,
     metrics,
     client,
     openHttp,
     random: runtime.random,
-    checkTimeline: (cluster, timeline, stopped) => checkTimeline(cluster, timeline, runtime.clock, stopped),
     enqueueTimeline: (key, priority) => timelineController.enqueue(key, priority),
   });
-  const needsReconcile = (change: Change<SafekeeperTimeline>) =>
-    change.kind === 'Added' && change.listed ? !timelineReconciler.isLeftToScan(change.object) : intentChanged(change);
+  const needsReconcile = (change: Change<SafekeeperTimeline>) => {
+    if (change.kind !== 'Added') return intentChanged(change);
+    const { object, listed } = change;
+    if (listed) return !timelineReconciler.strays.isLeftToScan(object);
+    return !(isMadeByInventory(object.metadata.labels) && inventory.isCreating(timelineKeyOf(object)));
+  };
   const timelineController: Controller = new Controller({
     name: 'timeline',
     runtime,
     // Otherwise a cluster that is not listed yet would look like a missing one.
-    sources: [watches(timelines, withSiblings, { when: needsReconcile }), onlySynced(clusters)],
+    sources: [watches(timelines, TIMELINE_INDEXES.timeline, { when: needsReconcile }), onlySynced(clusters)],
     reconcile: reportingErrors(timelineReconciler.reconcile, {
       controller: 'timeline',
       metrics,
@@ -267,15 +238,7 @@ export async function runControllers(
     summaryController.run(drain, signal),
     protectionController.run(drain, signal),
   ]);
-  await timelineReconciler.settled();
-}
-
-function clusterKeyOf({ metadata, spec }: SafekeeperTimeline): ObjectKey {
-  return objectKey({ namespace: metadata.namespace, name: spec.clusterRef.name });
-}
-
-function* map<From, To>(items: Iterable<From>, to: (item: From) => To): Generator<To> {
-  for (const item of items) yield to(item);
+  await timelineReconciler.executor.settled();
 }
 
 /** Makes a controller wait for a cache that it reads, without reacting to its changes. */

@@ -1,10 +1,8 @@
 import { assertNever } from '../base/assert.ts';
-import { quorumSize } from './membership.ts';
-import { findDeleted } from './membership-change.ts';
+import type { Members } from './members.ts';
 import type { FailedAttempts, Plan, WaitReason } from './plan.ts';
-import { REASONS, type Reason } from './reasons.ts';
-import { isQuorumLost } from './recovery-intent.ts';
-import type { Members } from './recovery-members.ts';
+import { available, quorumIntact } from './quorum-conditions.ts';
+import { type Condition, type ConditionType, type Reason, REASONS, type Remedy } from './reasons.ts';
 import { ATTEMPTS_BEFORE_STALLED } from './recovery-policy.ts';
 import { isWitness, type Replica } from './replica-state.ts';
 
@@ -30,14 +28,6 @@ export const SEVERAL_CAUSES: ReadonlySet<string> = new Set<ResourceProblem>([
   'InternalError',
 ]);
 
-/** Reasons for which the message decides whether a person has to do something, and what. */
-export const ADVICE_VARIES: ReadonlySet<string> = new Set<Reason>([
-  'ReplicaHollow',
-  'ReplicaCorrupt',
-  'QuorumLost',
-  'GenerationConflict',
-]);
-
 /** Result of a timeline's reconcile. All conditions, events and metrics derive from it. */
 export type Outcome =
   | { readonly kind: 'Observing' }
@@ -46,16 +36,7 @@ export type Outcome =
   | Extract<Plan, { kind: 'Settled' | 'Wait' | 'Propose' | 'Blocked' }>
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
   | { readonly kind: 'Failed'; readonly failed: FailedAttempts }
-  | { readonly kind: 'Problem'; readonly reason: ResourceProblem; readonly message: string };
-
-export type ConditionType = 'Ready' | 'Reconciling' | 'Stalled' | 'Paused' | 'QuorumIntact';
-
-export interface Condition {
-  readonly type: ConditionType;
-  readonly status: 'True' | 'False' | 'Unknown';
-  readonly reason: Reason;
-  readonly message: string;
-}
+  | { readonly kind: 'Problem'; readonly reason: ResourceProblem; readonly message: string; readonly remedy?: Remedy };
 
 /** The event for people when the outcome changes. */
 export interface OutcomeEvent {
@@ -94,19 +75,21 @@ const WAIT_EVENTS: Readonly<Record<WaitReason, Reason | undefined>> = {
 };
 
 export function conditionsOf(outcome: Outcome, context: OutcomeContext): Condition[] {
-  const isAbsent = outcome.kind === 'Problem' && outcome.reason === 'TimelineNotFound';
-  const quorum = outcome.kind === 'Observing' || isAbsent ? QUORUM_UNKNOWN : quorumIntact(context);
-  return conditionsOfVerdict(verdictOf(outcome), context.paused, quorum);
+  const isAbsent =
+    outcome.kind === 'Observing' ||
+    outcome.kind === 'Deleting' ||
+    ('reason' in outcome && (outcome.reason === 'TimelineNotFound' || outcome.reason === 'TimelineDeleted'));
+  const known = isAbsent ? { members: undefined, replicas: [] } : context;
+  return [...conditionsOfVerdict(verdictOf(outcome), context.paused), quorumIntact(known), available(known)];
 }
 
 /**
- * Always all five conditions in the same order. Reconciling and Stalled are True in abnormal states, as kstatus
+ * Always all four conditions in the same order. Reconciling and Stalled are True in abnormal states, as kstatus
  * expects. While paused, Ready shows what was observed, and the other two are False.
  */
 export function conditionsOfVerdict(
   { ready, reconciling, stalled, message }: Verdict,
   paused: string | undefined,
-  quorumIntact: Condition,
 ): Condition[] {
   const abnormal = (type: ConditionType, reason: Reason | undefined, otherwise: Reason): Condition =>
     reason === undefined || paused !== undefined
@@ -119,7 +102,6 @@ export function conditionsOfVerdict(
     paused === undefined
       ? { type: 'Paused', status: 'False', reason: 'NotPaused', message: '' }
       : { type: 'Paused', status: 'True', reason: 'Paused', message: paused },
-    quorumIntact,
   ];
 }
 
@@ -255,25 +237,3 @@ function needsYou(ready: Reason, stalled: Reason, event: Reason | undefined, mes
     message: `Needs you: ${message}`,
   };
 }
-
-/**
- * Judged by the replicas, because a forced recovery continues while the quorum is lost. Deleted replicas are no loss.
- */
-function quorumIntact({ members, replicas }: OutcomeContext): Condition {
-  if (members !== undefined && findDeleted(members, replicas) === undefined && isQuorumLost(members, replicas)) {
-    const reason = replicas.every(({ state }) => state === 'Lost') ? 'AllReplicasLost' : 'QuorumLost';
-    return { type: 'QuorumIntact', status: 'False', reason, message: REASONS[reason] };
-  }
-  const present = new Set(replicas.filter(isWitness).map(({ id }) => id));
-  const intact = members?.sets.every((set) => set.filter((id) => present.has(id)).length >= quorumSize(set.length));
-  return intact === true
-    ? { type: 'QuorumIntact', status: 'True', reason: 'QuorumPresent', message: '' }
-    : QUORUM_UNKNOWN;
-}
-
-const QUORUM_UNKNOWN: Condition = {
-  type: 'QuorumIntact',
-  status: 'Unknown',
-  reason: 'Observing',
-  message: 'Too few members answer to know.',
-};

@@ -1,7 +1,7 @@
 import type { SafekeeperId } from './ids.ts';
 import { mostAdvanced } from './log-position.ts';
 import type { ProcessStart, ReplicaStatus } from './observation.ts';
-import { maxTerm, type Term, term, termAbove } from './term.ts';
+import { INITIAL_TERM, maxTerm, type Term, term, termAbove } from './term.ts';
 
 // "The fence" in docs/safety.md: a proposer counts the acknowledgements of a lost replica until it is elected again.
 // Raising the witnesses' terms forces that election.
@@ -87,4 +87,12 @@ export function isConnected({ status }: Answered): boolean {
 function leadersOf(replicas: readonly Answered[]): Answered[] {
   const best = mostAdvanced(replicas.map((replica) => ({ ...replica.status, id: replica.id, replica })));
   return best.map(({ replica }) => replica).filter(({ status }) => status.compute === 'Streaming');
+}
+
+/** Far more than clocks differ by, and than repeated fences add. */
+const AHEAD_MS_MAX = 10 * 60_000;
+
+/** Whether a term is from a clock that was ahead of ours. Later fences are then no longer in the order of time. */
+export function isAheadOfClock(value: Term, wallTimeMs: number): boolean {
+  return value > fenceTerm(INITIAL_TERM, wallTimeMs + AHEAD_MS_MAX);
 }

@@ -62,3 +62,8 @@ export interface TenantTimelineId {
 export function formatTenantTimelineId({ tenantId, timelineId }: TenantTimelineId): string {
   return `${tenantId}/${timelineId}`;
 }
+
+/** In ascending order, each once. */
+export function sortedIds(ids: Iterable<SafekeeperId>): SafekeeperId[] {
+  return [...new Set(ids)].sort((a, b) => (a < b ? -1 : 1));
+}

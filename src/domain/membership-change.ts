@@ -1,9 +1,9 @@
 import { formatTimestamp } from '../base/clock.ts';
 import type { SafekeeperId } from './ids.ts';
+import type { Members } from './members.ts';
 import type { Membership } from './membership.ts';
 import type { Observation } from './observation.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import type { Members } from './recovery-members.ts';
 import { sameAnswerForMs } from './recovery-memory.ts';
 import { gracePeriodOf, RECHECK_MS } from './recovery-rules.ts';
 import { NOT_ARRIVED, type Replica } from './replica-state.ts';
@@ -77,7 +77,7 @@ export function planPendingMembership(
       missed === undefined
         ? `Finish or repeat the membership change${describeChange(input, members)}.`
         : `The change is finished, but ${nameAll(missed.missedBy)} missed it: send the configuration of safekeeper ${missed.knownBy.join(' and ')} there with PUT /v1/tenant/TENANT/timeline/TIMELINE/membership.`;
-    return blocked('GenerationConflict', `${message} ${todo}`);
+    return blocked('GenerationConflict', `${message} ${todo}`, missed === undefined ? undefined : 'SendMembership');
   }
   const due = dueDelivery(input, members, replicas);
   return {

@@ -31,6 +31,9 @@ export interface Membership {
   readonly newMembers: readonly Member[] | null;
 }
 
+/** Neon's default number of members. */
+export const USUAL_MEMBER_COUNT = 3;
+
 export const NO_MEMBERSHIP: Membership = { generation: INVALID_GENERATION, members: [], newMembers: null };
 
 export function isMember(membership: Membership, id: SafekeeperId): boolean {
@@ -48,4 +51,9 @@ export function quorumSize(memberCount: number): number {
  */
 export function witnessBound(memberCount: number): number {
   return memberCount - quorumSize(memberCount) + 1;
+}
+
+/** Whether they are a majority of every member set. */
+export function areMajority(ids: readonly SafekeeperId[], sets: readonly (readonly SafekeeperId[])[]): boolean {
+  return sets.every((set) => set.filter((id) => ids.includes(id)).length >= quorumSize(set.length));
 }

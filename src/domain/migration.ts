@@ -1,9 +1,9 @@
 import type { SafekeeperId } from './ids.ts';
+import type { Members } from './members.ts';
 import { quorumSize } from './membership.ts';
 import type { Observation } from './observation.ts';
-import type { Members } from './recovery-members.ts';
-import { isWitness, type Replica } from './replica-state.ts';
 import type { Replacements } from './replacement.ts';
+import { isWitness, type Replica } from './replica-state.ts';
 
 /**
  * Migrations at once. With a dead member each takes the storage controller 8 to 15 s, most of it waiting. When many begin

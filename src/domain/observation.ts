@@ -58,6 +58,8 @@ export interface Reading {
   readonly startedMs: number;
   readonly finishedMs: number;
   readonly answer: Answer;
+  /** Its first status in this round, if it was read again. Only that one may be held against its peers. */
+  readonly firstStatus?: ReplicaStatus | undefined;
 }
 
 /** One round of reads, at most one for each safekeeper. */
@@ -130,3 +132,10 @@ export const NO_EVIDENCE: Evidence = {
   processes: new Map(),
   ownership: 'NotConfigured',
 };
+
+/** All statuses, sorted by safekeeper. */
+export function answersOf(observation: Observation) {
+  return [...observation.values()]
+    .flatMap(({ id, answer }) => (answer.kind === 'Status' ? [{ id, status: answer.status }] : []))
+    .sort((a, b) => (a.id < b.id ? -1 : 1));
+}

@@ -1,9 +1,9 @@
 import type { SafekeeperId } from './ids.ts';
-import { type Generation, INVALID_GENERATION } from './membership.ts';
+import type { Members } from './members.ts';
 import { planPendingMembership } from './membership-change.ts';
+import { type Generation, INVALID_GENERATION } from './membership.ts';
 import type { OwnershipEvidence, Placement } from './observation.ts';
 import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
-import type { Members } from './recovery-members.ts';
 import { RECHECK_MS } from './recovery-rules.ts';
 import type { Replica } from './replica-state.ts';
 
@@ -32,11 +32,13 @@ export function controllerObjection(
       return blocked(
         'TimelineDeleted',
         `The storage controller does not name this timeline on safekeeper ${lost.id}: it may be half deleted, so it is not restored; if the deletion is meant, delete this object, otherwise correct the storage controller.`,
+        'DeleteObject',
       );
     case 'Deleted':
       return blocked(
         'TimelineDeleted',
         'The storage controller answers that the tenant does not have this timeline any more: it is being deleted, so it is not restored; when the other safekeepers have deleted it too, delete this object.',
+        'DeleteObject',
       );
     case 'NoAnswer':
       return wait(
@@ -82,7 +84,7 @@ function objectionByPlacement(
   if (safekeepersOf(placement).includes(lost.id)) return undefined;
   const remedy =
     seen === 0
-      ? `set spec.members to [${joined(placement.members)}]`
+      ? `set ${input.sources.declaredIn ?? 'spec.members'} to [${joined(placement.members)}]`
       : 'repeat the migration that the storage controller did last';
   return blocked(
     'GenerationConflict',

@@ -2,11 +2,11 @@ import type { Baseline } from './baseline.ts';
 import type { Fence } from './fence.ts';
 import type { SafekeeperId } from './ids.ts';
 import { INVALID_LSN, type Lsn } from './lsn.ts';
+import type { MemberSources } from './members.ts';
 import type { Membership } from './membership.ts';
 import type { Evidence, Observation, RecordedReplica } from './observation.ts';
-import type { Reason } from './reasons.ts';
+import type { Reason, Remedy } from './reasons.ts';
 import type { Proposal, RecoveryIntent } from './recovery-intent.ts';
-import type { MemberSources } from './recovery-members.ts';
 import type { RecoveryMemory } from './recovery-memory.ts';
 import type { RecoveryPolicy } from './recovery-policy.ts';
 import { INITIAL_TERM, type Term } from './term.ts';
@@ -159,6 +159,7 @@ export type Plan =
       readonly message: string;
       /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/safety.md). */
       readonly proposal: Proposal | undefined;
+      readonly remedy?: Remedy | undefined;
     };
 
 /** A wait before the recovery of a lost replica. */
@@ -166,6 +167,6 @@ export function wait(reason: WaitReason, untilMs: number, message: string): Plan
   return { kind: 'Wait', reason, ready: 'ReplicaLost', stalled: undefined, untilMs, message };
 }
 
-export function blocked(reason: BlockedReason, message: string): Extract<Plan, { kind: 'Blocked' }> {
-  return { kind: 'Blocked', reason, message, proposal: undefined };
+export function blocked(reason: BlockedReason, message: string, remedy?: Remedy): Extract<Plan, { kind: 'Blocked' }> {
+  return { kind: 'Blocked', reason, message, proposal: undefined, remedy };
 }

@@ -1,7 +1,8 @@
 import { isCreatedAgain } from './baseline.ts';
 import type { SafekeeperId } from './ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from './lsn.ts';
-import type { PlanInput } from './plan.ts';
+import { blocked, type Plan, type PlanInput } from './plan.ts';
+import type { Remedy } from './reasons.ts';
 import { type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { judgeReplicas, type Replica } from './replica-state.ts';
 
@@ -11,37 +12,51 @@ import { judgeReplicas, type Replica } from './replica-state.ts';
  * Why there is nothing to copy, or nowhere to copy it to, and the way out. Only a safekeeper without the timeline gets a copy,
  * so an unusable replica has to be moved away first.
  */
-export function explainMissingDonor(
+export function planWithoutDonor(
   { observation, evidence, baseline }: Pick<PlanInput, 'observation' | 'evidence' | 'baseline'>,
   replicas: readonly Replica[],
-): string {
+): Plan {
+  const lost = (remedy: Remedy, message: string) => blocked('QuorumLost', message, remedy);
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);
   // What would count if only their recorded positions were not higher.
   const older = witnessesOf(judgeReplicas(ids, observation, new Map(), evidence));
   if (older.length === replicas.length) {
     if (baseline !== undefined && older.every(({ status }) => isCreatedAgain(status, baseline))) {
-      return `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/lost-timelines.md); if there is none, delete this object, and what there is now counts.`;
+      return lost(
+        'DeleteObject',
+        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/lost-timelines.md); if there is none, delete this object, and what there is now counts.`,
+      );
     }
-    return `The replicas agree with each other, but are older than they were (${summary(replicas)}): if the disks were taken back on purpose, delete this object, and what there is now counts; otherwise bring the newer disks back.`;
+    return lost(
+      'DeleteObject',
+      `The replicas agree with each other, but are older than they were (${summary(replicas)}): if the disks were taken back on purpose, delete this object, and what there is now counts; otherwise bring the newer disks back.`,
+    );
   }
   const silent = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
   if (silent.length > 0 && usable.length === 0) {
-    return `Too few members have their own history (${summary(replicas)}): bring ${nameAll(silent)} back first, because the whole timeline may be there.`;
+    return lost(
+      'BringBack',
+      `Too few members have their own history (${summary(replicas)}): bring ${nameAll(silent)} back first, because the whole timeline may be there.`,
+    );
   }
   const problem = `Too few members have their own history (${summary(replicas)}): bring a lost disk back, or restore from a backup.`;
   if (usable.length > 0) {
     const unusable = replicas.filter(({ state }) => state === 'Hollow' || state === 'Damaged' || state === 'Corrupt');
     const mayGrow = unusable.some(({ state, status }) => state === 'Hollow' && (status?.computes ?? 0) > 0);
-    return (
+    return lost(
+      mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
       problem +
-      (mayGrow ? ' As long as hollow replicas grow, a compute refills them: wait, and do not restart it.' : '') +
-      ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameAll(unusable)}, move its directory there away, and start ` +
-      `${unusable.length === 1 ? 'that one' : 'these'} again without it: force-donor can then accept what ${nameAll(usable)} has.`
+        (mayGrow ? ' As long as hollow replicas grow, a compute refills them: wait, and do not restart it.' : '') +
+        ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameAll(unusable)}, move its directory there away, and start ` +
+        `${unusable.length === 1 ? 'that one' : 'these'} again without it: force-donor can then accept what ${nameAll(usable)} has.`,
     );
   }
-  if (older.length === 0) return problem;
-  return `${problem} What ${nameAll(older)} has is older than it was: if that is the best there is, delete this object; then it counts, and force-donor can accept it.`;
+  if (older.length === 0) return lost('BringBack', problem);
+  return lost(
+    'DeleteObject',
+    `${problem} What ${nameAll(older)} has is older than it was: if that is the best there is, delete this object; then it counts, and force-donor can accept it.`,
+  );
 }
 
 /** WAL that the donor lacks, but that safekeepers had uploaded. */

@@ -24,6 +24,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   AllReplicasPresent: { todo: undefined },
   QuorumPresent: { todo: undefined },
+  MajorityReachable: { todo: undefined },
   Idle: { todo: undefined },
   Progressing: { todo: undefined },
   NotPaused: { todo: undefined },
@@ -74,12 +75,16 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Do not stop a running compute: it may have the last copy of commits. The operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back. Accept the loss only when there is no other way: the command says how much WAL it gives up, and asks before it acts.',
     commands: ['kubectl safekeepers force-donor NAME'],
   },
+  NoMajorityReachable: {
+    todo: 'Bring the unreachable safekeepers back, with their disks. No commit is known to be lost unless `QuorumIntact` is False, so do not force a donor. If computes still commit, check the network between the operator and the safekeepers.',
+    commands: ['kubectl safekeepers status', 'kubectl get pods -o wide'],
+  },
   AllReplicasLost: {
     todo: 'Do not stop a running compute: it may have the last copy of commits. The operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back.',
     commands: DETAILS,
   },
   TimelineDeleted: {
-    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. Objects that the operator has made are removed by themselves, once no safekeeper has the timeline. A copy that was under way during the deletion may be left. The message then names its safekeeper: send that one `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`. If the deletion was a mistake, restart the safekeeper that answers "deleted": it forgets the deletion, and the replica is restored.',
+    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. Objects that the operator has made are removed by themselves, once no safekeeper has the timeline. A copy that was under way during the deletion may be left. The message then names its safekeeper: send that one `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`. If the deletion was a mistake, restart the safekeeper that answers "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline.',
     commands: ['kubectl delete skt NAME'],
   },
   ReplicaHollow: {
@@ -152,7 +157,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl apply --server-side -k crds/'],
   },
   BeingDeleted: {
-    todo: 'Deletion of the object has begun, and a finalizer holds it up. Nothing is restored meanwhile, and no timeline is deleted. Let the program that set the finalizer finish, or remove it. If the object was deleted by mistake, create it again afterwards.',
+    todo: 'Deletion of the object has begun, and a finalizer holds it up. A timeline is then healed as if it had no object. In a cluster nothing is restored. No timeline is deleted. Let the program that set the finalizer finish, or remove it. If the object was deleted by mistake, create it again afterwards.',
     commands: ['kubectl get skc,skt -o custom-columns="NAME:.metadata.name,FINALIZERS:.metadata.finalizers"'],
   },
   ReplicaStuck: {
@@ -166,6 +171,12 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   ObjectsRefused: {
     todo: 'The message has the API server’s answer: raise the quota, exempt SafekeeperTimelines from the policy, or give the operator the right to create them. Until then the cluster’s status and events report on its timelines.',
     commands: ['kubectl describe skc CLUSTER', 'kubectl get resourcequota'],
+  },
+  TermAheadOfClock: {
+    todo: 'Check the clocks of the nodes that run the operator and `restore`. Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run `restore` or `install` by hand.',
+  },
+  RecordsIncomplete: {
+    todo: 'A restarted operator would report `MembersUnknown` for these timelines, or take the rest of a deleted one for a loss. Use membership generations, or set `inventory.timelines: All`. During a large recovery it ends by itself.',
   },
   AnotherOperator: {
     todo: 'Stop one of the two operators, or limit it to other namespaces with `--namespace`.',

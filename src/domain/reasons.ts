@@ -7,6 +7,7 @@ export const REASONS = {
   Observing: 'The replicas have not been read yet.',
   AllReplicasPresent: 'Every member has its replica.',
   QuorumPresent: 'Enough replicas are there to keep every acknowledged commit.',
+  MajorityReachable: 'A majority of the members is reachable and has the timeline.',
   Idle: 'The operator has nothing to do here.',
   Progressing: 'The operator is not blocked.',
   NotPaused: 'Recovery is not paused.',
@@ -30,6 +31,7 @@ export const REASONS = {
   RecoveryProposed: 'A recovery waits for approval.',
   ApprovalNeeded: 'A recovery waits for approval.',
   QuorumLost: 'Too few replicas are left: acknowledged commits may be missing from all of them.',
+  NoMajorityReachable: 'No majority of the replicas is reachable, so commits have probably stopped.',
   AllReplicasLost: 'No member has the timeline.',
   TimelineDeleted: 'A member answers that the timeline was deleted.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it had.',
@@ -55,9 +57,32 @@ export const REASONS = {
   DefinitionsOutdated: 'The definitions on the API server are older than the operator; its statuses lack some fields.',
   ObjectsRefused: 'The API server refuses objects for timelines; they are healed without one.',
   StorageControllerSilent: 'The storage controller gives no usable answer, so that no lost replica is restored.',
+  TermAheadOfClock: "A timeline's term is ahead of the operator's clock, so fences are not in the order of time.",
+  RecordsIncomplete: "The cluster's status cannot store all that is known of timelines without an object.",
   AnotherOperator: 'Another operator manages the same cluster.',
   RecoveryDisabled: 'Recovery is disabled in the spec.',
   Paused: 'Recovery is paused.',
 } as const;
 
 export type Reason = keyof typeof REASONS;
+
+/** What a person can do, where the reason alone does not say it. */
+export type Remedy =
+  | 'BringBack'
+  | 'CorrectMembers'
+  | 'DeleteObject'
+  | 'MoveReplicaAway'
+  | 'NameMembers'
+  | 'ReplaceReplica'
+  | 'RestartSafekeeper'
+  | 'SendMembership'
+  | 'WaitForRefill';
+
+export type ConditionType = 'Ready' | 'Reconciling' | 'Stalled' | 'Paused' | 'QuorumIntact' | 'Available';
+
+export interface Condition {
+  readonly type: ConditionType;
+  readonly status: 'True' | 'False' | 'Unknown';
+  readonly reason: Reason;
+  readonly message: string;
+}

@@ -1,10 +1,11 @@
 import type { SafekeeperId } from './ids.ts';
 import { compareLogEnds, type LogEnd } from './log-position.ts';
 import { formatLsn } from './lsn.ts';
-import type { Evidence, Observation, ProcessStart, RecordedReplica, ReplicaStatus } from './observation.ts';
+import type { MemberSources } from './members.ts';
 import { findDeleted, outdatedMembers } from './membership-change.ts';
+import type { Evidence, Observation, ProcessStart, RecordedReplica, ReplicaStatus } from './observation.ts';
 import { hasWitnessBound, highestTerm, possibleDonors, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
-import { type MemberSources, resolveMembers, setKey } from './recovery-members.ts';
+import { resolveMembers, setKey } from './recovery-members.ts';
 import { judgeReplicas, type Witness } from './replica-state.ts';
 import type { Term } from './term.ts';
 

@@ -2,9 +2,9 @@ import { type Fence, fenceTerm, isConnected, isElectionUnderWay, servesFence } f
 import type { SafekeeperId, TenantTimelineId } from './ids.ts';
 import { type LogEnd, mostAdvanced } from './log-position.ts';
 import { INVALID_LSN } from './lsn.ts';
+import type { Members } from './members.ts';
 import { type Generation, type Membership, witnessBound } from './membership.ts';
 import type { Evidence, ReplicaStatus } from './observation.ts';
-import type { Members } from './recovery-members.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 import { INITIAL_TERM, maxTerm, type Term } from './term.ts';
 

@@ -17,10 +17,7 @@ interface Position extends LogPosition {
   readonly stuckSinceMs: number | undefined;
 }
 
-/**
- * Continuous observations of one timeline. They are in memory only. After a restart of the operator `lostSince` adds the
- * losses that are in the timeline's status.
- */
+/** Continuous observations of one timeline. They are in memory only. */
 export interface RecoveryMemory {
   /** Monotonic time in ms since when each safekeeper has given the same answer, compared by `answerKey`. */
   readonly since: ReadonlyMap<SafekeeperId, { readonly key: string; readonly sinceMs: number }>;
@@ -67,12 +64,10 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
   };
 }
 
-/**
- * Returns the memory with an older start of a loss, known from an earlier operator or from before the safekeeper was
- * unreachable.
- */
-export function lostSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
-  return { ...memory, since: new Map([...memory.since, [id, { key: answerKey({ kind: 'NotFound' }), sinceMs }]]) };
+/** The memory with another start of a safekeeper's current answer, where more is known than these reads show. */
+export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
+  const entry = memory.since.get(id);
+  return entry === undefined ? memory : { ...memory, since: new Map([...memory.since, [id, { ...entry, sinceMs }]]) };
 }
 
 /** Only the needed part of the status, because it is kept for every timeline. */
@@ -105,6 +100,11 @@ export function sameAnswerForMs(
   const entry = memory.since.get(id);
   const answer = observation.get(id)?.answer;
   return entry === undefined || answer === undefined || entry.key !== answerKey(answer) ? 0 : nowMs - entry.sinceMs;
+}
+
+/** Whether the safekeeper lacked the timeline at the last read. */
+export function isStillMissing({ since }: RecoveryMemory, id: SafekeeperId): boolean {
+  return ['NotFound', 'NotLoaded'].includes(since.get(id)?.key ?? '');
 }
 
 /** How long the replica's WAL has ended at the same position; 0 when that is not known. */

@@ -1,8 +1,10 @@
 import { judgeByBaseline } from './baseline.ts';
+import { planDeletion } from './deletion.ts';
 import type { SafekeeperId } from './ids.ts';
+import { interruption } from './interruption.ts';
+import type { Members } from './members.ts';
 import {
   dueDelivery,
-  findDeleted,
   type MissedMembership,
   nameNotArrived,
   outdatedMembers,
@@ -11,11 +13,10 @@ import {
 } from './membership-change.ts';
 import { askController, controllerObjection } from './ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import { interruption } from './interruption.ts';
 import { describeInterruption, makeProposal } from './proposal.ts';
+import { describeSilent, describeUploaded, planWithoutDonor, summary } from './quorum-lost.ts';
 import { chooseDonor, hasWitnessBound, isQuorumLost, makeIntent, witnessesOf } from './recovery-intent.ts';
-import { findReturned } from './replacement.ts';
-import { type Members, resolveMembers } from './recovery-members.ts';
+import { resolveMembers } from './recovery-members.ts';
 import {
   backoff,
   grace,
@@ -30,7 +31,7 @@ import {
   withoutWal,
 } from './recovery-rules.ts';
 import { stillHollow } from './refill.ts';
-import { describeSilent, describeUploaded, explainMissingDonor, summary } from './quorum-lost.ts';
+import { findReturned } from './replacement.ts';
 import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from './replica-state.ts';
 import { planStuck } from './stuck-replica.ts';
 import { planHalfway, planUnusable } from './unusable-replica.ts';
@@ -53,8 +54,10 @@ export interface Planned {
 export function planRecovery(input: PlanInput): Planned {
   const resolution = resolveMembers(input.observation, input.sources);
   if (resolution.kind === 'MembersUnknown' || resolution.kind === 'GenerationConflict') {
-    const plan = blocked(resolution.kind, resolution.message);
-    return { plan, members: undefined, replicas: judgeAll(input), donor: undefined };
+    const replicas = judgeAll(input);
+    const remedy = resolution.kind === 'MembersUnknown' ? (resolution.remedy ?? 'NameMembers') : 'CorrectMembers';
+    const plan = planDeletion(input, undefined, replicas) ?? blocked(resolution.kind, resolution.message, remedy);
+    return { plan, members: undefined, replicas, donor: undefined };
   }
   const { members } = resolution;
   const replicas = nameNotArrived(members, judgeMembers(input, members));
@@ -65,7 +68,7 @@ export function planRecovery(input: PlanInput): Planned {
     resolution.kind === 'GenerationsDiffer' && outdatedMembers(input.observation, members, replicas) !== undefined
       ? planPendingMembership(input, members, replicas, resolution.message)
       : resolution.kind === 'MembersUnsure' && !replicas.every(isWitness)
-        ? planUnsureMembers(input, members, replicas, resolution.message)
+        ? (planDeletion(input, members, replicas) ?? planUnsureMembers(input, members, replicas, resolution.message))
         : planFor({ ...input, donorTurn }, members, replicas);
   const isAnyLost = replicas.some(({ state }) => state === 'Lost');
   const donor = isAnyLost ? chooseDonor(witnessesOf(replicas), donorTurn)?.id : undefined;
@@ -97,8 +100,8 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   if (replicas.every(isWitness)) {
     return planUnfinishedChange(input, members) ?? planStuck(input, replicas, members) ?? { kind: 'Settled' };
   }
-  const deleted = findDeleted(members, replicas);
-  if (deleted !== undefined) return blocked('TimelineDeleted', describeDeletion(deleted, witnessesOf(replicas)));
+  const deleted = planDeletion(input, members, replicas);
+  if (deleted !== undefined) return deleted;
   if (isQuorumLost(members, replicas)) return planQuorumLost(input, members, replicas);
   if (members.sets.length > 1 && !hasWitnessBound(members, witnessesOf(replicas))) {
     return planPendingMembership(
@@ -170,6 +173,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     return blocked(
       'AllReplicasLost',
       'No member has this timeline any more: bring a lost disk back, or restore it from a backup; if it was moved or deleted on purpose, delete this object.',
+      'DeleteObject',
     );
   }
   const unreadable = replicas.filter(({ id }) => {
@@ -187,7 +191,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   );
   const intent = lost === undefined ? undefined : makeIntent(input, members, replicas, lost.id, true);
   if (lost === undefined || intent === undefined) {
-    return blocked('QuorumLost', explainMissingDonor(input, replicas));
+    return planWithoutDonor(input, replicas);
   }
   const proposal = makeProposal(intent, replicas, input.committedLsn);
   if (input.decisions.forced === proposal.id) {
@@ -211,16 +215,6 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
       describeSilent(silent) +
       describeInterruption(proposal),
   };
-}
-
-/**
- * A copy that was under way during the deletion stays, and so does the object while a safekeeper lists the timeline. This
- * program deletes neither.
- */
-function describeDeletion({ id }: Replica, left: readonly Replica[]): string {
-  const rest =
-    left.length === 0 ? '' : `delete the timeline on safekeeper ${left.map(({ id }) => id).join(' and ')}, too, and `;
-  return `Safekeeper ${id} answers that the timeline was deleted: nothing is restored; if the deletion is meant, ${rest}delete this object, otherwise clear the tombstone there.`;
 }
 
 /** The accepted loss is not carried out while a member that no fence reaches is seen to run. */
@@ -264,6 +258,7 @@ function planUnsureMembers(input: PlanInput, members: Members, replicas: readonl
   return blocked(
     'MembersUnknown',
     `${message} Set spec.members to the ids of all safekeepers that have it or have lost it.`,
+    'NameMembers',
   );
 }
 

@@ -1,11 +1,13 @@
 import { compareLogEnds } from './log-position.ts';
+import type { Members } from './members.ts';
+import { areMajority } from './membership.ts';
 import type { MeasuredRoom } from './observation.ts';
 import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
+import { REASONS } from './reasons.ts';
 import { chooseDonor, hasWitnessBound, highestTerm, possibleDonors, sendsWal, witnessesOf } from './recovery-intent.ts';
-import type { Members } from './recovery-members.ts';
 import { GRACE_PERIOD_MIN_MS, sameAnswerForMs } from './recovery-memory.ts';
 import { ATTEMPTS_BEFORE_STALLED } from './recovery-policy.ts';
-import { NOT_ARRIVED, type Replica, type Witness } from './replica-state.ts';
+import { mayServe, NOT_ARRIVED, type Replica, type Witness } from './replica-state.ts';
 import { maxTerm } from './term.ts';
 
 // Rules between a loss and the pull. Each returns what prevents the pull, or undefined.
@@ -37,6 +39,8 @@ export function waitForWitnesses(
       return `safekeeper ${id} ${does} (${message})`;
     })
     .join('; ');
+  const serving = replicas.filter(mayServe).map(({ id }) => id);
+  const stopped = areMajority(serving, members.sets) ? '' : `${REASONS.NoMajorityReachable} `;
   return {
     kind: 'Wait',
     reason: 'WaitingForWitnesses',
@@ -44,8 +48,8 @@ export function waitForWitnesses(
     stalled: timedOut ? 'ReplicaUnreachable' : undefined,
     untilMs: input.nowMs + RECHECK_MS,
     message: timedOut
-      ? `Too few members answer to restore anything safely: ${who}; bring them back.`
-      : `Waiting for every member: ${who}.`,
+      ? `${stopped}Too few members answer to restore anything safely: ${who}; bring them back.`
+      : `${stopped}Waiting for every member: ${who}.`,
   };
 }
 

@@ -1,9 +1,9 @@
 import { type Fence, isConnected } from './fence.ts';
 import { interruption } from './interruption.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from './lsn.ts';
+import type { Members } from './members.ts';
 import { blocked, type Plan, type PlanInput, type Refill } from './plan.ts';
 import { chooseFence, hasWitnessBound, highestTerm, witnessesOf } from './recovery-intent.ts';
-import type { Members } from './recovery-members.ts';
 import { sameAnswerForMs, unmovedForMs } from './recovery-memory.ts';
 import { gracePeriodOf, toMiB } from './recovery-rules.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
@@ -49,7 +49,7 @@ export function planRefill(
   const isWaiting = isBarred(hollow, members);
   if (isWaiting && (policy.mode !== 'Automatic' || !isAlone(members, replicas))) return undefined;
   const message = describe(hollow, witnesses, isWaiting);
-  const alarm = blocked('ReplicaHollow', message);
+  const alarm = blocked('ReplicaHollow', message, 'WaitForRefill');
   if (unchangedForMs(input, hollow) < gracePeriodOf(input)) return alarm;
   const process = evidence.processes.get(hollow.id);
   if (process === undefined) return { kind: 'Inspect', disks: [], processes: [hollow.id], room: hollow.id };

@@ -68,7 +68,8 @@ function judge(
       return absent('Unknown', answer.problem);
     case 'Status': {
       const { status } = answer;
-      const peers = members.flatMap((peer) => (peer === id ? [] : (statusOf(observation, peer) ?? [])));
+      const firstOf = (peer: SafekeeperId) => observation.get(peer)?.firstStatus ?? statusOf(observation, peer);
+      const peers = members.flatMap((peer) => (peer === id ? [] : (firstOf(peer) ?? [])));
       const hollow = hollowness(status, peers) ?? regression(status, recorded.get(id));
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);
@@ -138,4 +139,9 @@ export function statusOf(observation: Observation, id: SafekeeperId): ReplicaSta
 function list(names: readonly string[]): string {
   const shown = names.slice(0, 3).join(', ');
   return names.length > 3 ? `${shown} and ${names.length - 3} more` : shown;
+}
+
+/** A safekeeper that refuses the operator may still serve computes. */
+export function mayServe({ state, status }: Replica): boolean {
+  return status !== undefined || state === 'Unknown';
 }

@@ -5,8 +5,6 @@ export interface LostReplica extends TenantTimelineId {
   readonly safekeeperId: SafekeeperId;
   /** Monotonic time in ms. */
   readonly sinceMs: number;
-  /** Whether the safekeeper has said that the timeline was deleted there. */
-  readonly isDeleted?: boolean;
 }
 
 /** The cluster at the last inventory ("The storm brake" in docs/safety.md). */
@@ -41,8 +39,7 @@ export function stormBrake(input: StormInput): string | undefined {
   if (areTooManyAway(input)) {
     return `${input.unreachableCount} of ${input.safekeeperCount} safekeepers do not answer: no recovery is started until they are back.`;
   }
-  // The others may still be deleting it.
-  const lost = input.lost.filter(({ isDeleted }) => isDeleted !== true).sort((a, b) => a.sinceMs - b.sinceMs);
+  const lost = input.lost.toSorted((a, b) => a.sinceMs - b.sinceMs);
   const safekeepers = new Counter();
   const timelines = new Counter();
   let first = 0;

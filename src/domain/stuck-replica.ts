@@ -1,5 +1,5 @@
+import type { Members } from './members.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import type { Members } from './recovery-members.ts';
 import type { Witness } from './replica-state.ts';
 
 /**

@@ -1,5 +1,5 @@
+import type { Members } from './members.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import type { Members } from './recovery-members.ts';
 import { sameAnswerForMs } from './recovery-memory.ts';
 import { gracePeriodOf } from './recovery-rules.ts';
 import { isBarred, planRefill } from './refill.ts';
@@ -18,6 +18,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     return blocked(
       'ReplicaHollow',
       `Safekeeper ${hollow.id}: ${hollow.message}; ${danger}: stop it and run restore --replace-hollow (should that keep it, move its directory away first)${describePrevention(hollow, members)}.`,
+      'ReplaceReplica',
     );
   }
   const corrupt = first('Corrupt');
@@ -52,6 +53,7 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
   return blocked(
     'ReplicaCorrupt',
     `Safekeeper ${halfway.id} does not load its new copy of the timeline, because the request for it was broken off at the wrong moment: restart the safekeeper.`,
+    'RestartSafekeeper',
   );
 }
 

@@ -28,6 +28,8 @@ export interface ObservedCluster extends ObservedResource {
 /** The redundancy of a timeline in its status. */
 export interface ObservedTimeline extends ObservedResource {
   readonly redundancy: Redundancy;
+  /** Whether no majority is reachable. */
+  readonly isUnavailable?: boolean;
   /** Wall time of the oldest loss; undefined while no replica is lost. */
   readonly lostSinceMs: number | undefined;
 }
@@ -46,6 +48,8 @@ export interface ObservedScan {
   readonly cluster: string;
   /** Wall time. */
   readonly scannedAtMs: number;
+  /** Whether it is paused, and none of its safekeepers runs. */
+  readonly isAsleep?: boolean;
 }
 
 /** State of the operator that is read at each scrape. */
@@ -131,7 +135,8 @@ export function redundancyLevel(redundancy: string | undefined, isQuorumLost: bo
   if (present >= members) return 'full';
   const quorum = Math.floor(members / 2) + 1;
   if (present === quorum) return 'quorum';
-  return present > quorum ? 'reduced' : 'below';
+  // Unreachable and deleted replicas are not lost.
+  return present > quorum ? 'reduced' : 'unknown';
 }
 
 function registerState(registry: Registry, operator: ObservedOperator): void {
@@ -153,8 +158,8 @@ function registerState(registry: Registry, operator: ObservedOperator): void {
     });
   const timelines = onceATurn(() => tally(operator.timelines()));
   const clusters = () => tally(operator.clusters());
-  gauge('timelines', 'SafekeeperTimelines by the reason of Ready.', timelines, ({ ready }) => ready);
-  gauge('timelines_stalled', 'SafekeeperTimelines that need a person, by reason.', timelines, ({ stalled }) => stalled);
+  gauge('timelines', 'Timelines, with or without an object, by the reason of Ready.', timelines, ({ ready }) => ready);
+  gauge('timelines_stalled', 'Timelines that need a person, by reason.', timelines, ({ stalled }) => stalled);
   gauge('clusters', 'SafekeeperClusters by the reason of Ready.', clusters, ({ ready }) => ready);
   gauge('clusters_stalled', 'SafekeeperClusters that need a person, by reason.', clusters, ({ stalled }) => stalled);
   const findings = () =>
@@ -208,6 +213,24 @@ function registerRedundancy(
         const { namespace, cluster, reason: redundancy } = labels;
         return { labels: { namespace, cluster, redundancy }, value: count };
       }),
+  );
+  gauge(
+    'timelines_unavailable',
+    'Timelines without a reachable majority, whose commits have probably stopped; absent while there are none.',
+    clusterLabels,
+    () =>
+      [...countByLabels(timelines(), ({ isUnavailable }) => (isUnavailable === true ? '' : undefined))].map(
+        ({ labels: { namespace, cluster }, count }) => ({ labels: { namespace, cluster }, value: count }),
+      ),
+  );
+  gauge(
+    'cluster_asleep',
+    '1 for a paused cluster of which no safekeeper is reachable; otherwise absent.',
+    clusterLabels,
+    () =>
+      [...operator.scans()].flatMap(({ namespace, cluster, isAsleep }) =>
+        isAsleep === true ? [{ labels: { namespace, cluster }, value: 1 }] : [],
+      ),
   );
   gauge(
     'oldest_loss_timestamp_seconds',

@@ -1,44 +1,67 @@
-import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
-import type { DiskEvidence, Observation } from '../domain/observation.ts';
+import type { Clock } from '../base/clock.ts';
+import type { SafekeeperId } from '../domain/ids.ts';
+import type { DiskEvidence, Observation, ReplicaStatus } from '../domain/observation.ts';
 import { statusOf } from '../domain/replica-state.ts';
-import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
-import type { Peer } from './peers.ts';
+
+/** How long the result of a check counts: files may be deleted or put back meanwhile. */
+export const DISK_RECHECK_MS = 10 * 60_000;
+
+interface Checked {
+  readonly evidence: DiskEvidence;
+  /** Where the replica's log was. */
+  readonly at: Pick<ReplicaStatus, 'flushLsn' | 'term'> | undefined;
+  /** Monotonic time in ms. */
+  expiresAtMs: number;
+}
 
 /**
- * Remembers whether the peers can read their WAL of one timeline. A replica whose log has not moved is not checked
- * again.
+ * Whether the members can read their WAL of one timeline. A good result counts until the log moves or it expires. Damage
+ * counts until the next check, because more WAL brings no file back.
  */
 export class KnownDisks {
-  private readonly timeline: TenantTimelineId;
-  private readonly disks = new Map<
-    SafekeeperId,
-    Pick<TimelineStatus, 'flushLsn' | 'term'> & { readonly evidence: DiskEvidence }
-  >();
+  private readonly clock: Pick<Clock, 'monotonicMs'>;
+  private readonly disks = new Map<SafekeeperId, Checked>();
 
-  constructor(timeline: TenantTimelineId) {
-    this.timeline = timeline;
+  /** `damaged` were found so before. */
+  constructor(clock: Pick<Clock, 'monotonicMs'>, damaged: readonly SafekeeperId[] = []) {
+    this.clock = clock;
+    for (const id of damaged) this.suspect(id, { kind: 'Missing', segments: [] });
   }
 
-  /** Results of the last checks. */
-  get all(): Map<SafekeeperId, DiskEvidence> {
-    return new Map([...this.disks].map(([id, { evidence }]) => [id, evidence]));
-  }
-
-  /** Results for replicas that have not moved. Damage remains. */
-  unmoved(observation: Observation): Map<SafekeeperId, DiskEvidence> {
-    const known = [...this.disks].filter(([id, { flushLsn, term, evidence }]) => {
+  /** The results that count for this observation. Without one, only damage. */
+  valid(observation: Observation = new Map()): Map<SafekeeperId, DiskEvidence> {
+    const valid = [...this.disks].filter(([id, { at, evidence, expiresAtMs }]) => {
       const status = statusOf(observation, id);
-      return evidence.kind === 'Missing' || (status?.flushLsn === flushLsn && status.term === term);
+      const isUnmoved = status !== undefined && status.flushLsn === at?.flushLsn && status.term === at.term;
+      return evidence.kind === 'Missing' || (isUnmoved && this.clock.monotonicMs() < expiresAtMs);
     });
-    return new Map(known.map(([id, { evidence }]) => [id, evidence]));
+    return new Map(valid.map(([id, { evidence }]) => [id, evidence]));
   }
 
-  /** Checks a peer that was observed. Without an answer it stays unknown. Throws only the signal's reason. */
-  async look(peer: Peer, observation: Observation, signal: AbortSignal): Promise<void> {
-    const status = statusOf(observation, peer.id);
-    if (status === undefined) return;
-    const evidence = await peer.disk.ask(this.timeline, signal);
-    if (evidence === undefined) return;
-    this.disks.set(peer.id, { flushLsn: status.flushLsn, term: status.term, evidence });
+  /** Whether damage has to be checked again. */
+  isDue(id: SafekeeperId): boolean {
+    const checked = this.disks.get(id);
+    return checked?.evidence.kind === 'Missing' && this.clock.monotonicMs() >= checked.expiresAtMs;
+  }
+
+  /** Takes the result of a check of an observed replica. No response changes nothing. */
+  note(id: SafekeeperId, observation: Observation, evidence: DiskEvidence | undefined): void {
+    const status = statusOf(observation, id);
+    if (status === undefined || evidence === undefined) return;
+    const at = { flushLsn: status.flushLsn, term: status.term };
+    this.disks.set(id, { evidence, at, expiresAtMs: this.clock.monotonicMs() + DISK_RECHECK_MS });
+  }
+
+  /** Takes damage that is checked again at once. */
+  suspect(id: SafekeeperId, evidence: DiskEvidence): void {
+    this.disks.set(id, { evidence, at: undefined, expiresAtMs: Number.NEGATIVE_INFINITY });
+  }
+
+  expire(): void {
+    for (const checked of this.disks.values()) checked.expiresAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  forget(id: SafekeeperId): void {
+    this.disks.delete(id);
   }
 }

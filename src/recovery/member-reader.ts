@@ -1,7 +1,8 @@
 import type { Clock } from '../base/clock.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
+import type { MemberSources } from '../domain/members.ts';
 import type { Answer, Observation } from '../domain/observation.ts';
-import { type MemberSources, resolveMembers } from '../domain/recovery-members.ts';
+import { resolveMembers } from '../domain/recovery-members.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
 import type { Peers } from './peers.ts';
 import { readInOrder, readReplicas, type ReplicaSource } from './read-replicas.ts';
@@ -72,8 +73,8 @@ export class MemberReader {
   }
 
   get memberSources(): MemberSources {
-    const { declared, archived = [], peers } = this.options;
-    return { declared, cluster: peers.everybody, lastKnown: archived };
+    const { declared, archived = [], listedBy = [], peers } = this.options;
+    return { declared, declaredIn: '--members', listedBy, cluster: peers.everybody, lastKnown: archived };
   }
 
   private async ask(id: SafekeeperId, signal: AbortSignal): Promise<Answer> {

@@ -1,9 +1,9 @@
 import { assert, assertNever } from '../base/assert.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
+import type { Members } from '../domain/members.ts';
 import type { Observation } from '../domain/observation.ts';
 import type { BlockedReason, WaitReason } from '../domain/plan.ts';
 import { isQuorumLost, type RecoveryIntent } from '../domain/recovery-intent.ts';
-import type { Members } from '../domain/recovery-members.ts';
 import type { Planned } from '../domain/recovery-plan.ts';
 import type { Replica } from '../domain/replica-state.ts';
 import { describeUnheard, type Peers } from './peers.ts';

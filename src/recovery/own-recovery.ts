@@ -1,11 +1,10 @@
 import { assert } from '../base/assert.ts';
 import type { Fence } from '../domain/fence.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
 import type { LogEnd } from '../domain/log-position.ts';
 import type { Membership } from '../domain/membership.ts';
 import {
-  hasAnswered,
   type Evidence,
+  hasAnswered,
   NO_EVIDENCE,
   type Observation,
   type OwnershipEvidence,
@@ -14,22 +13,19 @@ import {
   type RoomEvidence,
 } from '../domain/observation.ts';
 import { isElsewhere } from '../domain/ownership.ts';
-import { NO_HISTORY, type Plan } from '../domain/plan.ts';
-import { confirmIntent } from '../domain/recovery-confirm.ts';
+import { NO_HISTORY, type PlanInput } from '../domain/plan.ts';
 import { donorTurn, membershipToSend, type RecoveryIntent } from '../domain/recovery-intent.ts';
 import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../domain/recovery-memory.ts';
-import { type Planned, planRecovery } from '../domain/recovery-plan.ts';
 import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
 import { RECHECK_MS } from '../domain/recovery-rules.ts';
 import { judgeReplicas } from '../domain/replica-state.ts';
 import { maxTerm, type Term } from '../domain/term.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
-import { deliverMembership } from './deliver-membership.ts';
+import { RecoveryEngine } from './engine.ts';
 import { KnownDisks } from './known-disks.ts';
 import { MemberReader, type MemberReaderOptions } from './member-reader.ts';
 import { type OpenWait, type OwnDecision, toOwnDecision, waitForWitnesses } from './own-decision.ts';
 import type { Peer } from './peers.ts';
-import { letSettle, raiseFence } from './raise-fence.ts';
 
 export interface OwnRecoveryOptions extends MemberReaderOptions {
   /** Monotonic time in ms at which the data directory was locked. */
@@ -76,6 +72,7 @@ export class OwnRecovery {
   private readonly options: OwnRecoveryOptions;
   private readonly reader: MemberReader;
   private readonly disks: KnownDisks;
+  private readonly engine: RecoveryEngine;
   private memory: RecoveryMemory;
   private fence: Fence | undefined;
   private waitingSinceMs: number | undefined;
@@ -87,7 +84,15 @@ export class OwnRecovery {
     const { timeline, ownId, sinceMs } = options;
     this.options = options;
     this.reader = new MemberReader(options);
-    this.disks = new KnownDisks(timeline);
+    this.disks = new KnownDisks(options.clock);
+    this.engine = new RecoveryEngine({
+      timeline,
+      source: this.reader.source,
+      disks: this.disks,
+      clientOf: (id) => options.peers.get(id)?.client,
+      readDisk: async (id, signal) => await options.peers.get(id)?.disk.ask(timeline, signal),
+      readRoom: options.measureRoom,
+    });
     const lost = { id: ownId, startedMs: sinceMs, finishedMs: sinceMs, answer: { kind: 'NotFound' as const } };
     this.memory = remember(EMPTY_MEMORY, new Map([[ownId, lost]]), sinceMs);
     this.fence = options.fence;
@@ -100,7 +105,7 @@ export class OwnRecovery {
 
   /** Reads the members once and decides. Throws only the signal's reason. */
   async decide(signal: AbortSignal): Promise<OwnDecision> {
-    const { clock, readOwnership, ownId, peers, timeline } = this.options;
+    const { clock, readOwnership, ownId, peers } = this.options;
     const observation = await this.reader.read(signal);
     this.observed = observation;
     this.memory = remember(this.memory, observation, clock.monotonicMs());
@@ -109,24 +114,16 @@ export class OwnRecovery {
       const message = `The storage controller does not keep this timeline on safekeeper ${ownId}.`;
       return { kind: 'NotMember', message };
     }
-    let evidence: Evidence = {
-      disks: this.disks.unmoved(observation),
+    const evidence: Evidence = {
+      disks: this.disks.valid(observation),
       rooms: new Map(),
       processes: new Map([[ownId, OWN_PROCESS]]),
       ownership: ownership === 'NotConfigured' ? ownership : new Map([[ownId, ownership]]),
     };
-    let planned = this.plan(observation, evidence);
-    if (planned.missed !== undefined) {
-      await deliverMembership(planned.missed, timeline, (id) => peers.get(id)?.client, signal);
-    }
-    while (planned.plan.kind === 'Inspect') {
-      const more = await this.inspect(planned.plan, observation, evidence, signal);
-      if (more.disks.size + more.rooms.size === evidence.disks.size + evidence.rooms.size) {
-        return this.limit(waitForWitnesses('Waiting for safekeepers that do not report what is on their disks.'));
-      }
-      evidence = more;
-      planned = this.plan(observation, evidence);
-    }
+    const planned = await this.engine.decide(this.planInput(observation, evidence), signal);
+    if (planned.missed !== undefined) await this.engine.deliver(planned.missed, signal);
+    if (planned.plan.kind === 'Inspect')
+      return this.limit(waitForWitnesses('Waiting for safekeepers that do not report what is on their disks.'));
     const decision = toOwnDecision(planned, observation, ownId, peers);
     return decision.kind === 'OpenWait' ? this.limit(decision) : decision;
   }
@@ -139,21 +136,18 @@ export class OwnRecovery {
     intent: RecoveryIntent,
     signal: AbortSignal,
   ): Promise<ConfirmedRecovery | { readonly kind: 'Discarded'; readonly message: string }> {
-    const { peers, timeline, ownTerm } = this.options;
+    const { peers, ownTerm } = this.options;
     this.fence = intent.fence;
-    const target = { timeline, source: this.reader.source, clientOf: (id: SafekeeperId) => peers.get(id)?.client };
-    const raised = await raiseFence(intent, target, signal);
+    const raised = await this.engine.fence(intent, signal);
     if (raised.kind === 'Election') return { kind: 'Discarded', message: 'a compute is being elected' };
-    await letSettle(intent, raised, target, signal);
     const recheck = {
       reads: await this.reader.readAgain(intent.members.all, signal),
       process: OWN_PROCESS,
       raisedAtMs: raised.atMs,
-      evidence: { disks: this.disks.all },
       recorded: new Map(),
       sources: this.reader.memberSources,
     };
-    const confirmation = confirmIntent(intent, recheck);
+    const confirmation = this.engine.confirm(intent, recheck);
     if (confirmation.kind === 'Discarded') return confirmation;
     this.attempts++;
     const donor = peers.get(confirmation.donor.id);
@@ -182,9 +176,9 @@ export class OwnRecovery {
     return isAnybodyThere ? { kind: 'Whole' } : { kind: 'Unknown' };
   }
 
-  private plan(observation: Observation, evidence: Evidence): Planned {
+  private planInput(observation: Observation, evidence: Evidence): PlanInput {
     const { timeline, ownId, ownTerm, unknownTimeoutMs, fencing, clock } = this.options;
-    return planRecovery({
+    return {
       ...NO_HISTORY,
       observation,
       evidence,
@@ -197,7 +191,7 @@ export class OwnRecovery {
       donorTurn: donorTurn(timeline, this.attempts),
       nowMs: clock.monotonicMs(),
       wallTimeMs: clock.wallTimeMs(),
-    });
+    };
   }
 
   /** Gives up a wait that lasts too long, unless the rules end it themselves. */
@@ -212,22 +206,5 @@ export class OwnRecovery {
     const giveUpMs = this.waitingSinceMs + unknownTimeoutMs;
     if (nowMs >= giveUpMs || isStalled) return { kind: 'Refused', reason, message };
     return { kind: 'Wait', reason, message, untilMs: Math.min(untilMs, nowMs + RECHECK_MS, giveUpMs) };
-  }
-
-  /** Reads what the plan needs to know about disks and room. A peer that does not answer gives no evidence. */
-  private async inspect(
-    wanted: Extract<Plan, { kind: 'Inspect' }>,
-    observation: Observation,
-    known: Evidence,
-    signal: AbortSignal,
-  ): Promise<Evidence> {
-    const rooms = new Map(known.rooms);
-    const lookAt = async (id: SafekeeperId) => {
-      const peer = this.options.peers.get(id);
-      if (peer !== undefined) await this.disks.look(peer, observation, signal);
-    };
-    const measure = async () => void rooms.set(wanted.room, await this.options.measureRoom());
-    await Promise.all([...wanted.disks.map(lookAt), measure()]);
-    return { ...known, disks: this.disks.unmoved(observation), rooms };
   }
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/failure.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { Answer, Observation, Reading } from '../domain/observation.ts';
-import { readTooEarly } from '../domain/replica-state.ts';
+import { readTooEarly, statusOf } from '../domain/replica-state.ts';
 
 /** The safekeeper that answers at an address. */
 export interface Identified {
@@ -51,11 +51,15 @@ export async function readInOrder(
   );
 }
 
-/** Reads replicas again that may only have been read earlier than their peers. */
+/**
+ * Reads replicas again that may only have been read earlier than their peers. So a position is only ever found too short
+ * for what was read before it.
+ */
 async function readAgain(observation: Observation, read: (id: SafekeeperId) => Promise<Reading>): Promise<Observation> {
   const early = readTooEarly(observation);
   if (early.length === 0) return observation;
-  return toObservation([...observation.values(), ...(await Promise.all(early.map(read)))]);
+  const reread = async (id: SafekeeperId) => ({ ...(await read(id)), firstStatus: statusOf(observation, id) });
+  return toObservation([...observation.values(), ...(await Promise.all(early.map(reread)))]);
 }
 
 /** `strays` collects ids that answered at a wrong address. */

@@ -12,6 +12,7 @@ export function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replica
     case 'TimelineDeleted':
       return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not name it here; clear that if the deletion was not meant.';
     case 'MembersUnknown':
+      if (plan.remedy === 'CorrectMembers') return plan.message;
       return 'The timeline has no membership configuration, and there are not exactly three safekeepers with this one: name all others with --peer, or all its members, which are an odd number, with --members.';
     case 'GenerationConflict':
     case 'ReplacedSafekeeperRuns':
@@ -22,6 +23,6 @@ export function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replica
     case 'RecipientDiskFull':
     case 'StormBrake':
     case 'RecoveryDisabled':
-      return plan.message.replaceAll('spec.members', '--members');
+      return plan.message;
   }
 }

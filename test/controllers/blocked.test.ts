@@ -40,7 +40,7 @@ test('a timeline that one member calls deleted is never restored', async () => {
     (timeline) => isBlocked(timeline) && stateOf(timeline, 2) === 'Lost',
   );
   expect(stateOf(timeline, 3)).toBe('Deleted');
-  expect(timeline.status?.message).toContain('delete this object');
+  expect(timeline.status?.message).toContain('delete the timeline on safekeeper 1, too');
   await world.pass(25);
   expect(world.pulls()).toEqual([]);
 });
@@ -118,13 +118,18 @@ test('replicas that a running compute has created again on every safekeeper are 
 });
 
 test('a replica that was restored unnoticed counts again, though it lacks what only the old one had', async () => {
-  await using world = await ready();
+  await using world = await TestWorld.start(3, place(1));
+  await world.createCluster();
+  const first = world.startOperator();
+  await world.untilTimelines('Ready', 1, isReady);
   await world.safekeeper(2).stop();
   const away = await world.untilTimeline('1', 'away', (timeline) => stateOf(timeline, 2) === 'Unreachable');
   const replicas = away.status?.replicas?.map((replica) =>
     replica.safekeeperId === 2 ? { ...replica, flushLsn: 'F/0' } : replica,
   );
+  await first.stop();
   await world.writeStatus('1', { replicas });
+  world.startOperator();
   await world.safekeeper(2).start();
   const hollow = await world.untilTimeline('1', 'hollow', becomes('ReplicaHollow/-/ReplicaHollow'));
   expect(hollow.status?.message).toContain('its WAL went back from F/0');

@@ -1,7 +1,7 @@
 import type { OperatorLease, SafekeeperClusterStatus } from '../../src/api/cluster-status.ts';
-import type { SafekeeperCluster, SafekeeperTimeline } from '../../src/api/resources.ts';
+import type { SafekeeperCluster } from '../../src/api/resources.ts';
 import { createLogger } from '../../src/base/log.ts';
-import { ClusterRegistry } from '../../src/controllers/cluster/cluster-runtime.ts';
+import { ClusterRegistry } from '../../src/controllers/cluster/registry.ts';
 import { ClusterReconciler, type ClusterReconcilerOptions } from '../../src/controllers/cluster/reconcile.ts';
 import { ClusterReporter } from '../../src/controllers/cluster/report.ts';
 import { HttpClient } from '../../src/http/client.ts';
@@ -26,8 +26,6 @@ export class ClusterController {
     runningRecoveries: () => 0,
     scans: () => [],
   });
-  /** The cluster's timelines. */
-  timelines: () => readonly SafekeeperTimeline[] = () => [];
   private readonly registry = new ClusterRegistry();
   private readonly reconciler: ClusterReconciler;
   private object: SafekeeperCluster | undefined;
@@ -36,7 +34,7 @@ export class ClusterController {
   constructor(client: object = {}, { openHttp = (options) => new HttpClient(options), lease }: OperatorChanges = {}) {
     this.reconciler = new ClusterReconciler({
       clusters: { get: () => this.object, values: () => [].values() },
-      timelines: { byIndex: () => this.timelines(), keptUnder: () => [], keep: () => true, drop: () => undefined },
+      objects: { byIndex: () => [] },
       registry: this.registry,
       client: client as ClusterReconcilerOptions['client'],
       reporter: new ClusterReporter({
@@ -58,7 +56,6 @@ export class ClusterController {
       clock: this.clock,
       log: createLogger('silent'),
       random: () => 0,
-      checkTimeline: () => Promise.resolve('Sound'),
       enqueueTimeline: () => undefined,
     });
   }

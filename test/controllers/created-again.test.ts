@@ -2,7 +2,6 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ControlFile } from '../../src/safekeeper/control-file/control-file.ts';
-import { Baselines } from '../../src/controllers/cluster/inventory/baselines.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { placeTimeline, TENANT } from '../agent/test-agent.ts';
 import { eventually } from '../support/eventually.ts';
@@ -163,20 +162,3 @@ test.each(['UnderReplicated', 'None'])(
     await world.untilCluster('the old disks are back', isReady);
   },
 );
-
-test('a restarted operator knows timelines that no safekeeper lists yet, and at most a hundred of many', () => {
-  const baseline = { startLsn: START_LSN, commitLsn: START_LSN };
-  const keys = Array.from({ length: 300 }, (_, n) => `${TENANT}/${String(999 - n).padStart(32, '0')}`);
-  const baselines = new Baselines(new Map([[keys[0]!, baseline]]), 0);
-  for (const key of keys.slice(1)) baselines.set(key, baseline);
-  const sampled = () => [...baselines.sample()].map(([key]) => key);
-  expect(sampled()).toEqual(keys.slice(-100).toReversed());
-
-  const isThere = (key: string) => key !== keys[0] && key !== keys[299];
-  expect(baselines.follow(isThere, [], 0)).toEqual([]);
-  expect([baselines.get(keys[299]!), baselines.get(keys[0]!)]).toEqual([undefined, baseline]);
-  expect(sampled()).toEqual(keys.slice(-101, -1).toReversed());
-  expect(baselines.follow(() => true, [], 1)).toEqual([keys[0]]);
-  expect(baselines.follow(isThere, [], 2)).toEqual([]);
-  expect(baselines.get(keys[0]!)).toBeUndefined();
-});

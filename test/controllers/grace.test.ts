@@ -26,23 +26,25 @@ test('a replica that returns within the grace period is not touched', async () =
   expect(back.status?.replicas?.some(({ lostSince }) => lostSince !== undefined)).toBe(false);
 });
 
-test('an object with the name of a former one does not inherit its grace period', async () => {
+test('a loss keeps its start when the timeline gets another object', async () => {
   await using world = await TestWorld.start(3, place(1));
-  await world.createCluster({ inventory: { timelines: 'None' }, recovery: { gracePeriod: '40s' } });
+  await world.createCluster({ inventory: { timelines: 'None' }, recovery: { gracePeriod: '1h' } });
   await world.createTimeline('1');
   world.startOperator();
   await world.untilTimelines('Ready', 1, isReady);
   await world.wipe(2);
-  await world.untilTimeline('1', 'in grace', inGrace);
-  await world.pass(30);
-  const startedMs = world.clock.monotonicMs();
+  const before = await world.untilTimeline('1', 'in grace', inGrace);
+  await world.pass(5);
   {
     // Prevents a reconcile in between.
     using _frozen = world.api.door.freezeWatches();
     await world.deleteTimeline('1');
     await world.createTimeline('1');
   }
-  await world.untilTimeline('1', 'in grace', (timeline) => stateOf(timeline, 2) === 'Lost');
-  await world.untilTimeline('1', 'Ready again', isReady);
-  expect(world.clock.monotonicMs() - startedMs).toBeGreaterThan(40_000);
+  const after = await world.untilTimeline(
+    '1',
+    'in grace',
+    (skt) => skt.metadata.uid !== before.metadata.uid && stateOf(skt, 2) === 'Lost',
+  );
+  expect(after.status?.replicas?.[1]?.lostSince).toBe(before.status?.replicas?.[1]?.lostSince);
 });

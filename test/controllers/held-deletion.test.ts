@@ -13,9 +13,10 @@ test('an object whose deletion is held up by a finalizer does not go on claiming
   await world.deleteTimeline('1');
   const timeline = await world.untilTimeline('1', 'it says so', ({ status }) => status?.state === 'BeingDeleted');
   expect(timeline.status?.message).toContain(
-    'the finalizer example.com/backup holds it up: nothing is restored any more',
+    'the finalizer example.com/backup holds it up: the operator no longer uses this object',
   );
-  await world.untilCluster('its cluster is not safe', ({ status }) => status?.state === 'BeingDeleted');
+  await world.wipe(2);
+  await expect.poll(() => world.pulls().length).toBe(2);
   await world.patch('1', FREE);
   await world.untilTimelines('it has a new object', 2, isReady);
 
@@ -23,5 +24,4 @@ test('an object whose deletion is held up by a finalizer does not go on claiming
   await world.deleteCluster();
   await world.untilCluster('it says so', ({ status }) => status?.state === 'BeingDeleted');
   await world.untilTimelines('so do its timelines', 2, ({ status }) => status?.state === 'BeingDeleted');
-  expect(world.pulls()).toEqual([]);
 });

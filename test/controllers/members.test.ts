@@ -1,8 +1,4 @@
 import { expect, test } from 'vitest';
-import type { ClusterRuntime } from '../../src/controllers/cluster/cluster-runtime.ts';
-import { isNeeded } from '../../src/controllers/cluster/discovery/needed.ts';
-import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import { safekeeperId } from '../agent/test-agent.ts';
 import { isReady, place, reasonsOf, TestWorld } from './test-operator.ts';
 
 const address = ({ id, proxy }: TestWorld['safekeepers'][number]) => ({ id, url: proxy.url });
@@ -44,23 +40,4 @@ test('a cluster that lists one of three members is not safe, though the one has 
   expect(all[0]?.status?.message).toMatch(/^Needs you: Safekeeper \d is a member .* add it to the cluster/);
   const cluster = await world.untilCluster('counted', ({ status }) => status?.timelines?.degraded === 2);
   expect(isReady(cluster)).toBe(false);
-});
-
-test('a safekeeper that is gone is missed for as long as a timeline may need it', () => {
-  const [gone, key] = [safekeeperId(3), 'tenant/timeline'];
-  const cluster = (replicas: number, list: ReadonlyMap<string, unknown> | undefined = new Map([[key, {}]])) =>
-    ({
-      spec: { inventory: { timelines: 'All' } },
-      listedCounts: new Map([[gone, 1]]),
-      inventory: { views: new Map([[gone, { timelines: list }]]), known: new Map([[key, { replicas }]]) },
-    }) as unknown as ClusterRuntime;
-  const timeline = (status: object, members?: number[]) =>
-    ({ spec: { tenantId: 'tenant', timelineId: 'timeline', members }, status }) as unknown as SafekeeperTimeline;
-  expect(isNeeded(gone, cluster(3), [timeline({ members: [1, 2, 3] })])).toBe(true);
-  expect(isNeeded(gone, cluster(3), [timeline({ members: [1, 2, 4] })])).toBe(false);
-  expect(isNeeded(gone, cluster(3), [timeline({ members: [1, 2, 3] }, [1, 2, 4])])).toBe(false);
-  expect(isNeeded(gone, cluster(3), [timeline({})])).toBe(true);
-  // Without an object the lists tell: three others, or too few.
-  expect(isNeeded(gone, cluster(4), [])).toBe(false);
-  expect(isNeeded(gone, cluster(3), [])).toBe(true);
 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { Failure } from '../../src/base/failure.ts';
 import { Migrations } from '../../src/controllers/cluster/migrations.ts';
-import { wantedMigration } from '../../src/controllers/timeline/migration.ts';
+import { Executor } from '../../src/controllers/timeline/executor.ts';
 import { type Migration, MIGRATIONS_MAX } from '../../src/domain/migration.ts';
 import type { ObjectKey } from '../../src/kube/object.ts';
 import { id, ids } from '../domain/support.ts';
@@ -79,10 +79,14 @@ test('a timeline that needs no migration any more leaves the queue, even if its 
   const { migrations } = newMigrations();
   for (let each = 0; each < MIGRATIONS_MAX; each++) expect(migrations.mayStart(key(each), false)).toBe(true);
   expect(migrations.mayStart(key('next'), false)).toBe(false);
-  const cluster = { migrations, spec: { replace: new Map(), drain: new Map() } };
-  // The status was not written before the drain was taken back.
+  const cluster = { migrations, admission: { withdraw: () => undefined } };
+  const executor = new Executor({} as never);
   for (let each = 0; each < MIGRATIONS_MAX; each++)
-    expect(wantedMigration({ key: key(each), cluster, resource: { status: {} } } as never)).toBeUndefined();
+    void executor.act(
+      { key: key(each), cluster, tracking: {} } as never,
+      { actions: [] } as never,
+      new AbortController().signal,
+    );
   expect(migrations.mayStart(key('next'), false)).toBe(true);
 });
 

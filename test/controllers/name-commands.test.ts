@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import { nameCommands } from '../../src/controllers/timeline/name-commands.ts';
+import { withCommand } from '../../src/controllers/timeline/name-commands.ts';
+import { blocked } from '../../src/domain/plan.ts';
 import { resolveMembers } from '../../src/domain/recovery-members.ts';
 import { judgeReplicas } from '../../src/domain/replica-state.ts';
 import { ids, LOST, observe, present } from '../domain/support.ts';
@@ -15,7 +16,11 @@ function advice(...holders: number[]): string {
   );
   const resolution = resolveMembers(observation, { declared: undefined, cluster: all });
   if (resolution.kind !== 'MembersUnknown') throw new Error(`unexpected ${resolution.kind}`);
-  return nameCommands(resolution.message, TIMELINE, judgeReplicas(all, observation, new Map(), { disks: new Map() }));
+  return withCommand(
+    blocked('MembersUnknown', resolution.message, 'NameMembers'),
+    TIMELINE,
+    judgeReplicas(all, observation, new Map(), { disks: new Map() }),
+  ).message;
 }
 
 test('the command for unknown members never leaves out a member that lost its replica', () => {

@@ -1,16 +1,9 @@
 import { expect, test } from 'vitest';
-import { API_VERSION, TIMELINE_NAMES } from '../../src/api/names.ts';
-import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import { TimelineObjects } from '../../src/controllers/timeline-objects.ts';
-import { keyOf } from '../../src/kube/object.ts';
-import { Store } from '../../src/kube/watching/store.ts';
 import { placeTimeline, TENANT } from '../agent/test-agent.ts';
 import { onRequest } from './proxy.ts';
 import { conditionOf, isReady, place, reasonsOf, stateOf, TestWorld, timelineId } from './test-operator.ts';
 
 const NONE = { inventory: { timelines: 'None', verifyInterval: '10s' } };
-const never = new AbortController().signal;
-
 /** Events of the cluster about this timeline. */
 async function toldOf(world: TestWorld, digit: string): Promise<string[]> {
   const events = await world.events();
@@ -26,8 +19,10 @@ test('a lost disk is restored without any timeline object, and the cluster repor
   const before = await world.untilCluster('Ready', isReady);
   expect(before.status?.timelines).toMatchObject({ total: 4, redundant: 4, degraded: 0 });
   await world.wipe(3);
-  const degraded = await world.untilCluster('it shows', (skc) => skc.status?.timelines?.degraded === 4);
-  expect(conditionOf(degraded, 'Ready')?.reason).toBe('ReplicaLost');
+  await world.untilCluster(
+    'it shows',
+    (skc) => skc.status?.timelines?.degraded === 4 && conditionOf(skc, 'Ready')?.reason === 'ReplicaLost',
+  );
   await world.untilCluster('healed', isReady);
   expect(world.pulls()).toHaveLength(4);
   // One fence for each timeline, though no object remembers it.
@@ -117,48 +112,4 @@ test('removing a cluster removes its timelines from memory', async () => {
   for (const { proxy } of world.safekeepers) proxy.react = () => undefined;
   await world.pass(60);
   expect(world.pulls()).toHaveLength(1);
-});
-
-const indexes = {
-  identity: ({ spec }: SafekeeperTimeline) => [`${spec.tenantId}/${spec.timelineId}`],
-  cluster: ({ spec }: SafekeeperTimeline) => [spec.clusterRef.name],
-};
-const timeline = (name: string, uid?: string): SafekeeperTimeline => ({
-  apiVersion: API_VERSION,
-  kind: TIMELINE_NAMES.kind,
-  metadata: { name, namespace: 'default', ...(uid === undefined ? {} : { uid, resourceVersion: '1' }) },
-  spec: { clusterRef: { name: 'main' }, tenantId: TENANT, timelineId: timelineId('1') },
-});
-
-test('timelines in memory are found like others, replaced by objects, and dropped for good', async () => {
-  const store = new Store<SafekeeperTimeline, 'identity' | 'cluster'>(indexes);
-  const objects = new TimelineObjects(store, indexes);
-  const kept = timeline('kept');
-  objects.keep(kept);
-  expect(objects.get(keyOf(kept))).toBe(kept);
-  expect(objects.byIndex('cluster', 'main')).toEqual([kept]);
-  const refuse = { write: () => Promise.reject(new Error('no object')) };
-  const writer = objects.writer(refuse);
-  await writer.write(kept, { message: 'hello' }, never);
-  expect(objects.get(keyOf(kept))?.status?.message).toBe('hello');
-
-  const real = timeline('real', 'uid');
-  store.put(real, false);
-  expect(objects.get(keyOf(kept))).toBeUndefined();
-  expect(objects.byIndex('cluster', 'main')).toEqual([real]);
-  expect(objects.keptUnder('cluster', 'main')).toHaveLength(1);
-  await expect(writer.write(real, {}, never)).rejects.toThrow('no object');
-
-  objects.drop(kept);
-  store.remove(real);
-  expect(objects.byIndex('cluster', 'main')).toEqual([]);
-  expect(await writer.write(kept, { message: 'too late' }, never)).toEqual({ kind: 'Unchanged' });
-  expect(objects.get(keyOf(kept))).toBeUndefined();
-});
-
-test('the number of timelines in memory is bounded', () => {
-  const objects = new TimelineObjects(new Store<SafekeeperTimeline, 'identity' | 'cluster'>(indexes), indexes);
-  const results = Array.from({ length: 10_001 }, (_, n) => objects.keep(timeline(`kept-${n}`)));
-  expect([results.indexOf(false), results.filter((taken) => !taken)]).toEqual([10_000, [false]]);
-  expect(objects.keep(timeline('kept-5'))).toBe(true);
 });

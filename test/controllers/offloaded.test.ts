@@ -1,99 +1,80 @@
 import { expect, test } from 'vitest';
-import { knownEvidence, revisitDamage, visitOffloaded } from '../../src/controllers/timeline/evidence.ts';
-import { NOTHING, OFFLOADED_INTERVAL_MS, untilOffloadedTurnMs } from '../../src/controllers/timeline/tracking.ts';
+import { checkDisks, OFFLOADED_INTERVAL_MS } from '../../src/controllers/timeline/disk-checks.ts';
+import { Tracking } from '../../src/controllers/timeline/tracking.ts';
 import type { DiskEvidence } from '../../src/domain/observation.ts';
 import { id, ids, observe, present } from '../domain/support.ts';
-import { FakeClock } from '../support/fake-clock.ts';
 
-const never = new AbortController().signal;
 const UNREAD: DiskEvidence = { kind: 'Missing', segments: ['last_sk2.partial'], isOffloaded: true };
 const IDLE = observe({ 1: present(), 2: present(), 3: present() });
-const MINUTE_MS = 60_000;
+const TEN_MINUTES_MS = 600_000;
 
-/** A timeline that all members have offloaded; safekeeper 2 reads it with the result of `answers`. */
-function offloaded() {
-  const clock = new FakeClock();
-  const tracking = { disks: NOTHING, readsOffloadedAtMs: clock.monotonicMs(), isOffloadedUnread: false };
-  const world = { clock, second: UNREAD, asked: 0 };
+/** A timeline that all members have offloaded, whose turn is in the middle of each interval. */
+function offloaded(timelineId = '80000000') {
+  let nowMs = 0;
+  const clock = { monotonicMs: () => nowMs, wallTimeMs: () => nowMs };
+  const tracking = new Tracking({ damaged: [] }, {}, clock as never);
   const ask = (member: number) => async (_timeline: unknown, _signal: unknown, bringsBack: boolean) => {
     world.asked++;
     expect(bringsBack).toBe(true);
     return member === 2 ? world.second : { kind: 'NotApplicable' };
   };
   const safekeepers = new Map([1, 2, 3].map((member) => [id(member), { disk: { ask: ask(member) } }]));
-  const inspector = {
-    cluster: { safekeepers, unreadable: new Set() },
-    tracking,
-    clock,
-    timeline: {},
-  } as unknown as Parameters<typeof visitOffloaded>[0];
-  return Object.assign(world, {
-    visit: (observation = IDLE) => visitOffloaded(inspector, observation, never),
-    revisit: () => revisitDamage(inspector, IDLE, never),
-    known: () => [...knownEvidence(inspector, IDLE).disks.keys()],
-    damaged: () =>
-      [...knownEvidence(inspector, IDLE).disks].filter(([, { kind }]) => kind === 'Missing').map(([member]) => member),
-  });
+  const world = {
+    second: UNREAD,
+    asked: 0,
+    known: () => [...tracking.disks.valid(IDLE).keys()],
+    /** Returns the damaged members. */
+    async checkAfter(elapsedMs: number, observation = IDLE) {
+      const subject = {
+        cluster: { safekeepers },
+        record: { verdict: {}, readAtMs: nowMs },
+        tracking,
+        clock,
+        timeline: { timelineId },
+      };
+      nowMs += elapsedMs;
+      await checkDisks(subject as never, observation, undefined, new AbortController().signal);
+      return [...tracking.disks.valid().keys()];
+    },
+  };
+  return world;
 }
 
 test('a member that cannot read its offloaded WAL twice is damaged, until it can', async () => {
   const world = offloaded();
-  expect([await world.visit(), world.damaged()]).toEqual([false, []]);
-  expect([await world.visit(), world.asked]).toEqual([false, 3]);
-  await world.clock.advance(10 * MINUTE_MS);
-  expect([await world.visit(), world.damaged()]).toEqual([true, ids(2)]);
-  await world.clock.advance(10 * MINUTE_MS);
-  await world.revisit();
-  expect(world.damaged()).toEqual(ids(2));
-  world.second = { kind: 'NotApplicable' };
-  await world.clock.advance(10 * MINUTE_MS);
-  await world.revisit();
-  expect(world.damaged()).toEqual([]);
-});
-
-test('a disk that was whole is read again after ten minutes, also when the replica has not moved', async () => {
-  const world = offloaded();
-  await world.visit();
-  await world.clock.advance(10 * MINUTE_MS);
-  await world.visit();
+  expect(await world.checkAfter(OFFLOADED_INTERVAL_MS / 2)).toEqual([]);
+  expect([await world.checkAfter(1_000), world.asked]).toEqual([[], 3]);
+  expect(await world.checkAfter(TEN_MINUTES_MS)).toEqual(ids(2));
+  expect(await world.checkAfter(TEN_MINUTES_MS)).toEqual(ids(2));
   world.second = { kind: 'Complete' };
-  await world.clock.advance(10 * MINUTE_MS);
-  await world.revisit();
-  expect(world.known()).toEqual(ids(2));
-  await world.clock.advance(10 * MINUTE_MS);
+  expect([await world.checkAfter(TEN_MINUTES_MS), world.known()]).toEqual([[], ids(2)]);
+  // A good result expires, also when the replica has not moved.
+  await world.checkAfter(TEN_MINUTES_MS);
   expect(world.known()).toEqual([]);
 });
 
 test('a short outage of remote storage is no damage', async () => {
   const world = offloaded();
-  await world.visit();
+  await world.checkAfter(OFFLOADED_INTERVAL_MS / 2);
   world.second = { kind: 'NotApplicable' };
-  await world.clock.advance(10 * MINUTE_MS);
-  expect([await world.visit(), world.damaged()]).toEqual([false, []]);
-  await world.clock.advance(OFFLOADED_INTERVAL_MS - MINUTE_MS);
-  await world.visit();
+  expect(await world.checkAfter(TEN_MINUTES_MS)).toEqual([]);
+  await world.checkAfter(OFFLOADED_INTERVAL_MS - 2 * TEN_MINUTES_MS);
   expect(world.asked).toBe(6);
-  await world.clock.advance(MINUTE_MS);
-  await world.visit();
+  await world.checkAfter(TEN_MINUTES_MS);
   expect(world.asked).toBe(9);
 });
 
-test('restarts do not move the time of a check, and timelines are spread', () => {
-  const turnOf = (timelineId: string, wallMs: number) => wallMs + untilOffloadedTurnMs(timelineId, wallMs);
-  const id = 'c0000000'.padStart(32, '1');
-  const startMs = 1_767_225_600_000;
-  const turnMs = turnOf(id, startMs);
-  expect(turnMs).toBeGreaterThanOrEqual(startMs);
-  expect(turnMs - startMs).toBeLessThan(OFFLOADED_INTERVAL_MS);
-  expect(turnOf(id, turnMs - MINUTE_MS)).toBe(turnMs);
-  expect(turnOf(id, turnMs + MINUTE_MS)).toBe(turnMs + OFFLOADED_INTERVAL_MS);
-  expect(turnOf('40000000'.padStart(32, '1'), startMs)).not.toBe(turnMs);
+test('the turns of timelines are spread by their ids', async () => {
+  const worlds = [offloaded('40000000'), offloaded('c0000000')];
+  for (const world of worlds) await world.checkAfter(OFFLOADED_INTERVAL_MS / 2);
+  expect(worlds.map(({ asked }) => asked)).toEqual([3, 0]);
 });
 
 test('a timeline with a compute is not asked about', async () => {
   const world = offloaded();
-  await world.visit(observe({ 1: present({ compute: 'Streaming' }), 2: present(), 3: present() }));
+  await world.checkAfter(
+    OFFLOADED_INTERVAL_MS / 2,
+    observe({ 1: present({ compute: 'Streaming' }), 2: present(), 3: present() }),
+  );
   expect(world.asked).toBe(0);
-  await world.visit();
-  expect(world.asked).toBe(3);
 });

@@ -9,13 +9,14 @@ import { FakeClock } from '../support/fake-clock.ts';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-const NO_PROGRESS = { onPhase: () => undefined, onDonor: () => undefined, onBytes: () => undefined };
+const NO_PROGRESS = { phase: 'Pulling', chosenDonor: undefined, bytesDone: undefined } as const;
 
 function orderWith(values: Pick<RecoveryOrder, 'clock' | 'objection' | 'takeTurn'>): RecoveryOrder {
   const order = {
     intent: { recipient: 2n, members: { all: [2n] }, witnesses: [], raised: [], fence: { term: 1n, lost: new Map() } },
     cluster: { safekeepers: new Map([[2n, {}]]) },
-    tracking: { memory: EMPTY_MEMORY, notLoadedUntilMs: new Map() },
+    tracking: { memory: EMPTY_MEMORY },
+    engine: { fence: async () => ({ kind: 'Raised', atMs: 0 }) },
     ...values,
   };
   return order as unknown as RecoveryOrder;
@@ -42,7 +43,7 @@ test('a recovery that does not get its turn gives up its place, which is no fail
 
   const task = { result, intent: order.intent, attempt: 1 } as unknown as RecoveryTask;
   const tracking = { task, ended: [], failed: undefined, disks: new Map() } as unknown as Tracking;
-  expect(takeEnded(tracking, new FakeClock())).toBe(task);
+  expect(takeEnded({ tracking, clock: new FakeClock() } as never)).toBe(task);
   expect(tracking).toMatchObject({ task: undefined, ended: [], failed: undefined });
 });
 

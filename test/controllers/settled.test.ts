@@ -45,6 +45,7 @@ test('a settled cluster is written once and then never again, though its WAL and
     'Stalled',
     'Paused',
     'QuorumIntact',
+    'Available',
     'Protected',
   ]);
   expect(await world.eventReasons()).toEqual([]);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { ClusterSummary } from '../../src/controllers/cluster/summary.ts';
+import { TimelineTable } from '../../src/controllers/table/table.ts';
 
 const KEY = 'ns/c';
 
@@ -9,31 +10,26 @@ function summaryTaking(passMs) {
   const made = [];
   const cluster = {
     key: KEY,
-    inventory: { views: new Map(), known: new Map() },
+    inventory: { views: new Map() },
     spec: {
       inventory: { timelines: 'All' },
       recovery: { maxUnavailablePercent: 50 },
       replace: new Map(),
       drain: new Map(),
     },
-    sound: new Set(),
-    exposed: new Set(),
-    vanished: { missing: () => [] },
-    emptied: { count: 0 },
-    baselines: { sample: () => [] },
-    listedCounts: new Map(),
-    budget: { steer: async () => undefined },
+    expected: [],
+    safekeepers: new Map(),
+    creations: {},
+    schedule: {},
+    timelines: new TimelineTable({ metadata: {} }, [], { monotonicMs: () => nowMs }),
+    updateBrake: () => {
+      made.push(nowMs);
+      nowMs += passMs;
+    },
   };
   const summary = new ClusterSummary({
     clusters: { get: () => ({ metadata: { name: 'c', namespace: 'ns', generation: 1 }, spec: {} }) },
     registry: { get: () => ({ kind: 'Usable', cluster }) },
-    timelines: {
-      byIndex: () => {
-        made.push(nowMs);
-        nowMs += passMs;
-        return [];
-      },
-    },
     reporter: { report: async () => undefined },
     clock: { monotonicMs: () => nowMs, wallTimeMs: () => nowMs },
   });
@@ -43,7 +39,7 @@ function summaryTaking(passMs) {
     /** Every tenth of a second a timeline changes. */
     run: async (untilMs, losesAtMs = () => false) => {
       for (; nowMs < untilMs; nowMs += 100) {
-        if (losesAtMs(nowMs)) summary.hurry(KEY);
+        if (losesAtMs(nowMs)) summary.prioritize(KEY);
         await summary.reconcile(KEY, signal);
       }
     },

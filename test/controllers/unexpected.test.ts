@@ -86,11 +86,12 @@ test('a cluster says what an unexpected error stops, and is Unknown until it is 
     metadata: { name: 'main', namespace: 'default', uid: '1', generation: 1 },
     spec: { safekeepers: [{ id: 1, url: REFUSING_URL }] },
   } as SafekeeperCluster;
-  let isBroken = true;
-  controller.timelines = () => {
-    // The first read of the timelines fails, and the rest of the reconcile continues.
-    if (!isBroken) return [];
-    isBroken = false;
+  const { entry: known } = await controller.visit(cluster);
+  controller.events.length = 0;
+  // One scan fails, and the rest of the reconcile continues.
+  const { timelines } = known.cluster;
+  timelines.follow = () => {
+    delete timelines.follow;
     throw new TypeError('views is undefined');
   };
   const withStatus = (status: SafekeeperClusterStatus | undefined) => ({ ...cluster, status }) as SafekeeperCluster;

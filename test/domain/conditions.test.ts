@@ -158,7 +158,14 @@ describe('the conditions', () => {
   test('every reason is in the list, and every condition is written once', () => {
     for (const [, outcome] of TABLE) {
       const conditions = conditionsOf(outcome, NOBODY);
-      expect(conditions.map(({ type }) => type)).toEqual(['Ready', 'Reconciling', 'Stalled', 'Paused', 'QuorumIntact']);
+      expect(conditions.map(({ type }) => type)).toEqual([
+        'Ready',
+        'Reconciling',
+        'Stalled',
+        'Paused',
+        'QuorumIntact',
+        'Available',
+      ]);
       expect(conditions.every(({ reason }) => reason in REASONS)).toBe(true);
     }
   });

@@ -3,7 +3,7 @@ import type { SafekeeperId } from '../../src/domain/ids.ts';
 import { leftBehind, type MigrationInput, planMigration } from '../../src/domain/migration.ts';
 import type { Membership } from '../../src/domain/membership.ts';
 import { type Answer, NO_EVIDENCE } from '../../src/domain/observation.ts';
-import type { Members } from '../../src/domain/recovery-members.ts';
+import type { Members } from '../../src/domain/members.ts';
 import { judgeReplicas } from '../../src/domain/replica-state.ts';
 import { configuration, id, ids, LOST, observe, present } from './support.ts';
 

@@ -294,14 +294,21 @@ test('after reading the requested evidence, the plan does not request it again',
   );
 });
 
-test('every outcome has five conditions with listed reasons, and never both Reconciling and Stalled', () => {
+test('every outcome has six conditions with listed reasons, and never both Reconciling and Stalled', () => {
   fc.assert(
     fc.property(planInputs(), fc.option(fc.constant('paused by spec'), { nil: undefined }), (input, paused) => {
       const { plan, members, replicas } = planRecovery(input);
       const isWork = plan.kind === 'Pull' || plan.kind === 'Inspect' || plan.kind === 'Fence';
       const outcome: Outcome = isWork ? { kind: 'Queued', message: 'Waiting for a slot.' } : plan;
       const conditions = conditionsOf(outcome, { members, replicas, paused });
-      expect(conditions.map(({ type }) => type)).toEqual(['Ready', 'Reconciling', 'Stalled', 'Paused', 'QuorumIntact']);
+      expect(conditions.map(({ type }) => type)).toEqual([
+        'Ready',
+        'Reconciling',
+        'Stalled',
+        'Paused',
+        'QuorumIntact',
+        'Available',
+      ]);
       for (const { reason } of conditions) expect(Object.keys(REASONS)).toContain(reason);
       const abnormal = conditions.filter(
         ({ type, status }) => (type === 'Reconciling' || type === 'Stalled') && status === 'True',

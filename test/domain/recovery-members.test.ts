@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
-import { type MemberSources, resolveMembers } from '../../src/domain/recovery-members.ts';
+import type { MemberSources } from '../../src/domain/members.ts';
+import { resolveMembers } from '../../src/domain/recovery-members.ts';
 import { planRecovery } from '../../src/domain/recovery-plan.ts';
 import { configuration, ids, LOST, observe, planInput, present, statusOf } from './support.ts';
 

@@ -273,11 +273,9 @@ describe('a lost quorum', () => {
 });
 
 test('one deleted member stops everything', () => {
-  const meant = (rest: string) => ({ message: expect.stringContaining(`if the deletion is meant, ${rest}`) });
+  const meant = (rest: string) => ({ message: expect.stringContaining(rest) });
   expect(plan({ 1: OK, 2: OK, 3: DELETED })).toMatchObject({ kind: 'Blocked', reason: 'TimelineDeleted' });
-  expect(plan({ 1: DELETED, 2: DELETED, 3: OK })).toMatchObject(
-    meant('delete the timeline on safekeeper 3, too, and '),
-  );
+  expect(plan({ 1: DELETED, 2: DELETED, 3: OK })).toMatchObject(meant('delete the timeline on safekeeper 3, too'));
   expect(plan({ 1: DELETED, 2: DELETED, 3: LOST })).toMatchObject(meant('delete this object'));
   expect(plan({ 1: OK, 2: OK, 3: OK, 4: LOST, 5: DELETED })).toMatchObject({ reason: 'TimelineDeleted' });
 });

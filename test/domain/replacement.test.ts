@@ -4,7 +4,8 @@ import { generation } from '../../src/domain/membership.ts';
 import type { Answer } from '../../src/domain/observation.ts';
 import type { Plan } from '../../src/domain/plan.ts';
 import { confirmIntent } from '../../src/domain/recovery-confirm.ts';
-import { type MemberSources, resolveMembers } from '../../src/domain/recovery-members.ts';
+import type { MemberSources } from '../../src/domain/members.ts';
+import { resolveMembers } from '../../src/domain/recovery-members.ts';
 import { planRecovery } from '../../src/domain/recovery-plan.ts';
 import { silence } from '../../src/domain/recovery-rules.ts';
 import {

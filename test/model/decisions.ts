@@ -7,7 +7,7 @@ import { type Membership, NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { Answer, ProcessStart } from '../../src/domain/observation.ts';
 import { confirmIntent, verifyReplica } from '../../src/domain/recovery-confirm.ts';
 import { type RecoveryIntent, witnessesOf } from '../../src/domain/recovery-intent.ts';
-import type { Members, MemberSources } from '../../src/domain/recovery-members.ts';
+import type { Members, MemberSources } from '../../src/domain/members.ts';
 import { remember } from '../../src/domain/recovery-memory.ts';
 import { planRecovery } from '../../src/domain/recovery-plan.ts';
 import {

@@ -5,7 +5,7 @@ import { createOperatorMetrics, redundancyLevel } from '../../src/observability/
 test.each([
   ['3/3', false, 'full'],
   ['2/3', false, 'quorum'],
-  ['1/3', false, 'below'],
+  ['1/3', false, 'unknown'],
   ['2/3', true, 'below'],
   ['4/5', false, 'reduced'],
   ['3/5', false, 'quorum'],

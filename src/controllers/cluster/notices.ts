@@ -1,10 +1,11 @@
 import type { OperatorLease } from '../../api/cluster-status.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import type { Reason } from '../../domain/reasons.ts';
-import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
+import { type Reason, REASONS } from '../../domain/reasons.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
+import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { semanticEqual } from '../../kube/reporting/semantic-equal.ts';
 import { cut } from '../text.ts';
+import type { Census } from './census.ts';
 import type { ClusterRuntime } from './cluster-runtime.ts';
 
 /** Reasons by which the operator reports problems of its own installation in a cluster's conditions. */
@@ -12,7 +13,9 @@ export const NOTICE_REASONS = [
   'AnotherOperator',
   'DefinitionsOutdated',
   'ObjectsRefused',
+  'RecordsIncomplete',
   'StorageControllerSilent',
+  'TermAheadOfClock',
 ] as const satisfies readonly Reason[];
 export type NoticeReason = (typeof NOTICE_REASONS)[number];
 
@@ -60,19 +63,36 @@ export class Notices {
   }
 }
 
-/** For timelines that cannot have an object because of a quota, a policy or missing rights. */
-export function noticeOfRefusal({ objectRefusal }: Pick<ClusterRuntime, 'objectRefusal'>): Notice[] {
-  if (objectRefusal?.isLasting !== true) return [];
-  const message = `The API server refuses SafekeeperTimelines, so timelines are healed without an object, and decisions about them cannot be made: ${objectRefusal.message}`;
-  return [notice('ObjectsRefused', cut(message))];
-}
-
-/** Otherwise a mistyped address would only be noticed when a disk is lost. */
-export function noticeOfSilence({ ownership }: Pick<ClusterRuntime, 'ownership'>): Notice[] {
-  const problem = ownership?.lastingProblem;
-  if (problem === undefined) return [];
-  const message = `The storage controller gives no usable answer, and until it does no lost replica is restored: ${problem}`;
-  return [notice('StorageControllerSilent', cut(message))];
+/** Problems that would otherwise only be noticed when a disk is lost. */
+export function noticesOf(
+  { creations, ownership }: Pick<ClusterRuntime, 'creations' | 'ownership'>,
+  { aheadOfClock }: Pick<Census, 'aheadOfClock'>,
+  unstoredCount: number,
+): Notice[] {
+  const when = (detail: string | number | undefined, reason: NoticeReason, text: string) =>
+    detail === undefined ? [] : [notice(reason, cut(`${text}: ${detail}`))];
+  return [
+    ...when(
+      creations.lastingRefusal,
+      'ObjectsRefused',
+      'The API server refuses SafekeeperTimelines, so timelines are healed without an object, and decisions about them cannot be made',
+    ),
+    ...when(
+      ownership?.lastingProblem,
+      'StorageControllerSilent',
+      'The storage controller gives no usable answer, and until it does no lost replica is restored',
+    ),
+    ...when(
+      aheadOfClock,
+      'TermAheadOfClock',
+      `${REASONS.TermAheadOfClock} Check the clocks of the nodes. The first such timeline`,
+    ),
+    ...when(
+      unstoredCount || undefined,
+      'RecordsIncomplete',
+      `${REASONS.RecordsIncomplete} Use membership generations, or inventory.timelines: All. Timelines that a restarted operator may not heal`,
+    ),
+  ];
 }
 
 function notice(reason: NoticeReason, message: string): Notice {

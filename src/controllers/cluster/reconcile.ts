@@ -2,37 +2,37 @@ import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import type { PodDiscovery } from '../../api/discovery.ts';
 import { parseClusterSpec } from '../../api/parse.ts';
 import { describePause, endsAfterMs, readPause } from '../../api/pause.ts';
-import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { ResourceProblem } from '../../domain/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { OpenHttp } from '../../http/renewable-client.ts';
-import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
+import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
 import type { Store } from '../../kube/watching/store.ts';
 import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
-import { ClusterConnection } from './connection/cluster-connection.ts';
-import { listNamedPods } from './connection/named-pods.ts';
-import { type ClusterRegistry, ClusterRuntime } from './cluster-runtime.ts';
-import { createTimelines, type CreateTimelinesOptions, dropKept } from './objects/create-timelines.ts';
-import { foundBefore, listedBefore, PodSearch } from './discovery/discover.ts';
-import { findExcluded } from './discovery/excluded.ts';
-import { isNeeded } from './discovery/needed.ts';
-import type { Place } from './discovery/pod-directory.ts';
-import { findOlderCluster } from './older-cluster.ts';
-import { scrubIntervalMs } from './inventory/check-interval.ts';
-import { recheckMs } from './inventory/recheck.ts';
-import { takeInventory } from './inventory/take-inventory.ts';
-import { inventoryKeyOf } from './inventory/timelines.ts';
-import { knownBefore } from './missing.ts';
-import type { ClusterReporter } from './report.ts';
-import { buildClusterStatus, buildProblemStatus } from './status.ts';
 import { judgeDeletion } from '../deletion.ts';
 import { isWantedAlike } from '../still-holds.ts';
+import { TimelineTable } from '../table/table.ts';
+import { splitTimelineKey, timelineKeyOf, type TimelineStore } from '../timeline-keys.ts';
+import { byPrecedence } from '../timeline/siblings.ts';
 import { describeUnexpected, isUnexpected } from '../unexpected.ts';
+import { ClusterRuntime, type ClusterRuntimeOptions } from './cluster-runtime.ts';
+import { ClusterConnection } from './connection/cluster-connection.ts';
+import { listNamedPods } from './connection/named-pods.ts';
+import { foundBefore, PodSearch } from './discovery/discover.ts';
+import { findExcluded } from './discovery/excluded.ts';
+import type { Place } from './discovery/pod-directory.ts';
+import { recheckMs } from './inventory/recheck.ts';
+import { findOlderCluster } from './older-cluster.ts';
+import type { ClusterRegistry } from './registry.ts';
+import type { ClusterReporter } from './report.ts';
+import { type Circumstances, circumstancesOf, dispatch, scan } from './scan.ts';
+import { buildClusterStatus, buildProblemStatus } from './status.ts';
 
-export interface ClusterReconcilerOptions extends CreateTimelinesOptions {
+export interface ClusterReconcilerOptions extends ClusterRuntimeOptions {
+  readonly objects: TimelineStore;
   readonly clusters: Pick<Store<SafekeeperCluster>, 'get' | 'values'>;
   readonly registry: ClusterRegistry;
   readonly client: Pick<KubeClient, 'apply' | 'create' | 'delete' | 'get' | 'list'>;
@@ -40,18 +40,17 @@ export interface ClusterReconcilerOptions extends CreateTimelinesOptions {
   readonly metrics: Pick<OperatorMetrics, 'unexpectedErrors'>;
   /** Each cluster has its own connections. */
   readonly openHttp: OpenHttp;
-  /** Uniform in [0, 1). */
-  readonly random: () => number;
 }
 
 /** People who solve a problem want to see it disappear soon. */
 const PROBLEM_RECHECK_MS = 10_000;
-/** While timelines wait for their objects. */
-const BACKLOG_RECHECK_MS = 2_000;
+const SETTLING_POLL_MS = 100;
 
-/** Reconciles SafekeeperClusters: scans, enqueues timelines, creates objects for new ones, and sums up. */
+/** Reconciles SafekeeperClusters: connects, finds and scans the safekeepers, has timelines read, and sums up. */
 export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
+  /** Under which the timelines were last dispatched. */
+  private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
 
   constructor(options: ClusterReconcilerOptions) {
     this.options = options;
@@ -62,14 +61,13 @@ export class ClusterReconciler {
     const object = clusters.get(key);
     const deletion = object === undefined ? undefined : judgeDeletion(object, clock);
     if (object === undefined || deletion !== undefined) {
-      dropKept(key, this.options, () => true);
       if (object !== undefined && deletion?.kind === 'Held') {
         await this.refuse(object, 'BeingDeleted', deletion.message, signal);
         return { kind: 'Done' };
       }
       registry.delete(key);
       this.options.reporter.forget(key);
-      this.wake(key, () => true, 'user');
+      this.wake(key, 'user');
       return deletion?.kind === 'Expected' ? { kind: 'RequeueAfter', delayMs: deletion.afterMs } : { kind: 'Done' };
     }
     const parsed = parseClusterSpec(object);
@@ -85,51 +83,23 @@ export class ClusterReconciler {
       cluster.connection.close();
       return { kind: 'RequeueAfter', delayMs: PROBLEM_RECHECK_MS };
     }
-    const before = cluster.paused;
     const pause = readPause(spec.paused, object.metadata, clock.wallTimeMs());
     cluster.paused = describePause(pause, 'cluster');
     cluster.fault = undefined;
-    const wake = (fits: (timeline: SafekeeperTimeline) => boolean, priority: Priority) =>
-      this.wake(key, fits, priority);
-    const isScanned = await this.attempt(cluster, 'lost replicas may be noticed late', async () => {
-      await takeInventory(object, cluster, { ...this.options, wake }, signal);
-      return true;
-    });
-    this.adopt(object, cluster, cluster.paused !== before);
-    // Without a scan each timeline has to be reconciled by itself.
-    if (isScanned !== true) wake(() => true, 'routine');
-    await this.attempt(cluster, 'missing WAL files are noticed late', () => this.scrub(cluster, wake, signal));
-    const isBacklogged = await this.attempt(cluster, 'new timelines get no object', () =>
-      createTimelines(object, cluster, this.options, signal),
-    );
-    const timelines = this.options.timelines.byIndex('cluster', key);
-    await this.attempt(cluster, 'objects of deleted timelines stay', () =>
-      cluster.pruner.prune(object, cluster, timelines, signal),
-    );
+    const voided = await this.attempt(cluster, 'lost replicas may be noticed late', () => scan(cluster, clock, signal));
+    this.adopt(cluster);
+    dispatch(cluster, voided, this.circumstances.get(cluster), clock.monotonicMs());
+    this.circumstances.set(cluster, circumstancesOf(cluster));
+    while (cluster.schedule.isSettling) await clock.sleep(SETTLING_POLL_MS, signal);
+
+    cluster.updateBrake();
     const latest = this.latest(object);
-    const status = buildClusterStatus(latest, cluster, timelines, clock.wallTimeMs());
-    await this.options.reporter.report(latest, status, signal);
+    await this.options.reporter.report(latest, buildClusterStatus(latest, cluster, clock.wallTimeMs()), signal);
     const { intervalMs } = spec.inventory;
-    const busyMs = isBacklogged === true ? BACKLOG_RECHECK_MS : Number.POSITIVE_INFINITY;
     const awaitedMs = recheckMs(cluster.inventory.views.values(), clock.wallTimeMs());
     const pausedMs = endsAfterMs(pause, clock.wallTimeMs());
-    return { kind: 'RequeueAfter', delayMs: Math.min(intervalMs, busyMs, awaitedMs, pausedMs) };
+    return { kind: 'RequeueAfter', delayMs: Math.min(intervalMs, awaitedMs, pausedMs) };
   };
-
-  /** Looks for missing WAL files, but leaves the disks to recoveries, which check them themselves. */
-  private async scrub(
-    cluster: ClusterRuntime,
-    wake: (fits: (timeline: SafekeeperTimeline) => boolean, priority: Priority) => void,
-    signal: AbortSignal,
-  ): Promise<void> {
-    const { admission, inventory, safekeepers } = cluster;
-    if (admission.isBusy) return;
-    const damaged = await cluster.scrub.turn({ inventory, safekeepers, roundMs: scrubIntervalMs(cluster) }, signal);
-    if (damaged.size === 0) return;
-    // Those without an object get one.
-    cluster.sweep.hurry(damaged);
-    wake((timeline) => damaged.has(inventoryKeyOf(timeline)), 'user');
-  }
 
   /**
    * The summary writes the status during a scan. A write for the older version would be refused, and the whole scan
@@ -167,8 +137,9 @@ export class ClusterReconciler {
     const object = clusters.get(key);
     if (object === undefined) return;
     const message = describeUnexpected(error, 'this cluster is not reconciled');
-    if (registry.get(key)?.kind !== 'Usable') registry.set(key, { kind: 'Unusable', reason: 'InternalError', message });
-    this.wake(key, () => true, 'routine');
+    if (registry.get(key)?.kind !== 'Usable')
+      registry.set(key, { kind: 'Unusable', reason: 'InternalError', message, timelines: registry.timelinesOf(key) });
+    this.wake(key, 'routine');
     const status = buildProblemStatus(object, 'InternalError', message, clock.wallTimeMs());
     try {
       await this.options.reporter.report(object, status, signal);
@@ -188,9 +159,9 @@ export class ClusterReconciler {
     const { registry, clock } = this.options;
     const key = keyOf(object);
     const before = registry.get(key);
-    registry.set(key, { kind: 'Unusable', reason, message });
+    registry.set(key, { kind: 'Unusable', reason, message, timelines: registry.timelinesOf(key) });
     const isNews = before?.kind !== 'Unusable' || before.reason !== reason || before.message !== message;
-    if (isNews) this.wake(key, () => true, 'user');
+    if (isNews) this.wake(key, 'user');
     await this.options.reporter.report(object, buildProblemStatus(object, reason, message, clock.wallTimeMs()), signal);
   }
 
@@ -203,13 +174,11 @@ export class ClusterReconciler {
     spec: ClusterSpec,
     signal: AbortSignal,
   ): Promise<ClusterRuntime | undefined> {
-    const { registry, enqueueTimeline, client, clock, log, random } = this.options;
+    const { registry } = this.options;
     const key = keyOf(object);
     const { uid } = object.metadata;
     const entry = registry.get(key);
     const known = entry?.kind === 'Usable' && entry.cluster.uid === uid ? entry.cluster : undefined;
-    // The cluster was deleted and created again, which also ends its alarms.
-    if (entry?.kind === 'Usable' && known === undefined) dropKept(key, this.options, () => true);
     const connection = known?.connection ?? this.newConnection(object);
     const readiness = await connection.read(spec, signal);
     if (readiness.kind === 'Unusable') {
@@ -219,12 +188,8 @@ export class ClusterReconciler {
     // At once, so that new credentials never go to old addresses, or old ones to new addresses.
     connection.apply(spec, readiness.credentials);
     known?.update(spec);
-    const dropTimeline = (timeline: SafekeeperTimeline) =>
-      dropKept(key, this.options, (kept) => keyOf(kept) === keyOf(timeline));
-    const onSlotFree = (timeline: ObjectKey) => enqueueTimeline(timeline, 'user');
-    const options = { client, clock, log, random, onSlotFree, dropTimeline };
-    const before = { listedCounts: listedBefore(object), ...knownBefore(object) };
-    const cluster = known ?? new ClusterRuntime({ key, uid, connection, ...before }, spec, options);
+    const cluster =
+      known ?? new ClusterRuntime({ key, connection, timelines: this.tableOf(object) }, spec, this.options);
     cluster.credentialProblem = readiness.problem;
     return cluster;
   }
@@ -249,8 +214,7 @@ export class ClusterReconciler {
       const { namespace } = object.metadata;
       cluster.podSearch = new PodSearch(source.pods, before, { namespace, client, http, addresses, clock, log });
     }
-    const mayForget = (id: SafekeeperId) =>
-      !isNeeded(id, cluster, this.options.timelines.byIndex('cluster', cluster.key));
+    const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id);
     const found = await cluster.podSearch.look(object, mayForget, signal);
     if (found.kind === 'Problem') {
       await this.refuse(object, 'InvalidSpec', `${found.message}.`, signal);
@@ -295,21 +259,30 @@ export class ClusterReconciler {
     return new ClusterConnection({ cluster: { namespace, name }, client, openHttp, clock, log });
   }
 
-  /** Makes the cluster visible to its timelines, and enqueues all of them when their settings have changed. */
-  private adopt(object: SafekeeperCluster, cluster: ClusterRuntime, pauseChanged: boolean): void {
-    const { registry } = this.options;
-    const { generation } = object.metadata;
-    const entry = registry.get(cluster.key);
-    const isKnown = entry?.kind === 'Usable' && entry.cluster === cluster && cluster.generation === generation;
-    cluster.generation = generation;
-    registry.set(cluster.key, { kind: 'Usable', cluster });
-    if (!isKnown || pauseChanged) this.wake(cluster.key, () => true, 'routine');
+  /** A cluster that was deleted and created again gets a new table, which also ends its alarms. */
+  private tableOf(cluster: SafekeeperCluster): TimelineTable {
+    const { registry, objects, clock } = this.options;
+    const known = registry.timelinesOf(keyOf(cluster));
+    if (known !== undefined && known.uid === cluster.metadata.uid) return known;
+    // Of several objects for one timeline the last one counts.
+    return new TimelineTable(cluster, byPrecedence(objects.byIndex('cluster', keyOf(cluster))).toReversed(), clock);
   }
 
-  /** Enqueues the cluster's timelines that match. */
-  private wake(key: ObjectKey, fits: (timeline: SafekeeperTimeline) => boolean, priority: Priority): void {
-    for (const timeline of this.options.timelines.byIndex('cluster', key)) {
-      if (fits(timeline)) this.options.enqueueTimeline(keyOf(timeline), priority);
+  /** Makes a new cluster visible to its timelines. */
+  private adopt(cluster: ClusterRuntime): void {
+    const { registry, objects, enqueueTimeline } = this.options;
+    if (this.circumstances.has(cluster)) return;
+    registry.set(cluster.key, { kind: 'Usable', cluster });
+    void cluster.schedule.run(cluster.connection.closed);
+    // Objects that were created during the first scan, or are being deleted.
+    for (const key of objects.byIndex('cluster', cluster.key).map(timelineKeyOf)) {
+      if (cluster.timelines.get(splitTimelineKey(key).name) === undefined) enqueueTimeline(key, 'routine');
     }
+  }
+
+  /** Enqueues the cluster's objects. */
+  private wake(key: ObjectKey, priority: Priority): void {
+    for (const object of this.options.objects.byIndex('cluster', key))
+      this.options.enqueueTimeline(timelineKeyOf(object), priority);
   }
 }

@@ -1,11 +1,9 @@
-import { CONDITION_TYPES } from '../../api/condition.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
-import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { CONDITION_TYPES } from '../../api/condition.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import {
-  type Condition,
   conditionsOfVerdict,
-  type ConditionType,
   type OutcomeEvent,
   pauseEventOf,
   type ResourceProblem,
@@ -13,40 +11,40 @@ import {
   stateOf,
   type Verdict,
 } from '../../domain/conditions.ts';
-import type { Reason } from '../../domain/reasons.ts';
+import {
+  AVAILABILITY_UNKNOWN,
+  AVAILABLE,
+  QUORUM_PRESENT,
+  QUORUM_UNKNOWN,
+  UNAVAILABLE,
+} from '../../domain/quorum-conditions.ts';
+import type { Condition, ConditionType, Reason } from '../../domain/reasons.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
 import { semanticEqual } from '../../kube/reporting/semantic-equal.ts';
-import { baselineNames, describeBaselines } from './baseline-entries.ts';
-import type { ClusterRuntime } from './cluster-runtime.ts';
+import { POSITIONS_AGE_MS_MAX } from '../table/stored-facts.ts';
 import { cut } from '../text.ts';
-import { judgeMaintenance } from './maintenance.ts';
-import { countUnreported, describeMissing } from './missing.ts';
-import { NOTICE_REASONS, noticeOfRefusal, noticeOfSilence } from './notices.ts';
-import { countReplacements, isGoneForGood } from './replacements.ts';
-import { countTimelines } from './timeline-counts.ts';
-import { ID_ZERO, internalError, judgeCluster, needsYou } from './verdict.ts';
+import { timelineKey } from '../timeline-keys.ts';
+import { type Census, takeCensus } from './census.ts';
+import type { ClusterRuntime } from './cluster-runtime.ts';
+import { NOTICE_REASONS, noticesOf } from './notices.ts';
+import { countReplacements } from './replacements.ts';
+import { describeUnavailable, ID_ZERO, internalError, judgeCluster, needsYou } from './verdict.ts';
 
 /** The status of a scanned cluster. */
 export function buildClusterStatus(
   object: SafekeeperCluster,
   cluster: ClusterRuntime,
-  all: readonly SafekeeperTimeline[],
   wallTimeMs: number,
 ): SafekeeperClusterStatus {
-  // A wrong id is reported by the timeline's object.
-  const timelines = all.filter(
-    ({ status }) => findCondition(status?.conditions, 'Ready')?.reason !== 'TimelineNotFound',
-  );
-  const missingCount = countUnreported(cluster, timelines);
-  const counts = countTimelines(cluster, timelines, missingCount);
+  const { key, timelines, migrations } = cluster;
+  const census = takeCensus(timelines, ({ name }) => migrations?.isRunning(timelineKey(key, name.key)) === true);
+  const { unstoredCount, ...stored } = timelines.ledger.write(timelines.values(), [...cluster.safekeepers.keys()]);
   const views = [...cluster.inventory.views.values()];
-  const expected = views.filter((view) => !isGoneForGood(cluster.spec, view));
-  const verdict = judgeCluster(cluster, expected, timelines, counts);
-  const lostOn = countLost(timelines);
-  const claims = conditions(object, verdict, cluster.paused, quorumLost(timelines) + missingCount, wallTimeMs);
+  const verdict = judgeCluster(cluster, census);
+  const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);
   const { generation } = object.metadata;
   const podUids = new Map(cluster.discovery?.safekeepers.map(({ id, podUid }) => [id, podUid]));
-  const found = [...noticeOfRefusal(cluster), ...noticeOfSilence(cluster)];
+  const found = noticesOf(cluster, census, unstoredCount);
   const notices = claimConditions(object.status?.conditions ?? [], found, generation, wallTimeMs);
   return {
     observedGeneration: object.metadata.generation,
@@ -57,15 +55,15 @@ export function buildClusterStatus(
       url: view.url,
       podUid: podUids.get(view.id),
       reachable: view.state.kind === 'Reachable',
-      timelines: cluster.listedCounts.get(view.id),
-      lost: lostOn.get(Number(view.id)) ?? 0,
+      timelines: timelines.listedCounts.get(view.id),
+      lost: census.lostOn.get(view.id) ?? 0,
       lastSeen: view.lastSeenMs === undefined ? undefined : formatTimestamp(view.lastSeenMs),
     })),
-    timelines: counts,
-    missing: describeMissing(cluster, timelines),
-    baselines: describeBaselines(cluster, timelines),
-    maintenance: verdict.ready.status === 'Unknown' ? undefined : judgeMaintenance(timelines, cluster, missingCount),
-    replacements: countReplacements(cluster, timelines),
+    timelines: census.counts,
+    missing: census.missing,
+    ...stored,
+    maintenance: cluster.fault === undefined ? census.maintenance : undefined,
+    replacements: countReplacements(cluster.spec, timelines),
     conditions: [...claims, ...notices],
   };
 }
@@ -88,6 +86,7 @@ export function buildProblemStatus(
     safekeepers: object.status?.observedGeneration === generation ? object.status?.safekeepers : undefined,
     missing: object.status?.missing,
     baselines: object.status?.baselines,
+    records: object.status?.records,
     conditions: claims,
   };
 }
@@ -97,11 +96,14 @@ export function isClusterNews(before: SafekeeperClusterStatus, after: Safekeeper
   const essence = (status: SafekeeperClusterStatus) => {
     const { observedGeneration, state, timelines, safekeepers, missing, maintenance, replacements } = status;
     return JSON.stringify([
-      baselineNames(status),
+      // Without the positions, which always change.
+      [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
       // The API server returns fields in another order.
-      Object.entries(timelines ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1)),
+      Object.entries(timelines ?? {})
+        .filter(([, count]) => count !== undefined)
+        .toSorted(([a], [b]) => (a < b ? -1 : 1)),
       replacements?.map(({ safekeeper, by, ...counts }) => [
         safekeeper,
         by,
@@ -126,7 +128,15 @@ export function isClusterNews(before: SafekeeperClusterStatus, after: Safekeeper
       ),
     ]);
   };
-  return essence(before) !== essence(after) || !semanticEqual(before.lease, after.lease);
+  const seenAtMs = ({ safekeepers = [] }: SafekeeperClusterStatus) =>
+    Math.max(0, ...safekeepers.map(({ lastSeen = '' }) => Date.parse(lastSeen) || 0));
+  const arePositionsOld = Math.abs(seenAtMs(after) - seenAtMs(before)) >= POSITIONS_AGE_MS_MAX;
+  return (
+    essence(before) !== essence(after) ||
+    !semanticEqual(before.lease, after.lease) ||
+    !semanticEqual(before.records?.groups, after.records?.groups) ||
+    (arePositionsOld && !semanticEqual(before.records, after.records))
+  );
 }
 
 /** Events for a new status: another reason of Ready, or the begin or end of a pause. */
@@ -156,46 +166,26 @@ function conditions(
   object: SafekeeperCluster,
   verdict: Verdict,
   paused: string | undefined,
-  quorumLostCount: number | undefined,
+  census: Census | undefined,
   wallTimeMs: number,
 ): NonNullable<SafekeeperClusterStatus['conditions']> {
-  const claims = conditionsOfVerdict(
-    { ...verdict, message: cut(verdict.message) },
-    paused,
-    quorumIntact(quorumLostCount),
-  );
+  const claims = [
+    ...conditionsOfVerdict({ ...verdict, message: cut(verdict.message) }, paused),
+    ...majorityConditions(census),
+  ];
   return claimConditions(object.status?.conditions ?? [], claims, object.metadata.generation, wallTimeMs);
 }
 
-function quorumIntact(quorumLostCount: number | undefined): Condition {
-  if (quorumLostCount === undefined) {
-    return {
-      type: 'QuorumIntact',
-      status: 'Unknown',
-      reason: 'Observing',
-      message: 'The cluster is not being observed.',
-    };
-  }
-  return quorumLostCount === 0
-    ? { type: 'QuorumIntact', status: 'True', reason: 'QuorumPresent', message: '' }
-    : {
-        type: 'QuorumIntact',
-        status: 'False',
-        reason: 'QuorumLost',
-        message: `Timelines that have lost their quorum: ${quorumLostCount}.`,
-      };
-}
-
-function quorumLost(timelines: readonly SafekeeperTimeline[]): number {
-  return timelines.filter(({ status }) => findCondition(status?.conditions, 'QuorumIntact')?.status === 'False').length;
-}
-
-function countLost(timelines: readonly SafekeeperTimeline[]): Map<number, number> {
-  const lost = new Map<number, number>();
-  for (const { status } of timelines) {
-    for (const { safekeeperId, state } of status?.replicas ?? []) {
-      if (state === 'Lost') lost.set(safekeeperId, (lost.get(safekeeperId) ?? 0) + 1);
-    }
-  }
-  return lost;
+/** QuorumIntact and Available. */
+function majorityConditions(census: Census | undefined): Condition[] {
+  if (census === undefined)
+    return [{ ...QUORUM_UNKNOWN, message: 'The cluster is not being observed.' }, AVAILABILITY_UNKNOWN];
+  const {
+    quorumLostCount,
+    counts: { unavailable },
+  } = census;
+  const message = `Timelines that have lost their quorum: ${quorumLostCount}.`;
+  const lost: Condition = { type: 'QuorumIntact', status: 'False', reason: 'QuorumLost', message };
+  if (unavailable === undefined) return [quorumLostCount > 0 ? lost : QUORUM_PRESENT, AVAILABLE];
+  return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, { ...UNAVAILABLE, message: describeUnavailable(unavailable) }];
 }

@@ -1,17 +1,15 @@
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
-import { findCondition } from '../../kube/reporting/conditions.ts';
-import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import type { ObjectKey } from '../../kube/object.ts';
+import type { ReconcileResult } from '../../kube/queue/controller.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Store } from '../../kube/watching/store.ts';
-import type { TimelineObjects } from '../timeline-objects.ts';
-import type { ClusterRegistry } from './cluster-runtime.ts';
+import type { ClusterRegistry } from './registry.ts';
 import type { ClusterReporter } from './report.ts';
 import { buildClusterStatus } from './status.ts';
 
 export interface ClusterSummaryOptions {
   readonly clusters: Pick<Store<SafekeeperCluster>, 'get'>;
-  readonly timelines: Pick<TimelineObjects, 'byIndex'>;
   readonly registry: ClusterRegistry;
   readonly reporter: Pick<ClusterReporter, 'report'>;
   readonly clock: Clock;
@@ -45,12 +43,12 @@ export class ClusterSummary {
   }
 
   /** For a cluster with a timeline that has lost redundancy. It still has to be enqueued. */
-  readonly hurry = (cluster: ObjectKey): void => {
+  readonly prioritize = (cluster: ObjectKey): void => {
     this.urgent.add(cluster);
   };
 
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
-    const { clusters, registry, timelines, reporter, clock } = this.options;
+    const { clusters, registry, reporter, clock } = this.options;
     const [object, entry] = [clusters.get(key), registry.get(key)];
     // Only a complete reconcile can show that an unexpected error is over.
     const isBroken = findCondition(object?.status?.conditions, 'Ready')?.reason === 'InternalError';
@@ -64,9 +62,11 @@ export class ClusterSummary {
     const isUrgent = this.urgent.has(key);
     const waitMs = (isUrgent ? Math.min(turns.urgentMs, turns.routineMs) : turns.routineMs) - startedMs;
     if (waitMs > 0) return { kind: 'RequeueAfter', delayMs: waitMs };
-    this.urgent.delete(key);
     const { cluster } = entry;
-    const status = buildClusterStatus(object, cluster, timelines.byIndex('cluster', key), clock.wallTimeMs());
+    if (!isUrgent && cluster.schedule.isSettling) return { kind: 'RequeueAfter', delayMs: INTERVAL_MIN_MS };
+    this.urgent.delete(key);
+    cluster.updateBrake();
+    const status = buildClusterStatus(object, cluster, clock.wallTimeMs());
     const tookMs = clock.monotonicMs() - startedMs;
     const urgentPauseMs = Math.max(INTERVAL_MIN_MS, tookMs / URGENT_SHARE_MAX);
     const routinePauseMs = Math.max(urgentPauseMs, Math.min(ROUTINE_INTERVAL_MS, tookMs / ROUTINE_SHARE_MAX));

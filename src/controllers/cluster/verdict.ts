@@ -1,20 +1,18 @@
-import type { SafekeeperTimeline } from '../../api/resources.ts';
-import type { Condition, ConditionType, Verdict } from '../../domain/conditions.ts';
+import type { Verdict } from '../../domain/conditions.ts';
 import type { Reason } from '../../domain/reasons.ts';
 import { areTooManyAway } from '../../domain/storm-brake.ts';
-import { findCondition } from '../../kube/reporting/conditions.ts';
+import type { Assessment } from '../table/assessment.ts';
+import type { Census, TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from './cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from './connection/remedies.ts';
 import type { SafekeeperView } from './inventory/inventory.ts';
-import type { TimelineCounts } from './timeline-counts.ts';
 
-/** What the status of a scanned cluster says first. `views` are the safekeepers that should answer. */
-export function judgeCluster(
-  cluster: ClusterRuntime,
-  views: readonly SafekeeperView[],
-  timelines: readonly SafekeeperTimeline[],
-  counts: TimelineCounts,
-): Verdict {
+/** What the status of a scanned cluster says first. */
+export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Census): Verdict {
+  const {
+    expected: views,
+    timelines: { unnamedCount },
+  } = cluster;
   if (cluster.fault !== undefined) return internalError(cluster.fault);
   const conflict = views.find(({ state }) => state.kind === 'IdConflict');
   if (conflict?.state.kind === 'IdConflict') {
@@ -42,24 +40,25 @@ export function judgeCluster(
     maxUnavailable: cluster.spec.recovery.maxUnavailablePercent / 100,
   });
   if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake);
-  if (cluster.emptied.count > 0) return needsYou('AllReplicasLost', describeEmptied(cluster.emptied.count));
+  if (unnamedCount > 0) return needsYou('AllReplicasLost', describeEmptied(unnamedCount));
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
   const silent = describeSilent(cluster, views);
   if (silent !== undefined) {
+    const lead = counts.unavailable === undefined ? '' : `${describeUnavailable(counts.unavailable)} `;
     return {
       ready: { status: 'False', reason: 'ReplicaUnreachable' },
       reconciling: counts.recovering > 0 ? 'Pulling' : 'WaitingForWitnesses',
       stalled: undefined,
-      message: `At risk: ${silent}${areAway ? ': no recovery is started until they are back' : ''}; ${figures}.`,
+      message: `${lead}At risk: ${silent}${areAway ? ': no recovery is started until they are back' : ''}; ${figures}.`,
     };
   }
-  if (counts.degraded > 0) return judgeDegraded(timelines, counts, figures);
+  if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
   if (counts.redundant < counts.total) {
     return {
       ready: { status: 'Unknown', reason: 'Observing' },
       reconciling: 'Observing',
       stalled: undefined,
-      message: `Reading ${counts.total - counts.redundant} timelines for the first time.`,
+      message: `Reading ${counts.total - counts.redundant} of ${counts.total} timelines, which are new or whose safekeepers have started.`,
     };
   }
   return {
@@ -81,6 +80,10 @@ function notesOn(views: readonly SafekeeperView[]): string {
 
 export const ID_ZERO =
   'Safekeeper 0: computes that use membership generations do not count a safekeeper with id 0; give new safekeepers ids from 1.';
+
+export function describeUnavailable(count: number): string {
+  return `No majority is reachable for ${count} ${count === 1 ? 'timeline' : 'timelines'}, so commits have probably stopped.`;
+}
 
 function describeEmptied(count: number): string {
   return (
@@ -110,15 +113,12 @@ function describeSilent({ discovery }: ClusterRuntime, views: readonly Safekeepe
  * For a cluster in which all safekeepers answer but timelines are not redundant. A loss determines the reason,
  * otherwise the first timeline.
  */
-function judgeDegraded(timelines: readonly SafekeeperTimeline[], counts: TimelineCounts, figures: string): Verdict {
-  const reasons = (type: ConditionType, status: Condition['status']) =>
-    timelines
-      .map((timeline) => findCondition(timeline.status?.conditions, type))
-      .filter((condition) => condition?.status === status)
-      .map((condition) => condition?.reason as Reason);
-  const notReady = reasons('Ready', 'False');
-  const ready: Reason = notReady.includes('ReplicaLost') ? 'ReplicaLost' : (notReady.sort()[0] ?? 'ReplicaLost');
-  const [stalled] = reasons('Stalled', 'True').sort();
+function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): Verdict {
+  const reasons = (type: 'ready' | 'stalled' | 'reconciling') =>
+    troubles.flatMap((trouble) => trouble[type] ?? []).sort();
+  const notReady = reasons('ready');
+  const ready: Reason = notReady.includes('ReplicaLost') ? 'ReplicaLost' : (notReady[0] ?? 'ReplicaLost');
+  const [stalled] = reasons('stalled');
   // Whether all remaining timelines need a person.
   const isStuck = counts.blocked >= counts.degraded;
   const detail = [
@@ -128,7 +128,7 @@ function judgeDegraded(timelines: readonly SafekeeperTimeline[], counts: Timelin
   ].join('; ');
   return {
     ready: { status: 'False', reason: ready },
-    reconciling: isStuck ? undefined : counts.recovering > 0 ? 'Pulling' : waitReason(reasons('Reconciling', 'True')),
+    reconciling: isStuck ? undefined : counts.recovering > 0 ? 'Pulling' : waitReason(reasons('reconciling')),
     stalled: isStuck ? stalled : undefined,
     message: `${counts.blocked > 0 ? 'Needs you' : 'At risk'}: ${detail}.`,
   };

@@ -1,76 +1,78 @@
 import { isMadeByInventory } from '../../api/names.ts';
-import { formatTenantTimelineId } from '../../domain/ids.ts';
 import type { Outcome } from '../../domain/conditions.ts';
 import type { Plan } from '../../domain/plan.ts';
-import { isWitness, type Replica } from '../../domain/replica-state.ts';
-import { findCondition } from '../../kube/reporting/conditions.ts';
-import type { Subject } from './plan.ts';
+import type { Replica } from '../../domain/replica-state.ts';
+import { isOurs } from './objects.ts';
+import type { Subject } from './steps.ts';
+
+// Timelines that safekeepers lack although nothing was lost: new ones, deleted ones and wrong ids.
 
 type Blocked = Extract<Plan, { kind: 'Blocked' }>;
 
-/** The object is removed after three scans, and later when many timelines are deleted together. */
-const REMOVAL_SCANS = 6;
-const REMOVAL_MS_MIN = 5 * 60_000;
-
 /**
- * Replaces a lost quorum for a timeline that no safekeeper was ever seen to have: the id may be wrong, or the timeline
- * is just being created. Undefined for a real loss.
+ * Replaces a lost quorum for a timeline that was never seen on the safekeepers that lack it: the id may be wrong, or the
+ * timeline is just being created. Undefined for a real loss.
  */
-export function neverWhole(subject: Subject, { reason }: Blocked, replicas: readonly Replica[]): Outcome | undefined {
-  const { resource, tracking, clock } = subject;
-  const { object, status, settings } = resource;
-  if ((reason !== 'QuorumLost' && reason !== 'AllReplicasLost') || wasSeen(subject)) return undefined;
-  if (reason === 'AllReplicasLost') {
-    const { tenantId, timelineId } = object.spec;
-    const message = `No safekeeper has timeline ${timelineId} of tenant ${tenantId}, and none was ever seen to have it: check both ids; if one is mistyped, delete this object and create it again.`;
-    return { kind: 'Problem', reason: 'TimelineNotFound', message };
+export function neverWhole(subject: Subject, { reason }: Blocked): Outcome | undefined {
+  const { record, timeline, object, settings, clock } = subject;
+  const {
+    standing: { holders, hollow, damaged },
+    losses,
+    isInherited,
+  } = record;
+  const wasThere =
+    isInherited || [...losses.keys()].some((id) => holders.includes(id)) || hollow.length + damaged.length > 0;
+  if ((reason !== 'QuorumLost' && reason !== 'AllReplicasLost') || wasThere) return undefined;
+  if (reason === 'AllReplicasLost' && !isNamed(subject)) {
+    // The inventory creates objects only for timelines that a safekeeper has listed.
+    if (holders.length > 0 || isMadeByInventory(object?.metadata.labels)) return undefined;
+    const message = `No safekeeper has timeline ${timeline.timelineId} of tenant ${timeline.tenantId}, and none was ever seen to have it: check both ids; if one is mistyped, create the object again.`;
+    return { kind: 'Problem', reason: 'TimelineNotFound', message, remedy: 'DeleteObject' };
   }
-  const ready = findCondition(status.conditions, 'Ready');
-  const lostSinceMs = replicas.flatMap(({ id, state }) =>
-    state === 'Lost' ? [tracking.memory.since.get(id)?.sinceMs ?? clock.monotonicMs()] : [],
-  );
-  const isNew = clock.monotonicMs() - Math.max(...lostSinceMs) < settings.gracePeriodMs;
-  // An existing alarm stays.
-  return isNew && ready?.status !== 'False' ? { kind: 'Observing' } : undefined;
+  const sinceMs = Math.min(...[...losses.values()].map((loss) => loss.sinceMs));
+  return clock.monotonicMs() - sinceMs < settings.gracePeriodMs ? { kind: 'Observing' } : undefined;
 }
 
 /**
- * Replaces the alarm while a timeline that was deleted on purpose disappears: branches come and go all the time. Undefined
- * if that takes too long, or when a person has to delete the object.
+ * Replaces the warning while a timeline that was deleted on purpose disappears: branches come and go all the time. Undefined
+ * when a replica is left over, or a person has to delete the object.
  */
 export function beingDeleted(subject: Subject, { reason }: Blocked, replicas: readonly Replica[]): Outcome | undefined {
-  const { resource, cluster, tracking, clock } = subject;
-  const { object, status, settings } = resource;
-  const { inventory } = cluster.spec;
-  const sinceMs = replicas.flatMap(({ id, state }) =>
-    state === 'Deleted' ? [tracking.memory.since.get(id)?.sinceMs ?? clock.monotonicMs()] : [],
-  );
-  const isRemoved = isMadeByInventory(object.metadata.labels) && inventory.prune && cluster.paused === undefined;
-  if (reason !== 'TimelineDeleted' || sinceMs.length === 0 || !isRemoved) return undefined;
-  const ready = findCondition(status.conditions, 'Ready');
+  const { cluster, record, object, status, tracking, settings, clock } = subject;
+  const { deletedOn } = record.standing;
+  const isRemoved = object === undefined || (isOurs(object, cluster) && cluster.spec.inventory.prune);
+  if (reason !== 'TimelineDeleted' || deletedOn.length === 0 || !isRemoved) return undefined;
+  if (replicas.every((replica) => replica.status === undefined)) return { kind: 'Deleting' };
+  const ready = (record.verdict ?? status).conditions?.find(({ type }) => type === 'Ready');
   if (ready?.status === 'False' && ready.reason === reason) return undefined;
   // One safekeeper may have deleted by mistake what the others still have.
-  const patienceMs = replicas.some(isWitness)
-    ? settings.gracePeriodMs
-    : Math.max(REMOVAL_MS_MIN, REMOVAL_SCANS * inventory.intervalMs);
-  return clock.monotonicMs() - Math.min(...sinceMs) < patienceMs ? { kind: 'Deleting' } : undefined;
+  const sinceMs = Math.min(...deletedOn.map((id) => tracking.memory.since.get(id)?.sinceMs ?? 0));
+  return clock.monotonicMs() - sinceMs < settings.gracePeriodMs ? { kind: 'Deleting' } : undefined;
 }
 
-/** Whether a second safekeeper or another source has ever reported the timeline. */
-function wasSeen({ resource, timeline }: Subject): boolean {
-  const { object, status, cluster } = resource;
-  const key = formatTenantTimelineId(timeline);
-  const replicas = status.replicas ?? [];
-  const hadReplica = replicas.some(({ state, commitLsn }) => state === 'Lost' && commitLsn !== undefined);
-  const isNamed = [...cluster.safekeepers.keys()].some((id) => cluster.ownership?.named(id)?.has(key) === true);
-  const isListed = cluster.inventory.known.has(key);
-  // The inventory creates objects only for timelines that a safekeeper has listed.
-  const wasListed = isMadeByInventory(object.metadata.labels) && !isListed;
-  return (
-    hadReplica ||
-    isNamed ||
-    wasListed ||
-    (status.history ?? []).length > 0 ||
-    (status.membersWhenWhole ?? []).length > 0
-  );
+/**
+ * Whether nothing is left to remember: no safekeeper has the timeline, and it was deleted, or has no object and never was on
+ * one of today's safekeepers. A timeline that is missing for other reasons is an alarm.
+ */
+export function isGone(subject: Subject, replicas: readonly Replica[]): boolean {
+  const { cluster, record, object } = subject;
+  if (replicas.some(({ status }) => status !== undefined) || isNamed(subject)) return false;
+  const { deletedOn, holders } = record.standing;
+  const isListedNowhere =
+    cluster.memberIds !== undefined &&
+    cluster.expected.length > 0 &&
+    cluster.expected.every(({ timelines }) => timelines?.has(record.name.key) === false);
+  const mayHaveIt = ({ id, state }: Replica) =>
+    state !== 'Lost' && state !== 'Deleted' && cluster.expected.some((view) => view.id === id);
+  if (!isListedNowhere || replicas.some(mayHaveIt)) return false;
+  const isOfOthers =
+    holders.length === 0
+      ? !record.isInherited && record.standing.replaced.length === 0
+      : holders.every((id) => !cluster.safekeepers.has(id));
+  return deletedOn.length > 0 || (object === undefined && isOfOthers);
+}
+
+/** Whether the storage controller lists the timeline for a safekeeper. */
+function isNamed({ cluster: { safekeepers, ownership }, record }: Subject): boolean {
+  return [...safekeepers.keys()].some((id) => ownership?.named(id)?.has(record.name.key) === true);
 }

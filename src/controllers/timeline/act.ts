@@ -1,22 +1,23 @@
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
+import { withTombstones } from '../../domain/deletion.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Evidence, Observation, Reading, RecordedReplica } from '../../domain/observation.ts';
-import { confirmIntent, type Recheck } from '../../domain/recovery-confirm.ts';
-import type { MemberSources } from '../../domain/recovery-members.ts';
+import type { MemberSources } from '../../domain/members.ts';
+import type { Observation, Reading, RecordedReplica } from '../../domain/observation.ts';
+import type { Recheck } from '../../domain/recovery-confirm.ts';
 import type { RecoveryMemory } from '../../domain/recovery-memory.ts';
 import { statusOf } from '../../domain/replica-state.ts';
-import { letSettle, raiseFence } from '../../recovery/raise-fence.ts';
+import type { RecoveryEngine } from '../../recovery/engine.ts';
 import { PULL_TIMEOUT_MS, type Slot, type Turn, TURN_TIMEOUT_MS } from '../cluster/admission/admission.ts';
 import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
-import { type Confirmed, conclude, type Copied, discarded, type RecoveryResult } from './conclude.ts';
-import { type Observer, readInOrder, sourceOf } from './observe.ts';
+import { conclude, type Confirmed, type Copied, discarded, type RecoveryResult } from './conclude.ts';
 import { pull, type PullOrder } from './pull.ts';
+import { type Observer, readLast } from './replica-reads.ts';
 
 /** Input of one recovery, fixed when it starts. */
 export interface RecoveryOrder extends Observer, PullOrder {
-  readonly tracking: Observer['tracking'] & { readonly memory: RecoveryMemory };
-  readonly evidence: Pick<Evidence, 'disks'>;
+  readonly engine: RecoveryEngine;
+  readonly tracking: { readonly memory: RecoveryMemory };
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
   readonly sources: MemberSources;
   /** Why the current objects on the API server no longer allow this recovery; undefined when they do. */
@@ -32,11 +33,11 @@ export type RecoveryPhase = 'Pulling' | 'Verifying';
 
 /** Receives the progress of a recovery. */
 export interface RecoveryProgress {
-  onPhase(phase: RecoveryPhase): void;
+  phase: RecoveryPhase;
   /** The donor chosen by the last look, which may differ from the planned one. */
-  onDonor(donor: SafekeeperId): void;
+  chosenDonor: SafekeeperId | undefined;
   /** Bytes that have arrived at the recipient, if it reports them. */
-  onBytes(bytes: number): void;
+  bytesDone: number | undefined;
 }
 
 /** Age up to which the API server's permission counts when the last look begins. */
@@ -70,7 +71,7 @@ export async function recover(
       const copied = await copy({ ...order, objection }, progress, signal);
       if (copied.kind !== 'Copied') return copied;
       if (copies < COPIES_MAX && (await hasLostItsTerm(order, copied, signal))) continue;
-      return await conclude(order, copied, () => progress.onPhase('Verifying'), signal);
+      return await conclude(order, copied, () => (progress.phase = 'Verifying'), signal);
     }
   } catch (error) {
     signal.throwIfAborted();
@@ -83,19 +84,14 @@ async function copy(
   progress: RecoveryProgress,
   signal: AbortSignal,
 ): Promise<Copied | NotCopied> {
-  const { intent, cluster, tracking, timeline } = order;
+  const { intent, engine, tracking } = order;
   const lostSinceMs = tracking.memory.since.get(intent.recipient)?.sinceMs;
   const why = await order.objection(signal);
   if (why !== undefined) return discarded(why);
-  const target = {
-    timeline,
-    source: sourceOf(order),
-    clientOf: (id: SafekeeperId) => cluster.safekeepers.get(id)?.client,
-  };
-  const raised = await raiseFence(intent, target, signal);
+  const raised = await engine.fence(intent, signal);
   if (raised.kind === 'Election') return ELECTION;
   if (raised.interrupts) order.onElection();
-  await letSettle(intent, raised, target, signal);
+
   using turn = await inTime(TURN_TIMEOUT_MS, order.takeTurn, signal);
   if (turn === undefined) return OVERTAKEN;
   return await confirmAndPull(order, { turn, lostSinceMs, raisedAtMs: raised.atMs }, progress, signal);
@@ -112,7 +108,7 @@ async function hasLostItsTerm(
 ): Promise<boolean> {
   if (pulled.kind !== 'DonorStreamBroke') return false;
   const { id, status } = confirmed.donor;
-  const now = statusOf(await readInOrder(order, id, [], signal), id);
+  const now = statusOf(await readLast(order, id, [], signal), id);
   return now !== undefined && now.term !== status.term;
 }
 
@@ -175,7 +171,7 @@ async function confirmAndPull(
   const { id } = confirmed.donor;
   const donor = cluster.safekeepers.get(id);
   if (donor === undefined) return discarded(`safekeeper ${id} left the cluster`);
-  progress.onDonor(id);
+  progress.chosenDonor = id;
   using pulling = await inTime(PULL_TIMEOUT_MS, (signal) => ready.turn.startPull(id, signal), signal);
   if (pulling === undefined) return OVERTAKEN;
   if (clock.monotonicMs() - look.atMs > RECIPIENT_AGE_MAX_MS) {
@@ -185,7 +181,7 @@ async function confirmAndPull(
   }
   // A process that was frozen after the reads does not know what another operator has restored meanwhile.
   if (!order.isLeading()) return NOT_LEADING;
-  const pulled = await pull(order, recipient, donor, (bytes) => progress.onBytes(bytes), signal);
+  const pulled = await pull(order, recipient, donor, (bytes) => (progress.bytesDone = bytes), signal);
   if (pulled.kind === 'Pulled') pulling.succeed();
   return { kind: 'Copied', reads: look.reads, confirmed, pulled };
 }
@@ -202,7 +198,7 @@ async function lookAt(
   before: Pick<Look, 'reads'>,
   signal: AbortSignal,
 ): Promise<Look> {
-  const reads = await readInOrder(order, recipient.id, others, signal);
+  const reads = await readLast(order, recipient.id, others, signal);
   const process = await recipient.process.getNew(signal);
   return { reads: new Map([...before.reads, ...reads]), process, atMs: order.clock.monotonicMs() };
 }
@@ -236,6 +232,11 @@ function confirm(order: RecoveryOrder, { lostSinceMs, raisedAtMs }: Ready, look:
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
     return discarded(`safekeeper ${intent.recipient} has answered otherwise in between`);
   }
-  const confirmation = confirmIntent(intent, { ...order, ...look, raisedAtMs });
+  const confirmation = order.engine.confirm(intent, {
+    ...order,
+    ...look,
+    reads: withTombstones(look.reads, order.record.standing),
+    raisedAtMs,
+  });
   return confirmation.kind === 'Discarded' ? discarded(confirmation.message) : confirmation;
 }

@@ -9,7 +9,7 @@ import { statusOf } from '../../domain/replica-state.ts';
 import type { WalPlacement } from '../../safekeeper/http-api/debug-dump.ts';
 import type { PullResult } from '../../safekeeper/http-api/pull-result.ts';
 import { explainLength } from '../../safekeeper/wal/wal-segment.ts';
-import { type Observer, readInOrder } from './observe.ts';
+import { type Observer, readLast } from './replica-reads.ts';
 
 /** Result of a recovery. */
 export type RecoveryResult =
@@ -150,7 +150,7 @@ async function verify(
   }
   const isAsPlanned = verifyReplica(confirmed, replica, undefined) === undefined;
   const { id: donor } = confirmed.donor;
-  const donorNow = isAsPlanned ? undefined : statusOf(await readInOrder(order, donor, [], signal), donor);
+  const donorNow = isAsPlanned ? undefined : statusOf(await readLast(order, donor, [], signal), donor);
   const problem = verifyReplica(confirmed, replica, donorNow);
   if (problem !== undefined) {
     const { lastLogTerm, flushLsn, membership } = replica;
@@ -175,7 +175,7 @@ async function readWhenItAnswers(
 ): Promise<{ readonly reads: Observation; readonly silence: string | undefined }> {
   const deadlineMs = order.clock.monotonicMs() + SILENCE_MS_MAX;
   for (;;) {
-    const reads = await readInOrder(order, recipient, [], signal);
+    const reads = await readLast(order, recipient, [], signal);
     const answer = reads.get(recipient)?.answer;
     if (answer === undefined || hasAnswered(answer)) return { reads, silence: undefined };
     if (order.clock.monotonicMs() >= deadlineMs) return { reads, silence: answer.problem };

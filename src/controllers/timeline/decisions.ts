@@ -6,6 +6,7 @@ import type { Decisions, Plan } from '../../domain/plan.ts';
 import type { Proposal } from '../../domain/recovery-intent.ts';
 import type { Replica } from '../../domain/replica-state.ts';
 import { cut } from '../text.ts';
+import type { Subject } from './steps.ts';
 
 type Handled = Pick<
   SafekeeperTimelineStatus,
@@ -16,7 +17,7 @@ type Handled = Pick<
  * Decisions of a person that are still open. Annotations remain on the object, because Git would restore them. So a
  * value that was carried out or refused once must not approve a later loss that looks the same.
  */
-export function pendingDecisions(object: SafekeeperTimeline, before: SafekeeperTimelineStatus): Decisions {
+export function pendingDecisions(object: SafekeeperTimeline | undefined, before: SafekeeperTimelineStatus): Decisions {
   const pending = (name: string, handled: string | undefined) => {
     const value = valueOf(object, name);
     return value === handled ? undefined : value;
@@ -72,7 +73,7 @@ function isRestored(before: SafekeeperTimelineStatus, replicas: readonly Replica
 }
 
 /** Why the existing annotation does not run `proposal`; empty without one. */
-export function explainRefusal(object: SafekeeperTimeline, proposal: Proposal): string {
+export function explainRefusal(object: SafekeeperTimeline | undefined, proposal: Proposal): string {
   const name = proposal.forced ? annotations.forceDonor : annotations.approve;
   const value = valueOf(object, name);
   if (value === undefined) return '';
@@ -81,7 +82,12 @@ export function explainRefusal(object: SafekeeperTimeline, proposal: Proposal): 
     : ` The annotation ${name}: "${value}" belongs to another proposal.`;
 }
 
-function valueOf({ metadata }: SafekeeperTimeline, name: string): string | undefined {
-  const value = metadata.annotations?.[name];
+/** Whether a person wants everything to be read and tried again now. */
+export function isReconcileRequested({ object, status }: Subject): boolean {
+  return status.lastHandledReconcileAt !== valueOf(object, annotations.reconcileAt);
+}
+
+function valueOf(object: SafekeeperTimeline | undefined, name: string): string | undefined {
+  const value = object?.metadata.annotations?.[name];
   return value === undefined ? undefined : cut(value, bounds.handledValueLengthMax);
 }

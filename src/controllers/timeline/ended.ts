@@ -1,11 +1,13 @@
+import { bounds } from '../../api/bounds.ts';
 import { assertNever } from '../../base/assert.ts';
 import { type Clock, formatTimestamp } from '../../base/clock.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import type { Observation } from '../../domain/observation.ts';
 import { retryDelayMs } from '../../domain/recovery-policy.ts';
+import { UNLOADABLE_RETRY_MS } from '../table/losses.ts';
 import type { RecoveryTask } from './recovery-task.ts';
 import { recoveryEntry, recoveryRecord } from './status.ts';
-import { lookAgain, NOT_LOADED_RETRY_MS, type Tracking } from './tracking.ts';
+import type { Subject } from './steps.ts';
 
 /** Age up to which the reads of a recovery serve the next reconcile; a new read may take as long. */
 const READS_AGE_MAX_MS = 2_000;
@@ -14,41 +16,56 @@ const READS_AGE_MAX_MS = 2_000;
 export function lastReads(
   ended: RecoveryTask | undefined,
   ids: readonly SafekeeperId[],
+  judgedAtMs: number,
   clock: Pick<Clock, 'monotonicMs'>,
 ): Observation | undefined {
   if (ended?.result?.kind !== 'Recovered') return undefined;
   const { reads } = ended.result;
-  const sinceMs = clock.monotonicMs() - READS_AGE_MAX_MS;
+  // Positions that are older than the recorded ones would seem to have gone back.
+  const sinceMs = Math.max(judgedAtMs, clock.monotonicMs() - READS_AGE_MAX_MS);
   return ids.every((id) => (reads.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) ? reads : undefined;
 }
 
 /**
  * Applies the result of a recovery that has ended: its consequences for the next attempt, and its entry in the history.
  */
-export function takeEnded(tracking: Tracking, clock: Clock): RecoveryTask | undefined {
+export function takeEnded({
+  tracking,
+  record,
+  clock,
+}: Pick<Subject, 'tracking' | 'record' | 'clock'>): RecoveryTask | undefined {
   const { task } = tracking;
   if (task?.result === undefined) return undefined;
   const { result, intent, attempt } = task;
   tracking.task = undefined;
-  const record = recoveryRecord(task, clock.wallTimeMs());
-  if (record !== undefined) tracking.ended = [record, ...tracking.ended];
+  const entry = recoveryRecord(task, clock.wallTimeMs());
+  if (entry !== undefined) tracking.ended = [entry, ...tracking.ended].slice(0, bounds.historyCountMax);
+  const { recipient } = intent;
   switch (result.kind) {
     case 'Recovered':
       tracking.failed = undefined;
       return task;
-    case 'NotLoaded':
-      tracking.notLoadedUntilMs = new Map([
-        ...tracking.notLoadedUntilMs,
-        [intent.recipient, clock.monotonicMs() + NOT_LOADED_RETRY_MS],
-      ]);
+    case 'NotLoaded': {
+      const loss = record.losses.get(recipient);
+      const unloadableUntilMs = clock.monotonicMs() + UNLOADABLE_RETRY_MS;
+      if (loss !== undefined)
+        record.learn({ losses: new Map(record.losses).set(recipient, { ...loss, unloadableUntilMs }) });
       return task;
+    }
     case 'Discarded':
     case 'Failed': {
       if (result.kind === 'Failed' && result.promised !== undefined) {
-        tracking.promised = new Map([...tracking.promised, [intent.recipient, result.promised]]);
+        // So a replica that came back with less is no witness before it has caught up.
+        const { baseline, replicas } = record.positions;
+        record.learn({ positions: { baseline, replicas: new Map(replicas).set(recipient, result.promised) } });
+      }
+      if (result.kind === 'Failed' && result.reason === 'TimelineDeleted') {
+        record.learn({
+          standing: { ...record.standing, deletedOn: sortedIds([...record.standing.deletedOn, recipient]) },
+        });
       }
       // The cause may be on the donor's disk.
-      tracking.disks = lookAgain(tracking.disks);
+      tracking.disks.expire();
       // A discarded plan waits, too: the cause may repeat itself, and each new fence raises terms.
       const delayMs = retryDelayMs(attempt);
       tracking.failed = {

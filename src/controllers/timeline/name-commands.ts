@@ -1,29 +1,29 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import { isKept } from '../timeline-objects.ts';
+import type { Outcome } from '../../domain/conditions.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { isWitness, type Replica } from '../../domain/replica-state.ts';
 
-/**
- * Adds the command to a message that asks for a change of the timeline's object. Plans do not know that object.
- * `replicas` suggest the ids for `spec.members`.
- */
-export function nameCommands(message: string, timeline: SafekeeperTimeline, replicas: readonly Replica[] = []): string {
-  if (isKept(timeline)) return message;
-  const { metadata } = timeline;
-  const object = `-n ${metadata.namespace} skt ${metadata.name}`;
+/** Adds the command for a remedy that changes the timeline's object, which plans do not know. */
+export function withCommand(
+  outcome: Outcome,
+  object: SafekeeperTimeline | undefined,
+  replicas: readonly Replica[] = [],
+): Outcome {
+  if (!('remedy' in outcome) || (outcome.remedy !== 'DeleteObject' && outcome.remedy !== 'NameMembers')) return outcome;
+  const add = (sentence: string) => ({ ...outcome, message: `${outcome.message} ${sentence}` });
+  if (object === undefined) return add('The timeline has no object: create a SafekeeperTimeline for it first.');
+  const name = `-n ${object.metadata.namespace} skt ${object.metadata.name}`;
+  if (outcome.remedy === 'DeleteObject')
+    return add(`No timeline is deleted when you delete this object (kubectl delete ${name}).`);
   const members = suggestedMembers(replicas);
-  return message
-    .replace('delete this object', (phrase) => `${phrase} (kubectl delete ${object})`)
-    .replace(/set spec\.members to the ids [^:;.]*/i, (phrase) => {
-      const patch = `{"spec":{"members":[${members.join()}]}}`;
-      const explained = members.includes(PLACEHOLDER) ? `, with ${PLACEHOLDER} for each missing one` : '';
-      return `${phrase} (kubectl patch ${object} --type=merge -p '${patch}'${explained})`;
-    });
+  const explained = members.includes(PLACEHOLDER) ? `, with ${PLACEHOLDER} for each missing one` : '';
+  return add(
+    `A patch sets them (kubectl patch ${name} --type=merge -p '{"spec":{"members":[${members.join()}]}}'${explained}).`,
+  );
 }
 
 /** Makes the patch invalid, so that nobody applies it unread. */
 const PLACEHOLDER = 'ID';
-const USUAL_MEMBER_COUNT = 3;
-
 /**
  * The safekeepers that have the timeline, and a placeholder for each that must have lost it: members are an odd number, and
  * usually three. Without the lost one the timeline would count as safe.

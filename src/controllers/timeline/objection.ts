@@ -1,13 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
-import { parseClusterSpec, parseTimelineSpec } from '../../api/parse.ts';
+import { parseClusterSpec, parseTimelineSpec, type SpecProblem } from '../../api/parse.ts';
 import { describePause, readPause } from '../../api/pause.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { Result } from '../../base/result.ts';
 import { SharedReading } from '../../base/shared-reading.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { ObjectKey } from '../../kube/object.ts';
-import type { TimelineResource } from './resource.ts';
+import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
+import type { Subject } from './steps.ts';
 
 /** Reads the current objects from the API server instead of the cache; undefined when an object is gone. */
 export interface CurrentObjects {
@@ -16,8 +18,8 @@ export interface CurrentObjects {
 }
 
 /** The objects that a recovery was decided on. */
-export type Basis = Pick<TimelineResource, 'object' | 'spec'> & {
-  readonly cluster: Pick<TimelineResource['cluster'], 'key' | 'uid' | 'spec'>;
+export type Basis = Pick<Subject, 'object' | 'spec'> & {
+  readonly cluster: Pick<ClusterRuntime, 'key' | 'uid' | 'spec'>;
 };
 
 const CLUSTERS_MAX = 256;
@@ -34,22 +36,28 @@ export async function objectionTo(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const [timelineNow, clusterNow] = await Promise.all([
-    read.timeline(object, signal),
+    object === undefined ? undefined : read.timeline(object, signal),
     read.cluster(cluster.key, signal),
   ]);
-  if (timelineNow === undefined || isGone(timelineNow, object.metadata.uid)) return 'the timeline was deleted';
   if (clusterNow === undefined || isGone(clusterNow, cluster.uid)) return 'the cluster was deleted';
-  const [timelineSpec, clusterSpec] = [parseTimelineSpec(timelineNow), parseClusterSpec(clusterNow)];
-  if (!timelineSpec.ok) return timelineSpec.error.message;
-  if (!clusterSpec.ok) return clusterSpec.error.message;
-  const nowMs = clock.wallTimeMs();
-  const paused =
-    describePause(readPause(timelineSpec.value.paused, timelineNow.metadata, nowMs), 'timeline') ??
-    describePause(readPause(clusterSpec.value.paused, clusterNow.metadata, nowMs), 'cluster');
-  if (paused !== undefined) return paused;
-  if (!isDeepStrictEqual(timelineSpec.value, spec)) return "the timeline's spec has changed";
-  if (!isDeepStrictEqual(clusterSpec.value, cluster.spec)) return "the cluster's spec has changed";
+  const changed = changeOf('cluster', clusterNow, parseClusterSpec(clusterNow), cluster.spec, clock);
+  if (changed !== undefined || object === undefined) return changed;
+  if (timelineNow === undefined || isGone(timelineNow, object.metadata.uid)) return 'the timeline was deleted';
+  const own = changeOf('timeline', timelineNow, parseTimelineSpec(timelineNow), spec, clock);
+  if (own !== undefined) return own;
   return isShown(timelineNow) ? undefined : 'another operator has taken this recovery over, or finished one';
+}
+
+function changeOf(
+  kind: 'cluster' | 'timeline',
+  { metadata }: SafekeeperCluster | SafekeeperTimeline,
+  now: Result<{ readonly paused: boolean }, SpecProblem>,
+  before: unknown,
+  clock: Pick<Clock, 'wallTimeMs'>,
+): string | undefined {
+  if (!now.ok) return now.error.message;
+  const paused = describePause(readPause(now.value.paused, metadata, clock.wallTimeMs()), kind);
+  return paused ?? (isDeepStrictEqual(now.value, before) ? undefined : `the ${kind}'s spec has changed`);
 }
 
 /** One read of a cluster serves all its timelines that are about to be restored. */

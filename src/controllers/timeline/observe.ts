@@ -1,95 +1,150 @@
-import { assertNever } from '../../base/assert.ts';
-import type { Clock } from '../../base/clock.ts';
-import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
-import type { Answer, Observation } from '../../domain/observation.ts';
-import * as recovery from '../../recovery/read-replicas.ts';
-import { toReplicaStatus } from '../../recovery/replica-status.ts';
+import { withTombstones } from '../../domain/deletion.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import { answersOf, hasAnswered, type Observation } from '../../domain/observation.ts';
+import { resolveMembers } from '../../domain/recovery-members.ts';
+import { answeredSince, EMPTY_MEMORY, isStillMissing, remember } from '../../domain/recovery-memory.ts';
 import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
+import { readProcess } from '../cluster/connection/safekeeper-handle.ts';
+import { isNamedNowhere } from '../cluster/inventory/ownership.ts';
+import { movesOf } from '../cluster/replacements.ts';
+import { type Loss, reportedLoss } from '../table/losses.ts';
+import type { Check } from '../table/schedule.ts';
+import { mustQueue } from './claim.ts';
+import { isReconcileRequested } from './decisions.ts';
+import { checkDisks } from './disk-checks.ts';
+import { lastReads } from './ended.ts';
+import { memberSources, plan } from './plan.ts';
+import type { RecoveryTask } from './recovery-task.ts';
+import { readAll } from './replica-reads.ts';
+import type { Observed, Subject } from './steps.ts';
 
-/** Input of every read of a timeline. */
-export interface Observer {
-  readonly cluster: ClusterRuntime;
-  readonly timeline: TenantTimelineId;
-  /**
-   * Safekeepers with a directory that they could not load, and the monotonic time in ms until which that is assumed.
-   */
-  readonly tracking: { notLoadedUntilMs: ReadonlyMap<SafekeeperId, number> };
-  readonly clock: Clock;
+/** The first step of a reconcile: reads the replicas, and their disks where that is due. `ended` is a recovery that has just ended. */
+export async function observe(
+  subject: Subject,
+  ended: RecoveryTask | undefined,
+  { fileRound }: Check,
+  signal: AbortSignal,
+): Promise<Observed> {
+  const { cluster, record, tracking, clock } = subject;
+  const isRequested = isReconcileRequested(subject);
+  tracking.follow(cluster.safekeepers);
+  if (isRequested) retryAtOnce(subject);
+  if (isRequested || record.isStale) tracking.forgetReads();
+  const queued = reuseInQueue(subject);
+  if (queued !== undefined) return queued;
+
+  const startedMs = clock.monotonicMs();
+  const ids = replicasToRead(subject);
+  const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
+  const reads = await withAllMembers(subject, known ?? (await readAll(subject, ids, signal)), signal);
+  await askWhetherDeleted(subject, reads, signal);
+  const observation = await followLosses(subject, withTombstones(reads, record.standing), signal);
+  rememberReads(subject, observation);
+  // During a pull the donor's disk is left to it.
+  if (tracking.task === undefined) await checkDisks(subject, observation, fileRound, signal);
+  return { ...subject, observation, readAtMs: startedMs, isReused: false };
 }
 
-/**
- * Reads all replicas at once. Safekeepers that did not answer the last scan are skipped, because waiting for them would
- * occupy all workers. The scan that finds them back enqueues their timelines.
- */
-export async function readReplicas(
-  observer: Observer,
-  ids: readonly SafekeeperId[],
+/** A person has set the annotation reconcile-at. */
+function retryAtOnce({ tracking, record, clock }: Subject): void {
+  if (tracking.failed !== undefined) tracking.failed = { ...tracking.failed, nextAttemptAtMs: clock.monotonicMs() };
+  record.learn({
+    losses: new Map([...record.losses].map(([id, loss]) => [id, { ...loss, unloadableUntilMs: undefined }])),
+  });
+}
+
+/** When many grace periods end together, the timelines queue without being read again. The next one in the queue is read. */
+function reuseInQueue(subject: Subject): Observed | undefined {
+  const { tracking, record } = subject;
+  const observation = tracking.seenInGrace;
+  tracking.seenInGrace = undefined;
+  if (observation === undefined) return undefined;
+  const observed = { ...subject, observation, readAtMs: record.readAtMs, isReused: true };
+  return mustQueue(observed, plan(observed).planned) ? observed : undefined;
+}
+
+/** All that are known to have to do with the timeline. */
+function replicasToRead({ spec, record, cluster }: Subject): SafekeeperId[] {
+  const { members, replaced } = record.standing;
+  const listed = cluster.timelines.listers(record).map(({ id }) => id);
+  return withSuccessors([...(spec?.members ?? []), ...members, ...replaced, ...listed], cluster);
+}
+
+/** Reads again if there turn out to be other members, and every safekeeper while the members are not known. */
+async function withAllMembers(subject: Subject, reads: Observation, signal: AbortSignal): Promise<Observation> {
+  const { cluster } = subject;
+  const resolution = resolveMembers(reads, memberSources(subject));
+  const members =
+    'members' in resolution
+      ? [...resolution.members.all, ...(resolution.members.former ?? [])]
+      : cluster.safekeepers.keys();
+  const ids = sortedIds([...reads.keys(), ...withSuccessors([...members], cluster)]);
+  return ids.length === reads.size ? reads : await readAll(subject, ids, signal);
+}
+
+function withSuccessors(ids: readonly SafekeeperId[], { spec }: ClusterRuntime): SafekeeperId[] {
+  const moves = movesOf(spec);
+  return sortedIds([...ids, ...ids.flatMap((id) => moves.get(id) ?? [])]);
+}
+
+/** Before a lost majority is an alarm: safekeepers forget deletions, a storage controller does not. */
+async function askWhetherDeleted(
+  { cluster, record, timeline, clock }: Subject,
+  reads: Observation,
+  signal: AbortSignal,
+): Promise<void> {
+  const { ownership, safekeepers } = cluster;
+  const { holders, deletedOn } = record.standing;
+  const lacking = [...reads.values()].flatMap(({ id, answer }) => (answer.kind === 'NotFound' ? [id] : []));
+  if (ownership === undefined || deletedOn.length > 0 || lacking.length <= answersOf(reads).length) return;
+  const sinceMs = Math.min(clock.monotonicMs(), ...[...record.losses.values()].map((loss) => loss.sinceMs));
+  // It does not name a timeline that is still being created either.
+  const isOld =
+    lacking.some((id) => holders.includes(id)) ||
+    (holders.length > 0 && clock.monotonicMs() - sinceMs >= cluster.spec.recovery.gracePeriodMs) ||
+    record.isInherited;
+  if (isOld && (await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)))
+    record.learn({ standing: { ...record.standing, deletedOn: lacking } });
+}
+
+/** Records which process reports each loss. A safekeeper that does not respond may return with the same one. */
+async function followLosses(
+  { cluster, record, tracking, clock }: Subject,
+  reads: Observation,
   signal: AbortSignal,
 ): Promise<Observation> {
-  const source = sourceOf(observer);
-  const askUnlessSilent = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
-    const state = observer.cluster.inventory.views.get(id)?.state;
-    if (state?.kind !== 'Unreachable' || !state.isSilent) return await source.ask(id, signal);
-    believeAgain(observer.tracking, id);
-    return { kind: 'Unreachable', problem: state.problem };
-  };
-  return await recovery.readReplicas({ ...source, ask: askUnlessSilent }, ids, signal);
-}
-
-/** The last look, which reads the recipient last. */
-export async function readInOrder(
-  observer: Observer,
-  recipient: SafekeeperId,
-  others: readonly SafekeeperId[],
-  signal: AbortSignal,
-): Promise<Observation> {
-  return await recovery.readInOrder(sourceOf(observer), recipient, others, signal);
-}
-
-/** Access to the replicas of this timeline. */
-export function sourceOf(observer: Observer): recovery.ReplicaSource & { readonly clock: Clock } {
-  return {
-    clock: observer.clock,
-    ask: (id, signal) => ask(observer, id, signal),
-    identify: async (id, signal) => {
-      const safekeeper = observer.cluster.safekeepers.get(id);
-      if (safekeeper === undefined) return undefined;
-      const node = await safekeeper.identity.get(signal);
-      return { id: node.id, url: safekeeper.url };
-    },
-  };
-}
-
-/** The directory that could not be loaded is gone, or may be when the safekeeper returns. */
-function believeAgain(tracking: Observer['tracking'], id: SafekeeperId): void {
-  if (!tracking.notLoadedUntilMs.has(id)) return;
-  tracking.notLoadedUntilMs = new Map([...tracking.notLoadedUntilMs].filter(([other]) => other !== id));
-}
-
-async function ask(observer: Observer, id: SafekeeperId, signal: AbortSignal): Promise<Answer> {
-  const { cluster, timeline, tracking, clock } = observer;
-  const safekeeper = cluster.safekeepers.get(id);
-  if (safekeeper === undefined) {
-    return { kind: 'Unreachable', problem: 'it is not among the safekeepers of the cluster' };
+  const losses = new Map<SafekeeperId, Loss>();
+  const observation = new Map(reads);
+  for (const reading of reads.values()) {
+    const { id, answer } = reading;
+    const known = record.losses.get(id);
+    if (known !== undefined && !hasAnswered(answer)) losses.set(id, known);
+    if (answer.kind !== 'NotFound') continue;
+    const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
+    // Most others are no members, and the scan's reading is good enough for them.
+    const process = async () =>
+      record.standing.holders.includes(id) || known !== undefined
+        ? await readProcess(cluster.safekeepers.get(id), signal)
+        : cluster.inventory.views.get(id)?.process;
+    const loss = isUnbroken ? known : reportedLoss(known, await process(), clock);
+    const isUnloadable = clock.monotonicMs() < (loss.unloadableUntilMs ?? Number.NEGATIVE_INFINITY);
+    losses.set(id, isUnloadable ? loss : { ...loss, unloadableUntilMs: undefined });
+    if (isUnloadable) observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });
   }
-  const view = cluster.inventory.views.get(id);
-  if (view?.state.kind === 'IdConflict') return { kind: 'Unknown', problem: view.state.problem };
-  const answer = await safekeeper.client.timelineStatus(timeline, signal);
   signal.throwIfAborted();
-  switch (answer.kind) {
-    case 'Status':
-      believeAgain(tracking, id);
-      return { kind: 'Status', status: toReplicaStatus(answer.status) };
-    case 'NotFound':
-      return { kind: (tracking.notLoadedUntilMs.get(id) ?? 0) > clock.monotonicMs() ? 'NotLoaded' : 'NotFound' };
-    case 'Deleted':
-      return { kind: 'Deleted' };
-    case 'Unreachable':
-      believeAgain(tracking, id);
-      return answer;
-    case 'Unknown':
-      return answer;
-    default:
-      return assertNever(answer);
+  record.learn({ losses });
+  return observation;
+}
+
+/** The table knows better since when a replica is lost, and the scans since when a safekeeper is down. */
+function rememberReads({ cluster, record, tracking, clock }: Subject, observation: Observation): void {
+  tracking.readUntilMs = clock.monotonicMs();
+  const isFirst = tracking.memory === EMPTY_MEMORY;
+  tracking.memory = remember(tracking.memory, observation, clock.monotonicMs());
+  for (const { id, answer } of observation.values()) {
+    const downSinceMs =
+      isFirst && answer.kind === 'Unreachable' ? cluster.inventory.views.get(id)?.downSinceMs : undefined;
+    const sinceMs = answer.kind === 'NotFound' ? record.losses.get(id)?.reportedSinceMs : downSinceMs;
+    if (sinceMs !== undefined) tracking.memory = answeredSince(tracking.memory, id, sinceMs);
   }
 }

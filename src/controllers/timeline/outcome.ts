@@ -1,101 +1,87 @@
 import { annotations } from '../../api/names.ts';
-import { assertNever } from '../../base/assert.ts';
 import type { Outcome } from '../../domain/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Plan } from '../../domain/plan.ts';
-import { blocked } from '../../domain/plan.ts';
+import { blocked, type Plan } from '../../domain/plan.ts';
 import type { Replica } from '../../domain/replica-state.ts';
 import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../cluster/connection/remedies.ts';
 import { beingDeleted, neverWhole } from './absent.ts';
 import { explainRefusal } from './decisions.ts';
-import { nameCommands } from './name-commands.ts';
-import type { Decision, Subject } from './plan.ts';
+import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from './recovery-task.ts';
+import type { Acted, Subject } from './steps.ts';
 
 const INSPECT_AGAIN_MS = 5_000;
 
-/** The outcome of a decision that starts nothing. */
-export function outcomeOf(subject: Subject, decision: Exclude<Decision, { kind: 'Pull' }>): Outcome {
-  const outcome = describe(subject, decision);
-  if (!('message' in outcome)) return outcome;
-  return { ...outcome, message: nameCommands(outcome.message, subject.resource.object, decision.planned.replicas) };
+/** What people are told of a reconcile. It has ended in the same way for `waitedMs`. */
+export function outcomeOf(subject: Subject, acted: Acted, waitedMs: number): Outcome {
+  const {
+    tracking: { task },
+    specProblem,
+  } = subject;
+  const {
+    wanted,
+    held,
+    planned: { plan },
+  } = acted;
+  if (specProblem !== undefined) return { kind: 'Problem', reason: 'InvalidSpec', message: specProblem };
+  if (task !== undefined) return underWay(task);
+  if (wanted === undefined) return outcomeOfPlan(subject, acted, waitedMs);
+  // A timeline that lacks nothing stays Ready.
+  if (held === 'Migrating') return plan.kind === 'Settled' ? plan : waitForMigration(subject, wanted);
+  return beforeMigration(subject, wanted, outcomeOfPlan(subject, acted, waitedMs));
 }
 
-function describe(subject: Subject, decision: Exclude<Decision, { kind: 'Pull' }>): Outcome {
-  switch (decision.kind) {
-    case 'Say':
-      return outcomeOfPlan(subject, decision.plan, decision.planned.replicas);
-    case 'Queued':
-      return {
-        kind: 'Queued',
-        message: `Restoring safekeeper ${decision.recipient} waits until others have finished.`,
-      };
-    case 'Fence':
-      return blocked('ReplicaHollow', decision.refill.message);
-    case 'Paused':
-      if (hollowAmong(decision) !== undefined) return explainHollow(decision);
-      return {
-        kind: 'Queued',
-        message: `Safekeeper ${decision.recipient} lost its replica, which is not restored while recovery is paused.`,
-      };
-    case 'Uninspected':
-      return hollowAmong(decision) === undefined ? uninspected(subject, decision) : explainHollow(decision);
-    default:
-      return assertNever(decision);
-  }
-}
-
-type AboutRecipient = Extract<Decision, { readonly recipient: SafekeeperId }>;
-
-/** The recipient's replica, if it is hollow. */
-function hollowAmong({ planned, recipient }: AboutRecipient): Replica | undefined {
-  return planned.replicas.find(({ id, state }) => id === recipient && state === 'Hollow');
-}
-
-/** A hollow replica is dangerous, even while nothing is done about it. */
-function explainHollow(decision: AboutRecipient): Outcome {
-  const hollow = hollowAmong(decision);
-  const message = `Safekeeper ${decision.recipient}: ${hollow?.message}; it votes without its history, which endangers commits.`;
-  return blocked('ReplicaHollow', message);
-}
-
-/** The outcome while a recovery is running. */
-export function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor' | 'intent'>): Outcome {
-  const { recipient, forced } = intent;
-  const doing = phase === 'Pulling' ? 'Restoring' : 'Verifying';
-  const why = forced ? `, as forced by the annotation ${annotations.forceDonor}` : '';
-  return { kind: phase, message: `${doing} safekeeper ${recipient} from safekeeper ${donor}${why}.` };
-}
-
-function outcomeOfPlan(
-  subject: Subject,
-  plan: Exclude<Plan, { kind: 'Inspect' | 'Pull' | 'Fence' }>,
-  replicas: readonly Replica[],
-): Outcome {
-  const { resource } = subject;
+function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: Acted, waitedMs: number): Outcome {
+  const { cluster, object, spec } = subject;
   switch (plan.kind) {
     case 'Settled':
       return plan;
     case 'Wait':
       return (
         (plan.reason === 'WaitingForWitnesses'
-          ? untrusted(resource.cluster, resource.spec.members !== undefined, replicas)
+          ? untrusted(cluster, spec?.members !== undefined, replicas)
           : undefined) ?? plan
       );
     case 'Propose':
-      return { ...plan, message: plan.message + explainRefusal(resource.object, plan.proposal) };
+      return { ...plan, message: plan.message + explainRefusal(object, plan.proposal) };
     case 'Blocked': {
-      const { proposal } = plan;
-      const refusal = proposal === undefined ? '' : explainRefusal(resource.object, proposal);
+      const refusal = plan.proposal === undefined ? '' : explainRefusal(object, plan.proposal);
       return (
-        neverWhole(subject, plan, replicas) ??
+        neverWhole(subject, plan) ??
         beingDeleted(subject, plan, replicas) ?? { ...plan, message: plan.message + refusal }
       );
     }
-    default:
-      return assertNever(plan);
+    case 'Fence':
+      return blocked('ReplicaHollow', plan.refill.message, 'WaitForRefill');
+    case 'Pull':
+      return queued(plan.intent.recipient, held);
+    case 'Inspect': {
+      // A hollow replica is dangerous, even while nothing is done about it.
+      const hollow = replicas.find(({ id, state }) => id === plan.room && state === 'Hollow');
+      if (hollow === undefined)
+        return held === 'Uninspected' ? uninspected(subject, plan, waitedMs) : queued(plan.room, held);
+      return blocked(
+        'ReplicaHollow',
+        `Safekeeper ${hollow.id}: ${hollow.message}; it votes without its history, which endangers commits.`,
+      );
+    }
   }
+}
+
+function queued(recipient: SafekeeperId, held: Acted['held']): Outcome {
+  const message =
+    held === 'Paused'
+      ? `Safekeeper ${recipient} lost its replica, which is not restored while recovery is paused.`
+      : `Restoring safekeeper ${recipient} waits until others have finished.`;
+  return { kind: 'Queued', message };
+}
+
+function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor' | 'intent'>): Outcome {
+  const { recipient, forced } = intent;
+  const doing = phase === 'Pulling' ? 'Restoring' : 'Verifying';
+  const why = forced ? `, as forced by the annotation ${annotations.forceDonor}` : '';
+  return { kind: phase, message: `${doing} safekeeper ${recipient} from safekeeper ${donor}${why}.` };
 }
 
 /** A member that is not in the cluster will never answer. */
@@ -119,7 +105,13 @@ function untrusted(
     if (state !== 'Unknown' && state !== 'Unreachable') continue;
     if (view === undefined && memberIds?.includes(id) === false) {
       const message = describeMissing(id, isDeclared, replicas);
-      return { kind: 'Problem', reason: 'SafekeeperNotFound', message };
+      const isDerived = !isDeclared && replicas.every(({ status }) => (status?.membership.generation ?? 0) === 0);
+      return {
+        kind: 'Problem',
+        reason: 'SafekeeperNotFound',
+        message,
+        remedy: isDerived ? 'NameMembers' : 'CorrectMembers',
+      };
     }
     if (view === undefined) continue;
     if (view.state.kind === 'IdConflict') {
@@ -135,11 +127,11 @@ function untrusted(
 }
 
 function uninspected(
-  { tracking, resource, cluster, timeline, clock }: Subject,
-  { recipient, disks }: Extract<Decision, { kind: 'Uninspected' }>,
+  { settings, cluster, timeline, clock }: Subject,
+  { room: recipient, disks }: Extract<Plan, { kind: 'Inspect' }>,
+  waitedMs: number,
 ): Outcome {
-  const sinceMs = tracking.uninspectedSinceMs ?? clock.monotonicMs();
-  const timedOut = clock.monotonicMs() - sinceMs >= resource.settings.unknownTimeoutMs;
+  const timedOut = waitedMs >= settings.unknownTimeoutMs;
   const awaited = disks.map((id) => {
     const why = cluster.safekeepers.get(id)?.disk.describeSilence(timeline) ?? 'it has left the cluster';
     return `safekeeper ${id} shows that it can read its WAL (${why})`;

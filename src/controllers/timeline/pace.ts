@@ -1,8 +1,7 @@
 import { assertNever } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Outcome } from '../../domain/conditions.ts';
-import { checkIntervalMs } from '../cluster/inventory/check-interval.ts';
-import type { TimelineResource } from './resource.ts';
+import type { Judged, Subject } from './steps.ts';
 
 /** While something changes. */
 export const PROGRESS_INTERVAL_MS = 5_000;
@@ -16,17 +15,48 @@ const AGAIN_MS_MIN = 500;
 const NEW_LIST_MS_MIN = 60_000;
 const NEW_LIST_MS_EACH = 20;
 
+/** Most of many timelines that queue together are restored before a status that says so would be useful. */
+const QUEUE_UNREPORTED_MS = 20_000;
+
+/** Whether the next reconcile will soon report the same progress, so that this one need not. */
+export function isPassing({ held, waitedMs }: Judged): boolean {
+  return held === 'Queued' && waitedMs < QUEUE_UNREPORTED_MS;
+}
+
+/**
+ * Ends a reconcile, and returns the time in ms until the next one. A timeline that needs no attention gives its tracking up,
+ * and is left to the schedule.
+ */
+export function pace(subject: Subject, judged: Judged): number {
+  const { cluster, record, tracking, object, clock } = subject;
+  const { outcome, verdict, waitedMs, isGone } = judged;
+  const isShownBusy = object !== undefined && outcome.kind !== 'Settled';
+  const isBusy = verdict.needsAttention || isShownBusy || tracking.refused !== undefined;
+  const hasRoom = tracking.task !== undefined || cluster.trackings.freeCount >= 0;
+  if (isGone && record.object === undefined) cluster.timelines.remove(record);
+  if (!hasRoom || cluster.timelines.get(record.name.key) !== record) {
+    cluster.abandon(record, 'the timeline is gone');
+    return Infinity;
+  }
+  if (!isBusy) cluster.trackings.end(record, 'nothing is left to do');
+  const { replaced, computeHasList } = record.standing;
+  const nowMs = clock.monotonicMs();
+  return Math.min(
+    isPassing(judged) ? QUEUE_UNREPORTED_MS - waitedMs : isBusy ? againAfterMs(outcome, clock) : Infinity,
+    isGone && outcome.kind === 'Deleting' ? cluster.spec.inventory.intervalMs : Infinity,
+    replaced.length > 0 && !computeHasList
+      ? Math.max(NEW_LIST_MS_MIN, cluster.timelines.size * NEW_LIST_MS_EACH)
+      : Infinity,
+    (tracking.refused?.againMs ?? Infinity) - nowMs,
+    subject.resumesAfterMs,
+  );
+}
+
 /** Time in ms until the next reconcile after this outcome, unless something happens before. */
-export function againAfterMs(
-  outcome: Outcome,
-  { cluster, status }: Pick<TimelineResource, 'cluster' | 'status'>,
-  { clock, random }: { readonly clock: Pick<Clock, 'monotonicMs'>; readonly random: () => number },
-): number {
+export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>): number {
   switch (outcome.kind) {
     case 'Settled':
-      if (outcome.untilMs !== undefined) return Math.max(outcome.untilMs - clock.monotonicMs(), AGAIN_MS_MIN);
-      // Reads everything once in each interval, spread out to avoid waves.
-      return settledMs(cluster, status) * (0.5 + random() / 2);
+      return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
     case 'Wait': {
       const waitMs = Math.max(outcome.untilMs - clock.monotonicMs(), AGAIN_MS_MIN);
       if (outcome.reason === 'Migrating') return waitMs;
@@ -50,10 +80,4 @@ export function againAfterMs(
     default:
       return assertNever(outcome);
   }
-}
-
-function settledMs(cluster: TimelineResource['cluster'], { replacement }: TimelineResource['status']): number {
-  const intervalMs = checkIntervalMs(cluster);
-  if (replacement?.computeHasList !== false) return intervalMs;
-  return Math.min(intervalMs, Math.max(NEW_LIST_MS_MIN, cluster.inventory.known.size * NEW_LIST_MS_EACH));
 }

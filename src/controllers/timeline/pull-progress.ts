@@ -1,6 +1,6 @@
 import { formatTenantTimelineId } from '../../domain/ids.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
-import type { Observer } from './observe.ts';
+import type { Observer } from './replica-reads.ts';
 
 /** Receives calls from {@link watchPull}. */
 export interface PullWatcher {

@@ -5,8 +5,8 @@ import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from
 import { membershipToSend, type RecoveryIntent } from '../../domain/recovery-intent.ts';
 import type { PullResult } from '../../safekeeper/http-api/pull-result.ts';
 import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
-import type { Observer } from './observe.ts';
 import { watchPull } from './pull-progress.ts';
+import type { Observer } from './replica-reads.ts';
 
 export interface PullOrder extends Observer {
   readonly intent: RecoveryIntent;

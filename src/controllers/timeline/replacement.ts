@@ -1,80 +1,93 @@
-import type { ReplacementEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Members } from '../../domain/recovery-members.ts';
+import type { ReplacementEntry } from '../../api/timeline-status.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import type { Members } from '../../domain/members.ts';
+import { setKey } from '../../domain/recovery-members.ts';
 import type { Planned } from '../../domain/recovery-plan.ts';
+import type { Replacements } from '../../domain/replacement.ts';
 import type { Replica } from '../../domain/replica-state.ts';
+import type { Standing } from '../../domain/timeline-facts.ts';
 import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
-import type { ObjectKey } from '../../kube/object.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import { movesOf } from '../cluster/replacements.ts';
-import { cut } from '../text.ts';
-import { formerMembers } from './record.ts';
+import type { TimelineRecord } from '../table/record.ts';
+import type { Subject } from './steps.ts';
 
-/**
- * The status's record of replaced members, and the list of safekeepers that the timeline's compute needs. Undefined when
- * no member was replaced.
- */
-export function replacementEntry(
-  { replacement: before }: Pick<SafekeeperTimelineStatus, 'replacement'>,
-  cluster: Pick<ClusterRuntime, 'spec' | 'safekeepers' | 'migrations'>,
-  { members, replicas }: Omit<Planned, 'plan'>,
-  key: ObjectKey,
-): ReplacementEntry | undefined {
-  const {
-    spec: { replace },
-    safekeepers,
-  } = cluster;
-  if (members === undefined) return before;
-  if (members.membership.generation > 0) return migrationEntry(before, cluster, { members, replicas }, key);
-  const former = members.former ?? [];
-  if (former.length === 0) return undefined;
-  const successors = former.flatMap((id) => replace.get(id) ?? []);
-  const isSame = before?.safekeepers.join() === former.join();
-  // A compute with the old list never connects to the new member.
-  const isUsed = successors.every((id) =>
-    replicas.some((replica) => replica.id === id && (replica.status?.computes ?? 0) > 0),
+type Replaced = Pick<Standing, 'replaced' | 'hasMoved' | 'computeHasList'>;
+
+const NONE: Replaced = { replaced: [], hasMoved: false, computeHasList: false };
+
+/** Which members were replaced, and how far that has come. */
+export function learnReplacement(subject: Subject, { members, replicas }: Planned): Replaced {
+  const { replaced, hasMoved, computeHasList, isConfigured } = subject.record.standing;
+  const before = { replaced, hasMoved, computeHasList };
+  if (members !== undefined && members.membership.generation > 0) return learnMigration(subject, members) ?? before;
+  if (members === undefined || isConfigured) return before;
+  const { former = [] } = members;
+  if (former.length === 0) return NONE;
+  const successors = former.map(
+    (id) => replicas.find((replica) => replica.id === subject.cluster.spec.replace.get(id))?.status,
   );
-  const hasTimeline = (id: SafekeeperId) =>
-    replicas.some((replica) => replica.id === id && replica.status !== undefined);
-  const computeHasList = isUsed || (isSame && before.computeHasList);
+  const isSame = setKey([replaced]) === setKey([former]);
   return {
-    safekeepers: former.map(Number),
-    hasMoved: successors.every(hasTimeline) || (isSame && before.hasMoved),
-    computeHasList,
-    neonSafekeepers: computeList(members.all, replicas, safekeepers),
+    replaced: sortedIds(former),
+    hasMoved: successors.every((status) => status !== undefined) || (isSame && hasMoved),
+    // A compute with the old list never connects to the new member.
+    computeHasList: successors.every((status) => (status?.computes ?? 0) > 0) || (isSame && computeHasList),
   };
 }
 
 /** The same for a timeline whose members the storage controller changes, from the moment when that is wanted. */
-function migrationEntry(
-  before: ReplacementEntry | undefined,
-  { spec, safekeepers, migrations }: Pick<ClusterRuntime, 'spec' | 'safekeepers' | 'migrations'>,
-  { members, replicas }: { readonly members: Members; readonly replicas: readonly Replica[] },
-  key: ObjectKey,
-): ReplacementEntry | undefined {
-  if (migrations === undefined) return before;
+function learnMigration(
+  { key, record, cluster: { spec, migrations } }: Subject,
+  members: Members,
+): Replaced | undefined {
+  if (migrations === undefined) return undefined;
   const moves = movesOf(spec);
-  const { membership } = members;
-  const current = membership.members.map(({ id }) => id);
-  const next = membership.newMembers?.map(({ id }) => id) ?? current;
-  const begun = before === undefined ? [] : formerMembers({ replacement: before });
-  const isTold = migrations.isConfirmed(key, current) || before?.computeHasList === true;
+  const [current = [], next = current] = members.sets;
+  const begun = begunMoves(record, moves, members);
+  const isTold = migrations.isConfirmed(key, current) || record.standing.computeHasList;
   const leaving = [...moves].flatMap(([id, by]) =>
     current.includes(id) || (begun.includes(id) && next.includes(by)) ? [id] : [],
   );
   // What is no longer wanted stays until the storage controller has finished it, or taken it back.
-  const isPending = membership.newMembers !== null || !isTold;
-  const undone = isPending ? begun.filter((id) => !moves.has(id)) : [];
-  const safekeeperIds = [...leaving, ...undone];
-  if (safekeeperIds.length === 0) return undefined;
-  const hasMoved = safekeeperIds.every((id) => !current.includes(id));
-  const problem = migrations.problem(key);
+  const undone = members.sets.length > 1 || !isTold ? begun.filter((id) => !moves.has(id)) : [];
+  const replaced = sortedIds([...leaving, ...undone]);
+  const hasMoved = replaced.every((id) => !current.includes(id));
+  return replaced.length === 0 ? NONE : { replaced, hasMoved, computeHasList: hasMoved && isTold };
+}
+
+/**
+ * Safekeepers whose migration has begun. A former operator may not have stored that: where a successor has taken a place
+ * unseen, the storage controller is asked once more, so that computes are told.
+ */
+export function begunMoves(
+  { standing, isInherited }: TimelineRecord,
+  moves: Replacements,
+  { sets: [current = []], membership }: Members,
+): SafekeeperId[] {
+  // Generation 1 is that of a timeline that has never moved.
+  const mayHaveLeft = (id: SafekeeperId) =>
+    standing.members.includes(id) || (standing.members.length === 0 && isInherited && membership.generation > 1);
+  const unseen = [...moves].flatMap(([id, by]) =>
+    current.includes(by) && !current.includes(id) && mayHaveLeft(id) ? [id] : [],
+  );
+  return sortedIds([...standing.replaced, ...unseen]);
+}
+
+/** The replacement in the status, with the list of safekeepers that the timeline's compute needs. */
+export function replacementEntry(
+  { record, cluster, status }: Subject,
+  { members, replicas }: Planned,
+): ReplacementEntry | undefined {
+  const { replaced, hasMoved, computeHasList } = record.standing;
+  if (replaced.length === 0) return undefined;
+  const configured = (members?.membership.newMembers ?? members?.membership.members ?? []).map(({ id }) => id);
+  const list = computeList(configured.length > 0 ? configured : record.standing.members, replicas, cluster.safekeepers);
   return {
-    safekeepers: safekeeperIds.map(Number),
+    safekeepers: replaced.map(Number),
     hasMoved,
-    computeHasList: hasMoved && isTold,
-    neonSafekeepers: computeList(next, replicas, safekeepers),
-    problem: problem === undefined ? undefined : cut(problem),
+    computeHasList,
+    neonSafekeepers: members === undefined ? (status.replacement?.neonSafekeepers ?? list) : list,
+    problem: record.verdict?.migrationProblem,
   };
 }
 

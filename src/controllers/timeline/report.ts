@@ -1,48 +1,50 @@
-import type { SafekeeperTimeline } from '../../api/resources.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
+import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
-import { type ConditionType, eventOf, type Outcome, type OutcomeEvent, pauseEventOf } from '../../domain/conditions.ts';
-import type { Plan } from '../../domain/plan.ts';
-import type { Planned } from '../../domain/recovery-plan.ts';
+import { eventOf, type Outcome, type OutcomeEvent, pauseEventOf } from '../../domain/conditions.ts';
+import type { Condition, ConditionType } from '../../domain/reasons.ts';
+import { KubeApiError } from '../../kube/api-error.ts';
+import type { KubeObject, ObjectKey } from '../../kube/object.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { EventRecorder } from '../../kube/reporting/events.ts';
 import type { StatusWriter } from '../../kube/reporting/status-writer.ts';
-import { keyOf, type ObjectKey, objectKey } from '../../kube/object.ts';
 import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
-import { rememberedFence } from './fence-entry.ts';
+import { FILE_INTERVALS } from '../table/schedule.ts';
+import { POSITIONS_AGE_MS_MAX } from '../table/stored-facts.ts';
+import { clusterKeyOf } from '../timeline-keys.ts';
+import { withCommand } from './name-commands.ts';
+import type { InventoryObjects } from './objects.ts';
+import { isPassing } from './pace.ts';
 import type { RecoveryTask } from './recovery-task.ts';
-import { replacementEntry } from './replacement.ts';
-import type { TimelineResource } from './resource.ts';
-import { statusOnRecord } from './record.ts';
-import { buildStatus, isNews, type StatusInput } from './status.ts';
-import { NOTHING, type Tracking } from './tracking.ts';
+import { arePositionsOutdated, buildStatus, buildUnreadStatus, needsStatusUpdate } from './status.ts';
+import { correlation, type Judged, type Subject } from './steps.ts';
+import type { Tracking } from './tracking.ts';
 
 export interface ReporterOptions {
   readonly statusWriter: Pick<StatusWriter<SafekeeperTimelineStatus, SafekeeperTimeline>, 'write'>;
-  /** When to write the status again although it has no news, because the API server has refused it. */
-  readonly statusDueAfterMs: (object: SafekeeperTimeline) => number;
-  /** Leaves out what the definition on the API server does not know, which would be news every time. */
+  /** Leaves out what the CRD on the API server does not know, which would be news every time. */
   readonly storable: (status: SafekeeperTimelineStatus) => SafekeeperTimelineStatus;
+  readonly inventory: InventoryObjects;
+  readonly clusterObject: (key: ObjectKey) => SafekeeperCluster | undefined;
   readonly events: Pick<EventRecorder, 'record'>;
   readonly metrics: OperatorMetrics;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Called with the cluster of a timeline whose status has changed. */
-  readonly onChanged: (cluster: ObjectKey, hasLostRedundancy: boolean) => void;
 }
 
-/** Result of a reconcile that has to be reported. */
-export interface VisitReport {
-  readonly outcome: Outcome;
-  readonly planned: Omit<Planned, 'plan'>;
-  /** Undefined while a recovery is running. */
-  readonly plan: Plan | undefined;
-  /** Whether the next reconcile will soon report the same progress, so that this one need not write it. */
-  readonly isPassing?: boolean;
+const REFUSED_RETRY_MS = 5 * 60_000;
+
+/** What events depend on. */
+interface Said {
+  readonly conditions?:
+    | readonly { readonly type: string; readonly status: Condition['status']; readonly reason: string }[]
+    | undefined;
+  readonly proposal?: { readonly id: string } | undefined;
 }
 
-/** Reports to people: one status write when there is news, and an event and a log line when the outcome has changed. */
+/** The last step of a reconcile: one status write when there is news, and an event and a log line when the outcome has changed. */
 export class Reporter {
   private readonly options: ReporterOptions;
 
@@ -50,112 +52,133 @@ export class Reporter {
     this.options = options;
   }
 
-  async report(resource: TimelineResource, tracking: Tracking, visit: VisitReport, signal: AbortSignal): Promise<void> {
-    const { task, failed, ended, fence, losses } = tracking;
-    const { object, paused } = resource;
-    const before = statusOnRecord(resource, tracking);
-    const { isPassing = false, ...said } = visit;
-    await this.write(
-      {
-        ...said,
-        replacement: replacementEntry(before, resource.cluster, said.planned, keyOf(object)),
-        object,
-        before,
-        task,
-        failed,
-        fence,
-        losses,
-        ended,
-        paused,
-        wallTimeMs: this.options.clock.wallTimeMs(),
-      },
-      isPassing,
-      signal,
-    );
+  async report(subject: Subject, judged: Judged, signal: AbortSignal): Promise<void> {
+    const { inventory } = this.options;
+    const object = await inventory.ensure(subject, signal);
+    const outcome = withCommand(judged.outcome, object, judged.planned.replicas);
+    if (object === undefined) this.reportOnCluster(subject, judged, outcome);
+    else await this.reportOnObject(subject, object, judged, outcome, signal);
     // Only after the write, because the next reconcile repeats a failed one.
-    tracking.ended = [];
-    tracking.promised = NOTHING;
+    subject.tracking.ended = [];
+    await inventory.prune(subject, judged, signal);
   }
 
   /** Reports an object that cannot be reconciled, or not yet. */
-  async reportUnplanned(object: SafekeeperTimeline, outcome: Outcome, signal: AbortSignal): Promise<void> {
-    await this.write(
-      {
-        object,
-        before: object.status ?? {},
-        outcome,
-        planned: { members: undefined, replicas: [], donor: undefined },
-        plan: undefined,
-        task: undefined,
-        failed: undefined,
-        fence: rememberedFence(object.status ?? {}),
-        losses: NOTHING,
-        ended: [],
-        paused: undefined,
-        wallTimeMs: this.options.clock.wallTimeMs(),
-      },
-      false,
-      signal,
+  async reportUnread(object: SafekeeperTimeline, problem: Outcome, signal: AbortSignal): Promise<void> {
+    const { statusWriter, storable, clock } = this.options;
+    const { status: before = {}, spec } = object;
+    const outcome = withCommand(problem, object);
+    const status = buildUnreadStatus(object, outcome, clock.wallTimeMs());
+    if (!needsStatusUpdate(storable(before), storable(status))) return;
+    await statusWriter.write(object, status, signal);
+    this.announce(
+      object,
+      { cluster: clusterKeyOf(object), tenant: spec.tenantId, timeline: spec.timelineId },
+      newEvents(before, status, outcome),
     );
   }
 
   /** Logs the end of a recovery; the next status will show it. */
-  reportEnd(object: SafekeeperTimeline, { id, result, intent, startedAtMs }: RecoveryTask): void {
+  reportEnd(subject: Subject, { id, result, intent, startedAtMs }: RecoveryTask): void {
     if (result === undefined) return;
     const { metrics, clock, log } = this.options;
     metrics.recoveries.inc({ result: result.kind, fencing: 'ByTerms' });
     metrics.recoverySeconds.observe({ result: result.kind }, Math.max(0, clock.wallTimeMs() - startedAtMs) / 1_000);
     if (result.kind === 'Recovered') metrics.restoredBytes.inc(intent.snapshotSizeBytes);
     const detail = result.kind === 'Recovered' ? undefined : result.message;
-    const fields = { ...correlation(object), safekeeper: intent.recipient, recovery: id, result: result.kind, detail };
-    log.info(fields, 'Recovery ended');
+    log.info(
+      { ...correlation(subject), safekeeper: intent.recipient, recovery: id, result: result.kind, detail },
+      'Recovery ended',
+    );
   }
 
-  private async write(input: StatusInput, isPassing: boolean, signal: AbortSignal): Promise<void> {
-    const { statusWriter, storable, events, metrics, log } = this.options;
-    const { object, before } = input;
-    const status = buildStatus(input);
-    if (!isNews(storable(before), storable(status), isPassing) && this.options.statusDueAfterMs(object) > 0) return;
-    await statusWriter.write(object, status, signal);
-    this.options.onChanged(correlation(object).cluster, hasLostRedundancy(before, status));
-    for (const event of newEvents(input, status)) {
-      events.record(object, event);
+  private async reportOnObject(
+    subject: Subject,
+    object: SafekeeperTimeline,
+    judged: Judged,
+    outcome: Outcome,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { cluster, status: before, tracking, paused } = subject;
+    const { storable, clock } = this.options;
+    const status = buildStatus(subject, object, judged, outcome);
+    const isDue =
+      needsStatusUpdate(storable(before), storable(status), isPassing(judged)) ||
+      arePositionsOutdated(
+        before,
+        status,
+        Math.max(POSITIONS_AGE_MS_MAX, FILE_INTERVALS * cluster.schedule.intervalMs),
+      ) ||
+      clock.monotonicMs() >= (tracking.refused?.againMs ?? Infinity);
+    if (isDue) await this.write(subject, object, status, signal);
+    subject.record.object = {
+      uid: object.metadata.uid,
+      name: object.metadata.name,
+      isStored: tracking.refused === undefined,
+    };
+    if (!isDue) return;
+    const pause = pauseEventOf(paused, findCondition(before.conditions, 'Paused')?.status === 'True');
+    this.announce(object, correlation(subject), [pause, ...newEvents(before, status, outcome, tracking)]);
+  }
+
+  /** A missing permission, or an admission webhook that is down, must not stop a recovery. */
+  private async write(
+    { tracking }: Subject,
+    object: SafekeeperTimeline,
+    status: SafekeeperTimelineStatus,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { statusWriter, events, clock } = this.options;
+    try {
+      await statusWriter.write(object, status, signal);
+      tracking.refused = undefined;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      const message = `The API server refuses the status, which the operator keeps in memory: ${describeError(error)}`;
+      if (tracking.refused === undefined) events.record(object, { type: 'Warning', reason: 'InternalError', message });
+      tracking.refused = { status, againMs: clock.monotonicMs() + REFUSED_RETRY_MS };
+    }
+  }
+
+  private reportOnCluster(subject: Subject, { previous, verdict }: Judged, outcome: Outcome): void {
+    const { cluster, record, tracking } = subject;
+    const object = this.options.clusterObject(cluster.key);
+    if (object === undefined || (!verdict.isRemarkable && outcome.kind !== 'Settled')) return;
+    const events = newEvents(previous?.isRemarkable === true ? previous : {}, verdict, outcome, tracking);
+    this.announce(object, correlation(subject), events, `Timeline ${record.name.key}: `);
+  }
+
+  private announce(object: KubeObject, fields: object, news: readonly (OutcomeEvent | undefined)[], prefix = ''): void {
+    const { events, metrics, log } = this.options;
+    for (const event of news) {
+      if (event === undefined) continue;
+      events.record(object, { ...event, message: prefix + event.message });
       metrics.outcomes.inc({ reason: event.reason });
-      log.info({ ...correlation(object), reason: event.reason, detail: event.message }, 'Timeline changed');
+      log.info({ ...fields, reason: event.reason, detail: event.message }, 'Timeline changed');
     }
   }
 }
 
-/** Fields that identify a timeline in the log. */
-export function correlation({ metadata, spec }: SafekeeperTimeline) {
-  const cluster = objectKey({ namespace: metadata.namespace, name: spec.clusterRef.name });
-  return { cluster, tenant: spec.tenantId, timeline: spec.timelineId };
-}
-
-function hasLostRedundancy(before: SafekeeperTimelineStatus, after: SafekeeperTimelineStatus): boolean {
-  const isDegraded = ({ conditions }: SafekeeperTimelineStatus) =>
-    findCondition(conditions, 'Ready')?.status === 'False';
-  const presentCount = ({ replicas = [] }: SafekeeperTimelineStatus) =>
-    replicas.filter(({ state }) => state === 'Present').length;
-  return isDegraded(after) && (!isDegraded(before) || presentCount(after) < presentCount(before));
-}
-
-/** Events for a new outcome, a failed attempt, or the begin or end of a pause. */
-function newEvents(input: StatusInput, after: SafekeeperTimelineStatus): OutcomeEvent[] {
-  const { before, outcome, paused, failed, ended } = input;
-  const condition = (status: SafekeeperTimelineStatus, type: ConditionType) => findCondition(status.conditions, type);
+/** Events for a failed attempt and for a new outcome. */
+function newEvents(before: Said, after: Said, outcome: Outcome, tracking?: Tracking): (OutcomeEvent | undefined)[] {
+  const condition = ({ conditions }: Said, type: ConditionType) => conditions?.find((each) => each.type === type);
   const changed = (...types: ConditionType[]) =>
     types.some((type) => condition(before, type)?.reason !== condition(after, type)?.reason);
   const wasReady = condition(before, 'Ready')?.status;
-  const hasFailed = failed !== undefined && ended.some((entry) => entry.outcome === 'Failed');
+  const failed = tracking?.ended.some((entry) => entry.outcome === 'Failed') === true ? tracking.failed : undefined;
   // A wait gets one event for its reason, not one for each of its stages.
   const isNew =
     outcome.kind === 'Wait' || outcome.kind === 'Queued'
       ? changed('Ready', 'Stalled')
       : changed('Ready', 'Reconciling', 'Stalled') || before.proposal?.id !== after.proposal?.id;
   return [
-    pauseEventOf(paused, condition(before, 'Paused')?.status === 'True'),
-    hasFailed ? eventOf({ kind: 'Failed', failed }, wasReady) : undefined,
+    failed === undefined ? undefined : eventOf({ kind: 'Failed', failed }, wasReady),
     isNew ? eventOf(outcome, wasReady) : undefined,
-  ].filter((event) => event !== undefined);
+  ];
+}
+
+/** Whether this response will be the same next time. A busy API server or a newer version of the object is no refusal. */
+function isRefusal(error: unknown): boolean {
+  if (!(error instanceof KubeApiError)) return false;
+  return [400, 403, 413, 422].includes(error.code) || (error.code === 500 && error.message.includes('webhook'));
 }

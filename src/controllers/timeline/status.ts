@@ -1,152 +1,158 @@
-import { CONDITION_TYPES, type StatusCondition } from '../../api/condition.ts';
 import { bounds } from '../../api/bounds.ts';
+import { CONDITION_TYPES } from '../../api/condition.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type {
-  BaselineEntry,
   HistoryEntry,
   ProposalEntry,
   RecoveryEntry,
-  ReplacementEntry,
   ReplicaEntry,
   SafekeeperTimelineStatus,
 } from '../../api/timeline-status.ts';
 import { formatTimestamp } from '../../base/clock.ts';
-import { baselineOf } from '../../domain/baseline.ts';
 import {
-  ADVICE_VARIES,
   conditionsOf,
   messageOf,
   type Outcome,
+  type OutcomeContext,
   redundancyOf,
   redundancyWithoutReplicas,
   SEVERAL_CAUSES,
   stateOf,
 } from '../../domain/conditions.ts';
-import { type SafekeeperId } from '../../domain/ids.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
-import type { Plan } from '../../domain/plan.ts';
-import type { Fence } from '../../domain/fence.ts';
 import type { Proposal } from '../../domain/recovery-intent.ts';
-import type { Planned } from '../../domain/recovery-plan.ts';
-import { isWitness, type Replica } from '../../domain/replica-state.ts';
-import { claimConditions, ownConditions } from '../../kube/reporting/conditions.ts';
+import type { Replica } from '../../domain/replica-state.ts';
+import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
+import { factEntries, replicaEntry } from '../table/stored-facts.ts';
 import { cut } from '../text.ts';
 import { handledDecisions } from './decisions.ts';
 import { fenceEntry } from './fence-entry.ts';
-import { baselineEntry, isHollowEntry, membersWhenWhole, recordEntry } from './record.ts';
 import type { RecoveryTask } from './recovery-task.ts';
-import type { FailedRecovery, Tracking } from './tracking.ts';
-
-/** Input for a timeline's status. */
-export interface StatusInput {
-  readonly object: SafekeeperTimeline;
-  /** As last written. */
-  readonly before: SafekeeperTimelineStatus;
-  readonly outcome: Outcome;
-  readonly planned: Omit<Planned, 'plan'>;
-  /** Result of the reconcile; undefined while a recovery is running, and when nothing was planned. */
-  readonly plan: Plan | undefined;
-  readonly replacement?: ReplacementEntry | undefined;
-  readonly task: RecoveryTask | undefined;
-  readonly failed: FailedRecovery | undefined;
-  readonly fence: Fence | undefined;
-  readonly losses: Tracking['losses'];
-  /** Ended recoveries that are not in `before`, newest first. */
-  readonly ended: readonly HistoryEntry[];
-  readonly paused: string | undefined;
-  readonly wallTimeMs: number;
-}
+import { replacementEntry } from './replacement.ts';
+import type { Judged, Subject } from './steps.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
-export function buildStatus(input: StatusInput): SafekeeperTimelineStatus {
-  const { object, before, outcome, planned, plan, task, failed, fence } = input;
-  const { members, replicas } = planned;
+export function buildStatus(
+  subject: Subject,
+  object: SafekeeperTimeline,
+  { planned }: Judged,
+  outcome: Outcome,
+): SafekeeperTimelineStatus {
+  const {
+    record,
+    status: before,
+    tracking: { task, failed, fence, ended },
+    paused,
+    clock,
+  } = subject;
+  const plan = task === undefined ? planned.plan : undefined;
   const proposal = plan?.kind === 'Propose' || plan?.kind === 'Blocked' ? plan.proposal : undefined;
   const donor = task?.donor ?? proposal?.donor ?? planned.donor;
-  // Replicas that were not read keep their last state.
-  const seen =
-    replicas.length === 0
-      ? {
-          redundancy: redundancyWithoutReplicas(outcome, before.redundancy),
-          members: before.members,
-          replicas: before.replicas,
-        }
-      : {
-          redundancy: redundancyOf(planned),
-          members: members === undefined ? membersAfterMove(before) : memberIds(members.all),
-          replicas: replicas.slice(0, bounds.replicaCountMax).map((replica) => replicaEntry(replica, input)),
-        };
-  const conditions = conditionEntries(input);
+  const facts = { standing: record.standing, positions: record.positions, losses: record.losses };
+  const now = formatTimestamp(clock.wallTimeMs());
+  const entryOf = (replica: Replica): ReplicaEntry => {
+    const entry = replicaEntry(replica, facts);
+    const earlier = before.replicas?.find(({ safekeeperId }) => safekeeperId === entry.safekeeperId);
+    const isCurrent = replica.status !== undefined && formatLsn(replica.status.flushLsn) === entry.flushLsn;
+    const observedAt = isCurrent ? now : earlier?.flushLsn === entry.flushLsn ? earlier?.observedAt : undefined;
+    return { ...entry, observedAt, message: replica.message === '' ? undefined : cut(replica.message) };
+  };
   return {
-    ...seen,
-    state: stateOf(conditions),
-    baseline: rememberedBaseline(before, plan, replicas),
-    membersWhenWhole: rememberedMembers(before, outcome, members),
-    observedGeneration: object.metadata.generation,
-    message: cut(messageOf(outcome)),
+    ...outcomeEntries(object, before, outcome, { ...planned, paused }, clock.wallTimeMs()),
+    ...factEntries(facts, outcome.kind === 'Settled'),
+    redundancy: redundancyOf(planned),
+    replicas: planned.replicas.slice(0, bounds.replicaCountMax).map(entryOf),
     donor: donor === undefined ? undefined : Number(donor),
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
     recovery: task === undefined ? failed?.entry : recoveryEntry(task),
-    replacement: input.replacement,
+    replacement: replacementEntry(subject, planned),
     fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
     fence: fence === undefined ? undefined : fenceEntry(fence),
-    history: [...input.ended, ...(before.history ?? [])].slice(0, bounds.historyCountMax),
-    ...handledDecisions(object, before, replicas, plan),
-    conditions,
+    history: [...ended, ...(before.history ?? [])].slice(0, bounds.historyCountMax),
+    ...handledDecisions(object, before, planned.replicas, plan),
   };
 }
 
-/** Nothing else shows which safekeeper took the place of a replaced one, once `spec.replace` names another. */
-function membersAfterMove({ replacement, members }: SafekeeperTimelineStatus): SafekeeperTimelineStatus['members'] {
-  return replacement === undefined ? undefined : members;
+/** The status of an object whose replicas were not read. All that it remembers stays. */
+export function buildUnreadStatus(
+  object: SafekeeperTimeline,
+  outcome: Outcome,
+  wallTimeMs: number,
+): SafekeeperTimelineStatus {
+  const { donor: _donor, proposal: _proposal, recovery: _recovery, ...before } = object.status ?? {};
+  const wasReady = findCondition(before.conditions, 'Ready')?.status === 'True';
+  return {
+    ...before,
+    ...outcomeEntries(object, before, outcome, { members: undefined, replicas: [], paused: undefined }, wallTimeMs),
+    ...handledDecisions(object, before, [], undefined),
+    membersWhenWhole: wasReady ? before.members : before.membersWhenWhole,
+    redundancy: redundancyWithoutReplicas(outcome, before.redundancy),
+  };
 }
 
-/** A timeline that was deleted may be created again on purpose. */
-function rememberedBaseline(
-  before: SafekeeperTimelineStatus,
-  plan: Plan | undefined,
-  replicas: readonly Replica[],
-): BaselineEntry | undefined {
-  const now = plan?.kind === 'Settled' ? baselineOf(replicas.filter(isWitness)) : undefined;
-  if (now !== undefined) return baselineEntry(now);
-  const isDeleted = replicas.some(({ state }) => state === 'Deleted') && !replicas.some(isWitness);
-  return isDeleted ? undefined : before.baseline;
-}
-
-/** Only timelines without a membership configuration need it. */
-function rememberedMembers(
+function outcomeEntries(
+  { metadata: { generation } }: SafekeeperTimeline,
   before: SafekeeperTimelineStatus,
   outcome: Outcome,
-  members: Planned['members'],
-): number[] | undefined {
-  if (outcome.kind === 'Settled' || (members?.membership.generation ?? 0) > 0) return undefined;
-  const known = membersWhenWhole(before);
-  return known.length === 0 ? undefined : memberIds(known);
+  context: OutcomeContext,
+  wallTimeMs: number,
+): SafekeeperTimelineStatus {
+  const claims = conditionsOf(outcome, context).map((claim) => ({ ...claim, message: cut(claim.message) }));
+  return {
+    observedGeneration: generation,
+    state: stateOf(claims),
+    message: cut(messageOf(outcome)),
+    remedy: 'remedy' in outcome ? outcome.remedy : undefined,
+    conditions: claimConditions(before.conditions ?? [], claims, generation, wallTimeMs),
+  };
+}
+
+/** Whether commits have gone on for `ageMs` since the positions were stored. */
+export function arePositionsOutdated(
+  before: SafekeeperTimelineStatus,
+  after: SafekeeperTimelineStatus,
+  ageMs: number,
+): boolean {
+  return (after.replicas ?? []).some(({ commitLsn, observedAt = '' }, at) => {
+    const stored = before.replicas?.[at];
+    return (
+      commitLsn !== stored?.commitLsn &&
+      Math.abs(Date.parse(observedAt) - Date.parse(stored?.observedAt ?? '')) >= ageMs
+    );
+  });
 }
 
 /**
  * Whether the status has news. Changes of LSNs, times and wording alone are not written. With `isPassing` neither is a
  * change of progress.
  */
-export function isNews(before: SafekeeperTimelineStatus, after: SafekeeperTimelineStatus, isPassing = false): boolean {
-  return JSON.stringify(essence(before, isPassing)) !== JSON.stringify(essence(after, isPassing));
+export function needsStatusUpdate(
+  before: SafekeeperTimelineStatus,
+  after: SafekeeperTimelineStatus,
+  isPassing = false,
+): boolean {
+  return JSON.stringify(significantFields(before, isPassing)) !== JSON.stringify(significantFields(after, isPassing));
 }
 
-function essence(status: SafekeeperTimelineStatus, isPassing: boolean): unknown {
+function significantFields(status: SafekeeperTimelineStatus, isPassing: boolean): unknown {
   return [
     status.observedGeneration,
     isPassing ? undefined : status.state,
     status.redundancy,
-    status.members,
+    [status.members, status.holders, status.deletedOn, status.remedy],
     // Absent in statuses of earlier versions, and 0/0 until a compute has written.
     status.baseline?.startLsn,
-    status.replicas?.map(({ safekeeperId, state, generation }) => [safekeeperId, state, generation]),
+    status.replicas?.map(({ safekeeperId, state, generation, processStartedAt }) => [
+      safekeeperId,
+      state,
+      generation,
+      state === 'Corrupt' && processStartedAt,
+    ]),
     status.proposal?.id,
-    status.recovery,
-    status.fence,
-    Object.entries(status.replacement ?? {})
-      .filter(([, value]) => value !== undefined)
-      .toSorted(([a], [b]) => (a < b ? -1 : 1)),
+    sorted(status.recovery),
+    [status.fence?.term, status.fence?.lost.map(sorted)],
+    sorted(status.replacement),
     status.history?.map(({ startedAt, recipient, outcome }) => [startedAt, recipient, outcome]),
     [status.lastHandledApprove, status.lastHandledForceDonor, status.lastHandledReconcileAt],
     ownConditions(status.conditions, CONDITION_TYPES)?.map(({ type, status, reason, observedGeneration, message }) => [
@@ -155,18 +161,16 @@ function essence(status: SafekeeperTimelineStatus, isPassing: boolean): unknown 
       isPassing && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
       // A pause ends by itself or by a person; the message says when.
-      type === 'Paused' || SEVERAL_CAUSES.has(reason)
-        ? message
-        : ADVICE_VARIES.has(reason)
-          ? gistOf(message)
-          : undefined,
+      type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,
     ]),
   ];
 }
 
-/** The message without LSNs and other numbers, which always change. */
-function gistOf(message: string): string {
-  return message.replaceAll(/[\dA-F]+\/[\dA-F]+|\d+/g, '');
+/** The API server returns fields in another order. */
+function sorted(entry: object = {}): unknown {
+  return Object.entries(entry)
+    .filter(([, value]) => value !== undefined)
+    .toSorted(([a], [b]) => (a < b ? -1 : 1));
 }
 
 const OUTCOMES = {
@@ -193,63 +197,6 @@ export function recoveryRecord(task: RecoveryTask, wallTimeMs: number): HistoryE
     outcome: OUTCOMES[result.kind],
     reason: result.kind === 'Failed' ? result.reason : result.kind === 'NotLoaded' ? 'ReplicaCorrupt' : undefined,
     message: result.kind === 'Recovered' ? undefined : cut(result.message),
-  };
-}
-
-function replicaEntry(replica: Replica, { before: { replicas }, losses, wallTimeMs }: StatusInput): ReplicaEntry {
-  const safekeeperId = Number(replica.id);
-  const known = replicas?.find((entry) => entry.safekeeperId === safekeeperId);
-  const message = replica.message === '' ? undefined : cut(replica.message);
-  const state = replica.state;
-  // Otherwise it would count as a witness as soon as it answers again.
-  const wasHollow = known !== undefined && isHollowEntry(known) ? true : undefined;
-  switch (state) {
-    case 'Lost': {
-      const before = known?.state === 'Lost' ? known : undefined;
-      const process = losses.get(replica.id)?.process;
-      const processStartedAt = process === undefined ? undefined : new Date(process).toISOString();
-      return {
-        safekeeperId,
-        state,
-        commitLsn: known?.commitLsn,
-        lostSince: before?.lostSince ?? formatTimestamp(wallTimeMs),
-        // It must be the same process since `lostSince`.
-        processStartedAt:
-          before === undefined || before.processStartedAt === processStartedAt ? processStartedAt : undefined,
-        message,
-      };
-    }
-    case 'Hollow':
-      // The earlier record stays. Otherwise a replica that went back would look healthy in the next reconcile.
-      return {
-        ...(known?.flushLsn === undefined ? positions(replica, wallTimeMs) : known),
-        safekeeperId,
-        state,
-        lostSince: undefined,
-        processStartedAt: undefined,
-        wasHollow: undefined,
-        message,
-      };
-    case 'Deleted':
-      // Like a lost one: a timeline that was moved away and comes back is judged afresh.
-      return { safekeeperId, state, commitLsn: known?.commitLsn, message };
-    case 'Unreachable':
-    case 'Unknown':
-    case 'Corrupt':
-      return { ...known, safekeeperId, state, lostSince: undefined, processStartedAt: undefined, wasHollow, message };
-    case 'Damaged':
-      return { ...positions(replica, wallTimeMs), safekeeperId, state, wasHollow, message };
-    case 'Present':
-      return { ...positions(replica, wallTimeMs), safekeeperId, state, message };
-  }
-}
-
-function positions({ status }: Replica, wallTimeMs: number): Partial<ReplicaEntry> {
-  if (status === undefined) return {};
-  return {
-    ...recordEntry({ ...status, generation: status.membership.generation }),
-    commitLsn: formatLsn(status.commitLsn),
-    observedAt: formatTimestamp(wallTimeMs),
   };
 }
 
@@ -292,12 +239,4 @@ export function showsRecovery(status: SafekeeperTimelineStatus | undefined, task
 /** A replica's configuration may have any ids, and the schema allows as many as a cluster's spec. */
 function memberIds(ids: readonly SafekeeperId[]): number[] {
   return ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.memberCountMax);
-}
-
-function conditionEntries({ object, before, outcome, planned, paused, wallTimeMs }: StatusInput): StatusCondition[] {
-  const claims = conditionsOf(outcome, { ...planned, paused }).map((claim) => ({
-    ...claim,
-    message: cut(claim.message),
-  }));
-  return claimConditions(before.conditions ?? [], claims, object.metadata.generation, wallTimeMs);
 }

@@ -91,6 +91,11 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
     this.store.putOwnWrite(this.transform(object));
   }
 
+  /** See {@link Store.putOwnCreation}. */
+  putOwnCreation(object: T): void {
+    this.store.putOwnCreation(this.transform(object));
+  }
+
   private async step(state: State, signal: AbortSignal): Promise<State> {
     switch (state.kind) {
       case 'Listing':

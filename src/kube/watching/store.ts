@@ -138,6 +138,14 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
     this.notify({ kind: 'Updated', object, previous, listed: false });
   }
 
+  /** Stores an object that we have created, unless the watch was quicker. Handlers are not called. */
+  putOwnCreation(object: T): void {
+    const key = keyOf(object);
+    if (this.objects.has(key)) return;
+    this.set(key, object, undefined);
+    this.ahead.add(key);
+  }
+
   private isStale(key: ObjectKey, stored: T, incoming: T): boolean {
     return this.ahead.has(key) && isNewer(stored, incoming.metadata.resourceVersion);
   }

@@ -67,3 +67,12 @@ async function readUsage(client: SafekeeperClient, signal: AbortSignal) {
   const usage = await client.filesystemUsage(signal);
   return usage === undefined ? undefined : { capacityBytes: usage.capacityBytes, usedBytes: usage.usageBytes };
 }
+
+/** Start of the safekeeper's process; undefined when it does not say. Never throws. */
+export async function readProcess(
+  safekeeper: Pick<SafekeeperHandle, 'process'> | undefined,
+  signal: AbortSignal,
+): Promise<ProcessStart | undefined> {
+  const process = await safekeeper?.process.get(signal).catch(() => undefined);
+  return process === 'NotOffered' ? undefined : process;
+}

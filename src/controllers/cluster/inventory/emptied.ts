@@ -3,7 +3,7 @@ import type { Inventory, SafekeeperView } from './inventory.ts';
 import type { Ownership } from './ownership.ts';
 
 /**
- * Notices that all safekeepers lost all their timelines while no operator ran. Nobody knows the names then, only the
+ * Notices that all safekeepers lost all their timelines while no operator ran. Of most of them there is only the
  * number in the cluster's status.
  */
 export class EmptiedCluster {
@@ -19,24 +19,25 @@ export class EmptiedCluster {
   }
 
   /**
-   * Judges a scan. `expected` are the safekeepers that should answer; none while some are unknown. `objectCount`
-   * timelines have an object, which reports their loss.
+   * Judges a scan. `expected` are the safekeepers that should answer; none while some are unknown. `namedCount`
+   * timelines are known by name, and report their own loss.
    */
   follow(
-    { known }: Pick<Inventory, 'known'>,
+    { views }: Pick<Inventory, 'views'>,
     expected: readonly SafekeeperView[],
     ownership: Pick<Ownership, 'named'> | undefined,
-    objectCount: number,
+    namedCount: number,
   ): void {
+    const listedCount = Math.max(0, ...[...views.values()].map(({ timelines }) => timelines?.size ?? 0));
     const areAllListed = expected.length > 0 && expected.every(({ timelines }) => timelines !== undefined);
-    if (this.listedBefore !== undefined && (known.size > 0 || areAllListed)) {
+    if (this.listedBefore !== undefined && (listedCount > 0 || areAllListed)) {
       const counts = expected.map(({ id }) => this.listedBefore?.get(id) ?? 0);
-      if (known.size === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - objectCount);
+      if (listedCount === 0) this.count = Math.max(this.count, Math.max(0, ...counts) - namedCount);
       this.listedBefore = undefined;
     }
     // The storage controller knows the names, so each timeline has an alarm of its own.
     const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.named(id) !== undefined);
     // Fewer may be new ones: a compute creates its timeline again, empty.
-    if (areNamed || known.size >= this.count) this.count = 0;
+    if (areNamed || listedCount >= this.count) this.count = 0;
   }
 }

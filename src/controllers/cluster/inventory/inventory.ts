@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/clock.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
-import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../../domain/ids.ts';
-import type { LostReplica } from '../../../domain/storm-brake.ts';
-import type { SafekeeperHandle } from '../connection/safekeeper-handle.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../../domain/ids.ts';
+import type { ProcessStart } from '../../../domain/observation.ts';
+import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
 import type { TimelineName, TimelineNames } from './timeline-names.ts';
 
 /** Result of the last scan of a safekeeper, or of the last one that it answered. */
@@ -22,23 +22,22 @@ export interface SafekeeperView {
   /** By `tenant/timeline`; undefined until its first list. */
   readonly timelines: ReadonlyMap<string, TenantTimelineId> | undefined;
   readonly lastSeenMs: number | undefined;
-}
-
-/** A timeline that at least one safekeeper lists. */
-export interface KnownTimeline {
-  readonly id: TenantTimelineId;
-  /** Number of safekeepers that list it. */
-  readonly replicas: number;
+  /** Start of its process, if it has reported one. */
+  readonly process?: ProcessStart | undefined;
+  /** Monotonic time in ms since when nothing at all has answered there. */
+  readonly downSinceMs?: number | undefined;
+  /** Monotonic time in ms at which it was last found running when it had not been. The first scan does not show that. */
+  readonly foundAtMs?: number | undefined;
 }
 
 /** The last scan of a cluster. */
 export interface Inventory {
   readonly views: ReadonlyMap<SafekeeperId, SafekeeperView>;
-  /** By `tenant/timeline`. */
-  readonly known: ReadonlyMap<string, KnownTimeline>;
+  /** Monotonic time in ms at which it began. */
+  readonly startedMs: number;
 }
 
-export const EMPTY_INVENTORY: Inventory = { views: new Map(), known: new Map() };
+export const EMPTY_INVENTORY: Inventory = { views: new Map(), startedMs: 0 };
 
 /** A running safekeeper, or one that refuses connections, answers sooner. */
 const SILENCE_MS = 1_000;
@@ -46,14 +45,6 @@ const SILENCE_MS = 1_000;
 export interface ScanContext {
   readonly names: TimelineNames;
   readonly clock: Clock;
-}
-
-/** Changes between two scans. */
-export interface InventoryChange {
-  /** Replicas that a safekeeper no longer lists, by safekeeper. */
-  readonly lost: ReadonlyMap<SafekeeperId, readonly TenantTimelineId[]>;
-  /** Safekeepers that started or stopped answering. All of their timelines are reconciled. */
-  readonly flipped: readonly SafekeeperId[];
 }
 
 /**
@@ -67,6 +58,7 @@ export async function scanCluster(
   { names, clock }: ScanContext,
   signal: AbortSignal,
 ): Promise<Inventory> {
+  const startedMs = clock.monotonicMs();
   /** Ids that answered at a wrong address, with that address. */
   const strays = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
@@ -86,12 +78,12 @@ export async function scanCluster(
     if (elsewhere === undefined || view.state.kind !== 'Reachable') return view;
     return conflict(`${elsewhere} answers with id ${view.id} too, besides ${view.url}`);
   });
-  const isSame =
-    distinct.length === before.views.size &&
-    distinct.every(({ id, timelines }) => before.views.get(id)?.timelines === timelines);
-  const known = isSame ? before.known : countReplicas(distinct);
-  names.keepOnly(known);
-  return { views: new Map(distinct.map((view) => [view.id, view])), known };
+  const dated = distinct.map((view) => {
+    const earlier = before.views.get(view.id);
+    const isFound = before.views.size > 0 && view.state.kind === 'Reachable' && earlier?.state.kind !== 'Reachable';
+    return [view.id, { ...view, foundAtMs: isFound ? clock.monotonicMs() : earlier?.foundAtMs }] as const;
+  });
+  return { views: new Map(dated), startedMs };
 }
 
 async function scanSafekeeper(
@@ -104,7 +96,7 @@ async function scanSafekeeper(
   const { id, url, peerUrl, client } = safekeeper;
   // The result of another address cannot be compared.
   const known = before?.url === url ? before : undefined;
-  const earlier = { id, url, timelines: known?.timelines, lastSeenMs: known?.lastSeenMs };
+  const earlier = { id, url, timelines: known?.timelines, lastSeenMs: known?.lastSeenMs, process: before?.process };
   const conflict = (problem: string): SafekeeperView => ({ ...earlier, state: { kind: 'IdConflict', problem } });
   const startedMs = context.clock.monotonicMs();
   let hasAnswered = false;
@@ -115,20 +107,24 @@ async function scanSafekeeper(
       strays.set(node.id, url);
       return conflict(`${url} answers with id ${node.id}, not ${id}`);
     }
-    const [timelines, peer] = await Promise.all([
+    const [process = earlier.process, timelines, peer] = await Promise.all([
+      readProcess(safekeeper, signal),
       listTimelines(client, known?.timelines, context, signal),
       // Otherwise another replica would be copied.
       safekeeper.peerClient?.nodeStatus(signal).catch(() => undefined),
     ]);
     if (peer !== undefined && peer.id !== id) return conflict(`its peerUrl ${peerUrl} answers with id ${peer.id}`);
-    return { ...earlier, state: { kind: 'Reachable' }, timelines, lastSeenMs: context.clock.wallTimeMs() };
+    return { ...earlier, state: { kind: 'Reachable' }, timelines, process, lastSeenMs: context.clock.wallTimeMs() };
   } catch (error) {
     const problem = describeError(error);
     if (error instanceof Failure && error.reason === 'CredentialsInvalid') {
       return { ...earlier, state: { kind: 'Refused', problem } };
     }
     const isSilent = !hasAnswered && context.clock.monotonicMs() - startedMs >= SILENCE_MS;
-    return { ...earlier, state: { kind: 'Unreachable', problem, isSilent } };
+    const isDown =
+      !hasAnswered && error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
+    const downSinceMs = isDown ? (before?.downSinceMs ?? context.clock.monotonicMs()) : undefined;
+    return { ...earlier, state: { kind: 'Unreachable', problem, isSilent }, downSinceMs };
   }
 }
 
@@ -146,64 +142,18 @@ async function listTimelines(
   return names.toMap(list, known);
 }
 
-/** A safekeeper in its first scan has lost nothing. Its timelines are reconciled anyway. */
-export function compareInventories(before: Inventory, now: Inventory): InventoryChange {
-  const lost = new Map<SafekeeperId, TenantTimelineId[]>();
-  const flipped: SafekeeperId[] = [];
-  for (const [id, view] of now.views) {
-    const earlier = before.views.get(id);
-    if (earlier === undefined) continue;
-    if (earlier.state.kind !== view.state.kind) flipped.push(id);
-    if (earlier.timelines === undefined || view.timelines === undefined || view.timelines === earlier.timelines)
-      continue;
-    lost.set(id, missingFrom(earlier.timelines, view.timelines));
-  }
-  return { lost, flipped };
-}
-
-/** Replicas that a safekeeper no longer lists, and the names of those that it says to have deleted. */
-export interface LostFromLists extends Pick<InventoryChange, 'lost'> {
-  readonly deleted: ReadonlyMap<SafekeeperId, ReadonlySet<string>>;
-}
-
-function countReplicas(views: readonly SafekeeperView[]): Map<string, KnownTimeline> {
-  const all = new Map<string, { id: TenantTimelineId; replicas: number }>();
-  for (const { timelines } of views) {
-    for (const [key, id] of timelines ?? []) {
-      const known = all.get(key);
-      if (known === undefined) all.set(key, { id, replicas: 1 });
-      else known.replicas++;
-    }
-  }
-  return all;
-}
-
-/**
- * Replicas that are still lost after a scan, and since when. Timelines that no safekeeper lists are left out: they were
- * deleted everywhere, or cannot be restored.
- */
-export function stillLost(
-  before: readonly LostReplica[],
-  { lost, deleted }: LostFromLists,
+/** Safekeepers about which earlier reads say nothing any more, and those of them that have a new process. */
+export function compareScans(
+  before: Inventory,
   now: Inventory,
-  nowMs: number,
-): LostReplica[] {
-  const fresh = [...lost].flatMap(([safekeeperId, timelines]) =>
-    timelines.map((timeline): LostReplica => {
-      const isDeleted = deleted.get(safekeeperId)?.has(formatTenantTimelineId(timeline)) === true;
-      return { ...timeline, safekeeperId, sinceMs: nowMs, isDeleted };
-    }),
-  );
-  if (before.length + fresh.length === 0) return [];
-  return [...before, ...fresh].filter((replica) => {
-    const key = formatTenantTimelineId(replica);
-    return now.known.has(key) && now.views.get(replica.safekeeperId)?.timelines?.has(key) === false;
-  });
-}
-
-function missingFrom(
-  some: ReadonlyMap<string, TenantTimelineId>,
-  others: ReadonlyMap<string, TenantTimelineId>,
-): TenantTimelineId[] {
-  return [...some].flatMap(([key, timeline]) => (others.has(key) ? [] : [timeline]));
+): { changed: SafekeeperId[]; restarted: SafekeeperId[] } {
+  const changed = [...before.views.keys()].filter((id) => !now.views.has(id));
+  const restarted: SafekeeperId[] = [];
+  for (const { id, state, url, process } of now.views.values()) {
+    const earlier = before.views.get(id);
+    const isBack = state.kind !== 'Unreachable' && (earlier?.state.kind !== state.kind || earlier.url !== url);
+    if (earlier === undefined || isBack || earlier.process !== process) changed.push(id);
+    if (earlier?.process !== undefined && earlier.process !== process) restarted.push(id);
+  }
+  return { changed, restarted };
 }

@@ -1,4 +1,4 @@
-import { formatTenantTimelineId, type TenantTimelineId } from '../../../domain/ids.ts';
+import { formatTenantTimelineId, parseTenantId, parseTimelineId, type TenantTimelineId } from '../../../domain/ids.ts';
 
 /** A timeline with its key in maps: `tenant/timeline`. */
 export interface TimelineName extends TenantTimelineId {
@@ -53,4 +53,11 @@ export class TimelineNames {
     if (this.names.size <= 2 * used.size + UNUSED_MIN) return;
     this.names = new Map([...this.names].filter(([key]) => used.has(key)));
   }
+}
+
+/** Reads `tenant/timeline`. */
+export function parseTimelineKey(key: string): TenantTimelineId | undefined {
+  const [tenant = '', timeline = ''] = key.split('/');
+  const [tenantId, timelineId] = [parseTenantId(tenant), parseTimelineId(timeline)];
+  return tenantId === undefined || timelineId === undefined ? undefined : { tenantId, timelineId };
 }

@@ -1,0 +1,51 @@
+import * as z from 'zod';
+import { bounds } from './bounds.ts';
+import { flag, safekeeperId, timestamp } from './fields.ts';
+import { atomicList } from './lists.ts';
+
+export type ClusterRecords = z.output<typeof recordsSchema>;
+export type RecordGroup = z.output<typeof groupSchema>;
+export type LossEntry = z.output<typeof lossSchema>;
+
+export const FINGERPRINT_LENGTH = 8;
+
+const ids = (description: string) =>
+  atomicList(safekeeperId(), bounds.safekeeperCountMax).describe(description).optional();
+
+const lossSchema = z.object({
+  safekeeperId: safekeeperId().describe('The safekeeper that lacks the timelines.'),
+  lostSince: timestamp().describe('Start of the loss.').optional(),
+  processStartedAt: timestamp().describe('Start time of the process that has reported it since then.').optional(),
+});
+
+const groupSchema = z.object({
+  members: ids('Their members.'),
+  membersWhenWhole: ids('The members when all of them last had the timelines.'),
+  holders: ids('Safekeepers that have had them since then.'),
+  isConfigured: flag().describe('Whether they have a membership configuration.').optional(),
+  deletedOn: ids('Members that have answered "deleted".'),
+  hollow: ids('Members that lack their history.'),
+  damaged: ids('Members that lack WAL files.'),
+  replaced: ids('Members that were replaced, or are being replaced.'),
+  hasMoved: flag().describe('Whether their successors have had the timelines.').optional(),
+  computeHasList: flag().describe('Whether computes know the successors.').optional(),
+  lost: atomicList(lossSchema, bounds.safekeeperCountMax)
+    .describe('Lost replicas, which the storm brake counts.')
+    .optional(),
+  timelines: z
+    .string()
+    .max(bounds.recordCountMax * FINGERPRINT_LENGTH)
+    .describe('For each timeline the first 8 characters of the SHA-256 of tenant/timeline, in base64url.'),
+});
+
+export const recordsSchema = z
+  .object({
+    groups: atomicList(groupSchema, bounds.recordGroupCountMax).describe(
+      'Timelines of which the same is known. Every set of members without a configuration has a group.',
+    ),
+    positions: atomicList(z.string().max(16_384), bounds.baselineCountMax).describe(
+      'For a sample of the timelines: tenant/timeline, START:COMMITTED, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal.',
+    ),
+  })
+  .meta({ 'x-kubernetes-map-type': 'atomic' })
+  .describe('What a restarted operator has to know of timelines without an object.');

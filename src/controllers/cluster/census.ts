@@ -1,0 +1,85 @@
+import { bounds } from '../../api/bounds.ts';
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { Reason } from '../../domain/reasons.ts';
+import { type Assessment, assessor } from '../table/assessment.ts';
+import type { TimelineRecord } from '../table/record.ts';
+import type { TimelineTable } from '../table/table.ts';
+import type { Maintenance } from './maintenance.ts';
+
+export type TimelineCounts = NonNullable<SafekeeperClusterStatus['timelines']>;
+
+/** The table, summed up. */
+export interface Census {
+  readonly counts: TimelineCounts;
+  /** Those of degraded timelines, each once. */
+  readonly troubles: readonly Assessment[];
+  readonly quorumLostCount: number;
+  readonly lostOn: ReadonlyMap<SafekeeperId, number>;
+  readonly maintenance: Maintenance;
+  readonly missing: SafekeeperClusterStatus['missing'];
+  /** A timeline whose term is ahead of the clock, as `tenant/timeline`. */
+  readonly aheadOfClock: string | undefined;
+}
+
+const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling', 'Verifying']);
+
+/**
+ * Timelines without a replica to spare hold maintenance back: they would stop, and one more lost disk could lose commits. So
+ * do running migrations: the storage controller deletes the replica of a safekeeper that was away when it had to give it up,
+ * and with that WAL in remote storage.
+ */
+export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineRecord) => boolean): Census {
+  const assess = assessor(table.inventory);
+  const tally = new Map<Assessment, number>();
+  const lostOn = new Map<SafekeeperId, number>();
+  const holding: TimelineRecord[] = [];
+  const missing: string[] = [];
+  let aheadOfClock: string | undefined;
+  for (const record of table.values()) {
+    const assessment = assess(record);
+    if (assessment.state === 'Uncounted') continue;
+    tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
+    for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
+    if (assessment.holdsMaintenance || (record.standing.replaced.length > 0 && isMigrating(record)))
+      holding.push(record);
+    if (
+      assessment.holdsMaintenance &&
+      record.object === undefined &&
+      record.verdict?.having.length === 0 &&
+      record.losses.size > 0 &&
+      table.listers(record).length === 0
+    )
+      missing.push(record.name.key);
+    if (record.verdict?.isTermAhead === true) aheadOfClock ??= record.name.key;
+  }
+  const count = (fits: (assessment: Assessment) => boolean) =>
+    [...tally].reduce((sum, [assessment, times]) => sum + (fits(assessment) ? times : 0), 0);
+  const { unnamedCount } = table;
+  return {
+    counts: {
+      total: count(() => true) + unnamedCount,
+      redundant: count(({ state }) => state === 'Redundant'),
+      degraded: count(({ state }) => state === 'Degraded') + unnamedCount,
+      recovering: count(({ reconciling }) => RECOVERING.has(reconciling)),
+      blocked: count(({ stalled }) => stalled !== undefined),
+      unavailable: count(({ isUnavailable }) => isUnavailable) + unnamedCount || undefined,
+    },
+    troubles: [...tally.keys()].filter(({ state }) => state === 'Degraded'),
+    quorumLostCount: count(({ redundancy }) => redundancy === 'below') + unnamedCount,
+    lostOn,
+    maintenance: {
+      allowed: holding.length + unnamedCount === 0,
+      holding: holding.length + unnamedCount,
+      heldBy: holding
+        .flatMap(({ object }) => object?.name ?? [])
+        .sort()
+        .slice(0, bounds.heldByCountMax),
+    },
+    missing:
+      missing.length + unnamedCount === 0
+        ? undefined
+        : { count: missing.length + unnamedCount, names: missing.sort().slice(0, bounds.missingCountMax) },
+    aheadOfClock,
+  };
+}

@@ -1,0 +1,74 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../base/clock.ts';
+import type { TimelineRecord } from '../table/record.ts';
+import type { Voided } from '../table/table.ts';
+import { wantsObject } from '../timeline/objects.ts';
+import type { ClusterRuntime } from './cluster-runtime.ts';
+import { scanCluster } from './inventory/inventory.ts';
+import { isGoneForGood, movesOf } from './replacements.ts';
+
+/** What reconciles of timelines depend on, beside their replicas. */
+export interface Circumstances {
+  /** Who the members are or shall be: a change concerns every timeline. */
+  readonly members: string;
+  /** A change concerns timelines that are being worked on, and statuses of objects. */
+  readonly rest: readonly unknown[];
+}
+
+export function circumstancesOf({ spec, memberIds, paused, inventory }: ClusterRuntime): Circumstances {
+  return {
+    members: [memberIds, [...movesOf(spec)], [...spec.replace.keys()], spec.storageController?.url].join(';'),
+    rest: [spec, paused, [...inventory.views.values()].map(({ state }) => state.kind)],
+  };
+}
+
+/** Reads the safekeepers' lists into the table. */
+export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortSignal): Promise<Voided> {
+  const { timelines, safekeepers, discovery, ownership, spec } = cluster;
+  const [now] = await Promise.all([
+    scanCluster(
+      safekeepers.values(),
+      discovery?.conflicts ?? new Map(),
+      timelines.inventory,
+      { names: timelines.names, clock },
+      signal,
+    ),
+    ownership?.refresh([...safekeepers.keys()], signal),
+  ]);
+  const expected =
+    cluster.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(spec, view));
+  const voided = timelines.follow(now, expected, ownership);
+  cluster.scannedAtMs = clock.wallTimeMs();
+  cluster.updateBrake();
+  return voided;
+}
+
+/** Has the timelines reconciled for which something has changed since `before`, possible losses first. */
+export function dispatch(
+  cluster: ClusterRuntime,
+  voided: Voided | undefined,
+  before: Circumstances | undefined,
+  nowMs: number,
+): void {
+  const { timelines, schedule, trackings, creations, spec } = cluster;
+  const now = circumstancesOf(cluster);
+  const hasChanged = !isDeepStrictEqual(now.rest, before?.rest);
+  const due: TimelineRecord[] = [];
+  const withoutObject: TimelineRecord[] = [];
+  let freeCount = trackings.freeCount;
+  for (const record of timelines.values()) {
+    if (now.members !== before?.members) record.voidVerdict(nowMs);
+    const isTracked = trackings.has(record);
+    const isLeftOver = record.verdict?.needsAttention === true && !isTracked && freeCount-- > 0;
+    if (record.isStale || isLeftOver || (hasChanged && (isTracked || record.object !== undefined))) due.push(record);
+    if (record.object === undefined && wantsObject(spec, record)) withoutObject.push(record);
+  }
+  schedule.expect(due.filter(({ isStale }) => isStale));
+  creations.scanned(withoutObject.length > 0);
+  for (const record of voided?.contradicted ?? []) cluster.enqueue(record, 'user');
+  const queued = new Set(voided?.contradicted);
+  schedule.prioritize(
+    [...due, ...withoutObject.slice(0, creations.isRefused ? 1 : undefined)].filter((record) => !queued.has(record)),
+  );
+  schedule.prioritize(voided?.restarted ?? [], 'files');
+}

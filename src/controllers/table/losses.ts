@@ -1,0 +1,70 @@
+import type { LossEntry } from '../../api/cluster-records.ts';
+import { type Clock, formatTimestamp } from '../../base/clock.ts';
+import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
+import type { ProcessStart } from '../../domain/observation.ts';
+
+/** A replica that its safekeeper does not have. Grace period, storm brake, status and metrics all take it from here. */
+export interface Loss {
+  /** When it was first seen: monotonic time in ms, and as people read it. */
+  readonly sinceMs: number;
+  readonly since: string;
+  /** The process that reports it. While that runs, the replica cannot have been restored in between. */
+  readonly process: ProcessStart | undefined;
+  /** Monotonic time in ms since when that process has reported it. */
+  readonly reportedSinceMs: number;
+  /** Set after that process has refused a copy, because it could not load a directory: monotonic time of the next attempt. */
+  readonly unloadableUntilMs?: number | undefined;
+}
+
+export type Losses = ReadonlyMap<SafekeeperId, Loss>;
+export const NO_LOSSES: Losses = new Map();
+
+/** A refused pull has downloaded everything in vain, and only a person can change that disk. */
+export const UNLOADABLE_RETRY_MS = 60 * 60_000;
+
+type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
+
+/** The loss after `process` has reported it. A new process voids all that was known but its start. */
+export function reportedLoss(known: Loss | undefined, process: ProcessStart | undefined, clock: Now): Loss {
+  if (known !== undefined && process !== undefined && known.process === process) return known;
+  const nowMs = clock.monotonicMs();
+  return {
+    sinceMs: known?.sinceMs ?? nowMs,
+    since: known?.since ?? formatTimestamp(clock.wallTimeMs()),
+    process,
+    reportedSinceMs: nowMs,
+  };
+}
+
+/** An entry without `lostSince` is that of a directory that could not be loaded. */
+export function lossEntry(
+  id: SafekeeperId,
+  { since, sinceMs, process, reportedSinceMs, unloadableUntilMs }: Loss,
+): LossEntry {
+  const isUnloadable = unloadableUntilMs !== undefined;
+  const isSameProcess = process !== undefined && (isUnloadable || reportedSinceMs === sinceMs);
+  return {
+    safekeeperId: Number(id),
+    lostSince: isUnloadable ? undefined : since,
+    processStartedAt: isSameProcess ? new Date(process).toISOString() : undefined,
+  };
+}
+
+export function parseLosses(entries: readonly LossEntry[], clock: Now): Losses {
+  const losses = new Map<SafekeeperId, Loss>();
+  const nowMs = clock.monotonicMs();
+  for (const { safekeeperId, lostSince, processStartedAt } of entries) {
+    const id = parseSafekeeperId(safekeeperId);
+    if (id === undefined) continue;
+    const process = Date.parse(processStartedAt ?? '');
+    const sinceMs = nowMs - Math.max(0, clock.wallTimeMs() - Date.parse(lostSince ?? '') || 0);
+    losses.set(id, {
+      sinceMs,
+      since: lostSince ?? formatTimestamp(clock.wallTimeMs()),
+      process: Number.isNaN(process) ? undefined : (process as ProcessStart),
+      reportedSinceMs: sinceMs,
+      unloadableUntilMs: lostSince === undefined ? nowMs + UNLOADABLE_RETRY_MS : undefined,
+    });
+  }
+  return losses.size === 0 ? NO_LOSSES : losses;
+}

@@ -1,0 +1,187 @@
+import type { Clock } from '../../base/clock.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import type { TimelineRecord } from './record.ts';
+import type { TimelineTable } from './table.ts';
+
+export interface ScheduleOptions {
+  readonly table: Pick<TimelineTable, 'values' | 'size' | 'inventory'>;
+  readonly verifyIntervalMs: () => number;
+  /** Recoveries check the disks that they need themselves. */
+  readonly areRecoveriesBusy: () => boolean;
+  readonly enqueue: (record: TimelineRecord) => void;
+  readonly clock: Clock;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+}
+
+/** Dispose it when the reconcile has ended. */
+export interface Check extends Disposable {
+  /** Set when it is the turn of the timeline's WAL files. Each round reads other segments of long timelines. */
+  readonly fileRound: number | undefined;
+}
+
+/** Checks in the work queue at once, so that no recovery and no other cluster waits behind a whole round. */
+const QUEUED_MAX = 64;
+const INTERVAL_MS_MIN = 60_000;
+/** With 10,000 timelines this makes an hour, the default of `verifyInterval`. */
+const INTERVAL_MS_EACH = 360;
+/** A check of a timeline's files takes a safekeeper longer than a read of its status. */
+export const FILE_INTERVALS = 6;
+/** Largest share of the time during which a safekeeper checks files. It mostly waits then. */
+const FILE_SHARE_MAX = 1 / 20;
+const FILE_BURST_MS = 5_000;
+/** More than the rounds in which all segments of the longest timelines are read. */
+const FIRST_ROUND_MAX = 10_000;
+const SETTLING_MS_MAX = 5_000;
+const SETTLING_COUNT_MAX = 500;
+const TICK_MS_MIN = 1_000;
+const TICK_MS_MAX = 10_000;
+
+/** All periodic checks of a cluster's timelines, evenly spread and within one budget. Each is an ordinary reconcile. */
+export class CheckSchedule {
+  private readonly options: ScheduleOptions;
+  private readonly statuses: Round;
+  private readonly files: Round;
+  /** By `tenant/timeline`. */
+  private readonly queued = new Set<string>();
+  private awaited = { keys: new Set<string>(), untilMs: 0 };
+  private readingFiles: string | undefined;
+  /** Negative after a check that took long. */
+  private fileBudgetMs = 0;
+
+  constructor(options: ScheduleOptions) {
+    this.options = options;
+    this.statuses = new Round(options.table, 0);
+    // Operators that restart often would otherwise always check the same files.
+    this.files = new Round(options.table, options.random() * FIRST_ROUND_MAX);
+  }
+
+  /** Time in ms in which each timeline is read once. Small clusters need not wait for the whole `verifyInterval`. */
+  get intervalMs(): number {
+    const { table, verifyIntervalMs } = this.options;
+    return Math.min(verifyIntervalMs(), Math.max(INTERVAL_MS_MIN, table.size * INTERVAL_MS_EACH));
+  }
+
+  /**
+   * Whether a few timelines are being read after the last scan. A status is worth that wait: otherwise every new or deleted
+   * branch would make the cluster unready for a moment.
+   */
+  get isSettling(): boolean {
+    return this.awaited.keys.size > 0 && this.options.clock.monotonicMs() < this.awaited.untilMs;
+  }
+
+  /** Begins to settle, until each of these has had a whole reconcile. */
+  expect(records: readonly TimelineRecord[]): void {
+    const keys = records.length > SETTLING_COUNT_MAX ? [] : records.map(({ name }) => name.key);
+    this.awaited = { keys: new Set(keys), untilMs: this.options.clock.monotonicMs() + SETTLING_MS_MAX };
+  }
+
+  /** Never rejects. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, table } = this.options;
+    for (;;) {
+      const tickMs = Math.min(TICK_MS_MAX, Math.max(TICK_MS_MIN, this.intervalMs / table.size));
+      await clock.sleep(tickMs, signal).catch(() => undefined);
+      if (signal.aborted) return;
+      this.statuses.advance(tickMs / this.intervalMs);
+      this.files.advance(tickMs / this.intervalMs / FILE_INTERVALS);
+      const share = FILE_SHARE_MAX * Math.max(1, table.inventory.views.size / USUAL_MEMBER_COUNT);
+      this.fileBudgetMs = Math.min(FILE_BURST_MS, this.fileBudgetMs + tickMs * share);
+      this.fill();
+    }
+  }
+
+  /** Checks these timelines before their turn. */
+  prioritize(records: Iterable<TimelineRecord>, what: 'statuses' | 'files' = 'statuses'): void {
+    for (const record of records) this[what].prioritize(record);
+    this.fill();
+  }
+
+  /** Call it for every reconcile, whatever has caused it. */
+  begin(key: string): Check {
+    const { clock } = this.options;
+    const startedMs = clock.monotonicMs();
+    const { awaited } = this;
+    const readsFiles = this.readingFiles === key;
+    this.queued.delete(key);
+    this.statuses.withdraw(key);
+    this.fill();
+    return {
+      fileRound: readsFiles ? this.files.number : undefined,
+      [Symbol.dispose]: () => {
+        awaited.keys.delete(key);
+        if (!readsFiles) return;
+        this.fileBudgetMs -= clock.monotonicMs() - startedMs;
+        this.readingFiles = undefined;
+        this.fill();
+      },
+    };
+  }
+
+  private fill(): void {
+    while (this.queued.size < QUEUED_MAX) {
+      const mayReadFiles =
+        this.readingFiles === undefined && this.fileBudgetMs > 0 && !this.options.areRecoveriesBusy();
+      const withFiles = mayReadFiles ? this.files.take() : undefined;
+      const record = withFiles ?? this.statuses.take();
+      if (record === undefined) return;
+      this.readingFiles ??= withFiles?.name.key;
+      this.queued.add(record.name.key);
+      this.options.enqueue(record);
+    }
+  }
+}
+
+/** Goes round the table, with prioritized timelines first. */
+class Round {
+  /** The fraction is where the first round begins. */
+  private rounds: number;
+  private readonly table: ScheduleOptions['table'];
+  private readonly first = new Map<string, TimelineRecord>();
+  /** Kept, because a new iterator would walk over all deleted entries. */
+  private nextFirst: Iterator<TimelineRecord, undefined> | undefined;
+  private rest: Iterator<TimelineRecord, undefined> | undefined;
+  private dueCount = 0;
+
+  constructor(table: ScheduleOptions['table'], start: number) {
+    this.table = table;
+    this.rounds = start;
+  }
+
+  get number(): number {
+    return Math.floor(this.rounds);
+  }
+
+  /** Makes this part of a round due. It never owes more than one round. */
+  advance(part: number): void {
+    this.dueCount = Math.min(this.table.size, this.dueCount + part * this.table.size);
+  }
+
+  prioritize(record: TimelineRecord): void {
+    this.first.set(record.name.key, record);
+  }
+
+  withdraw(key: string): void {
+    this.first.delete(key);
+  }
+
+  take(): TimelineRecord | undefined {
+    this.nextFirst ??= this.first.values();
+    const { value: first } = this.nextFirst.next();
+    if (first !== undefined) {
+      this.withdraw(first.name.key);
+      return first;
+    }
+    this.nextFirst = undefined;
+    if (this.dueCount < 1) return undefined;
+    this.dueCount--;
+    return this.rest?.next().value ?? this.beginRound();
+  }
+
+  private beginRound(): TimelineRecord | undefined {
+    this.rest = this.table.values();
+    for (let skipped = Math.floor((this.rounds % 1) * this.table.size); skipped > 0; skipped--) this.rest.next();
+    this.rounds = this.number + 1;
+    return this.rest.next().value;
+  }
+}

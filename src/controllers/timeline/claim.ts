@@ -1,0 +1,102 @@
+import type { SafekeeperId } from '../../domain/ids.ts';
+import { type RecoveryIntent, witnessesOf } from '../../domain/recovery-intent.ts';
+import type { Planned } from '../../domain/recovery-plan.ts';
+import type { Candidate, Slot } from '../cluster/admission/admission.ts';
+import type { Observed } from './steps.ts';
+
+/** A timeline's claim to a slot for a recovery, during one reconcile. Disposing it returns what was not handed over. */
+export class Claim implements Disposable {
+  private readonly observed: Observed;
+  private slot: Slot | undefined;
+  private hasQueued = false;
+
+  constructor(observed: Observed) {
+    this.observed = observed;
+  }
+
+  /** Whether it waits for others. Admission enqueues it when its turn comes. */
+  get isQueued(): boolean {
+    return this.hasQueued;
+  }
+
+  /** Takes a slot unless it has the right one, or queues. */
+  enter(planned: Planned, recipient: SafekeeperId): boolean {
+    if (this.slot?.recipient === recipient && this.slot.donor === planned.donor) return true;
+    this[Symbol.dispose]();
+    const candidate = candidateFor(this.observed, planned, recipient);
+    this.slot = candidate === undefined ? undefined : this.observed.cluster.admission.tryEnter(candidate);
+    this.hasQueued = this.slot === undefined;
+    return !this.hasQueued;
+  }
+
+  /** The slot, with space on the recipient's disk; undefined when it has to wait for either. */
+  async handOver(planned: Planned, intent: RecoveryIntent, signal: AbortSignal): Promise<Slot | undefined> {
+    if (!this.enter(planned, intent.recipient)) return undefined;
+    const room = await reserveRoom(this.observed, intent, signal);
+    const { slot } = this;
+    if (room !== undefined && slot !== undefined) {
+      this.slot = undefined;
+      return withRoom(slot, room);
+    }
+    this[Symbol.dispose]();
+    const candidate = candidateFor(this.observed, planned, intent.recipient);
+    if (candidate !== undefined) this.observed.cluster.admission.keepWaiting(candidate);
+    this.hasQueued = true;
+    return undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.slot?.[Symbol.dispose]();
+    this.slot = undefined;
+  }
+}
+
+/** Whether an automatic recovery is due, and others go first. It is then queued. */
+export function mustQueue(observed: Observed, planned: Planned): boolean {
+  const { paused, settings, cluster } = observed;
+  if (paused !== undefined || settings.mode !== 'Automatic' || planned.plan.kind !== 'Inspect') return false;
+  const candidate = candidateFor(observed, planned, planned.plan.room);
+  return candidate !== undefined && cluster.admission.mustWait(candidate);
+}
+
+/** Reserves room for the whole copy. Undefined while other copies to the same safekeeper may need it. */
+async function reserveRoom(
+  { cluster }: Observed,
+  { recipient, snapshotSizeBytes }: RecoveryIntent,
+  signal: AbortSignal,
+): Promise<Disposable | undefined> {
+  return await cluster.safekeepers
+    .get(recipient)
+    ?.room.reserve(snapshotSizeBytes, signal)
+    .catch(() => {
+      signal.throwIfAborted();
+      return undefined;
+    });
+}
+
+/** The room is returned first, because the next recovery with the slot looks for it. */
+function withRoom(slot: Slot, room: Disposable): Slot {
+  return {
+    recipient: slot.recipient,
+    donor: slot.donor,
+    takeTurn: (signal) => slot.takeTurn(signal),
+    [Symbol.dispose]: () => {
+      room[Symbol.dispose]();
+      slot[Symbol.dispose]();
+    },
+  };
+}
+
+/** Undefined when there is no donor. */
+function candidateFor({ key }: Observed, { replicas, donor }: Planned, recipient: SafekeeperId): Candidate | undefined {
+  const witnesses = witnessesOf(replicas);
+  if (donor === undefined) return undefined;
+  return {
+    key,
+    recipient,
+    donor,
+    sizeBytes: witnesses.find(({ id }) => id === donor)?.status.snapshotSizeBytes ?? 0,
+    presentReplicas: witnesses.length,
+    computeConnected: witnesses.some(({ status }) => status.compute !== 'None'),
+  };
+}

@@ -1,0 +1,251 @@
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import { Failure } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import { type Action, type Veto, vetoOf } from '../../domain/actions.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { PlanInput } from '../../domain/plan.ts';
+import type { RecoveryIntent } from '../../domain/recovery-intent.ts';
+import type { Planned } from '../../domain/recovery-plan.ts';
+import type { ObjectKey } from '../../kube/object.ts';
+import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
+import { RecoveryEngine } from '../../recovery/engine.ts';
+import type { Slot } from '../cluster/admission/admission.ts';
+import { Claim } from './claim.ts';
+import { exclude, startMigration, takeMigrationTurn } from './migration.ts';
+import { type CurrentObjects, objectionTo } from './objection.ts';
+import { RecoveryTask, type TaskOrder } from './recovery-task.ts';
+import { sourceOf } from './replica-reads.ts';
+import { showsRecovery } from './status.ts';
+import { type Acted, correlation, type Decision, type Observed, type Subject, type WantedMigration } from './steps.ts';
+
+export interface ExecutorOptions {
+  readonly log: Logger;
+  readonly current: CurrentObjects;
+  /** Uniform in [0, 1). */
+  readonly random: () => number;
+  /** Whether no other operator can be leading. */
+  readonly isLeading: () => boolean;
+  readonly metrics: Pick<OperatorMetrics, 'elections'>;
+  /** Requests a reconcile. */
+  readonly enqueue: (key: ObjectKey) => void;
+  /** Cancels every recovery when the operator stops or no longer leads. */
+  readonly signal: AbortSignal;
+}
+
+/** The third step of a reconcile. Nothing else changes a timeline, or asks whether that is allowed. */
+export class Executor {
+  private readonly options: ExecutorOptions;
+  private readonly running = new Set<Promise<void>>();
+
+  constructor(options: ExecutorOptions) {
+    this.options = options;
+  }
+
+  get runningCount(): number {
+    return this.running.size;
+  }
+
+  /** Resolves when no recovery is running. Abort the signal before. */
+  async settled(): Promise<void> {
+    await Promise.all(this.running);
+  }
+
+  /** Cancels a running recovery that a person no longer allows, without waiting for any read. */
+  supervise(subject: Subject): void {
+    const { task } = subject.tracking;
+    const veto = task === undefined ? undefined : this.veto('Pull', subject);
+    if (veto === 'Paused') task?.cancel(new Failure(veto, 'recovery was paused'));
+    if (veto === 'RecoveryDisabled') task?.cancel(new Failure(veto, 'recovery was disabled'));
+  }
+
+  async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
+    const {
+      key,
+      cluster,
+      tracking: { task },
+    } = observed;
+    const { planned } = decision;
+    if (observed.isReused) return { planned, held: 'Queued' };
+    if (task !== undefined) {
+      cancelIfObsolete(task, planned);
+      return { planned };
+    }
+    const migration = decision.actions.find((action) => action.kind === 'Migrate')?.migration;
+    const { migrations } = cluster;
+    const wanted = migration === undefined || migrations === undefined ? undefined : { migration, migrations };
+    // Otherwise it would keep its place in the queue, in which others wait for their turn.
+    if (wanted === undefined) migrations?.withdraw(key);
+    // Recoveries wait meanwhile, because the storage controller has the new members copy the timeline itself.
+    const acted: Acted =
+      wanted?.migrations.isRunning(key) === true
+        ? { planned, held: 'Migrating' }
+        : await this.run(observed, decision, wanted, signal);
+    if (acted.held !== 'Queued') cluster.admission.withdraw(key);
+    return { ...acted, wanted };
+  }
+
+  /** Starts the long work once `report` has succeeded. A status is refused when its object has changed meanwhile. */
+  async startAfter(report: Promise<void>, subject: Subject, { pending }: Acted): Promise<void> {
+    try {
+      await report;
+    } catch (error) {
+      pending?.drop();
+      throw error;
+    }
+    if (pending !== undefined && this.veto(pending.kind, subject) === undefined) pending.start();
+    else pending?.drop();
+  }
+
+  private veto(kind: Action['kind'], { paused, settings, cluster }: Subject): Veto | undefined {
+    return vetoOf(kind, {
+      isPaused: (paused ?? cluster.paused) !== undefined,
+      mode: settings.mode,
+      isBraked: cluster.brake !== undefined,
+      isLeading: !this.options.signal.aborted && !cluster.connection.closed.aborted && this.options.isLeading(),
+    });
+  }
+
+  /** A migration that gets its turn, or a recovery, ends the list. */
+  private async run(
+    observed: Observed,
+    { input, planned, actions }: Decision,
+    wanted: WantedMigration | undefined,
+    signal: AbortSignal,
+  ): Promise<Acted> {
+    for (const action of actions) {
+      const held = this.veto(action.kind, observed);
+      switch (action.kind) {
+        case 'Exclude':
+          if (held === undefined) await exclude(observed, action, this.options.log, signal);
+          break;
+        case 'Deliver':
+          if (held === undefined) await engineOf(observed).deliver(action.missed, signal);
+          break;
+        case 'Migrate':
+          if (held !== undefined) wanted?.migrations.pass(observed.key);
+          else if (wanted !== undefined && (await takeMigrationTurn(observed, wanted, planned, signal))) {
+            const pending = {
+              kind: action.kind,
+              start: () => startMigration(observed, wanted),
+              drop: () => wanted.migrations.pass(observed.key),
+            };
+            return { planned, held: 'Migrating', pending };
+          }
+          break;
+        case 'Inspect':
+        case 'Fence':
+        case 'Pull':
+          return held === undefined ? await this.recover(observed, input, signal) : { planned, held };
+      }
+    }
+    return { planned };
+  }
+
+  /** Checks of disks are costly, so an automatic recovery first queues for them. A proposal needs no slot. */
+  private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
+    const engine = engineOf(observed);
+    using claim = new Claim(observed);
+    const planned = await engine.decide(input, signal, ({ disks, ownership, room }, sofar) => {
+      const isCostly = disks.length > 0 || ownership === true;
+      return !isCostly || input.policy.mode !== 'Automatic' || claim.enter(sofar, room);
+    });
+    const { plan } = planned;
+    if (plan.kind === 'Inspect') return { planned, held: claim.isQueued ? 'Queued' : 'Uninspected' };
+    if (plan.kind !== 'Fence' && plan.kind !== 'Pull') return { planned };
+    const held = this.veto(plan.kind, observed);
+    if (held !== undefined) return { planned, held };
+    if (plan.kind === 'Fence') {
+      const raised = await engine.refill(plan.refill, signal);
+      if (raised?.kind === 'Raised') observed.tracking.fence = plan.refill.fence;
+      if (raised?.kind === 'Raised' && raised.interrupts) this.options.metrics.elections.inc();
+      return { planned };
+    }
+    const slot = await claim.handOver(planned, plan.intent, signal);
+    return slot === undefined
+      ? { planned, held: 'Queued' }
+      : { planned, pending: this.prepare(observed, input, plan.intent, slot) };
+  }
+
+  private prepare(
+    observed: Observed,
+    { recorded, sources }: PlanInput,
+    intent: RecoveryIntent,
+    slot: Slot,
+  ): NonNullable<Acted['pending']> {
+    const { log, current, random, isLeading, metrics, enqueue, signal } = this.options;
+    const { key, cluster, tracking, object, spec, settings, clock } = observed;
+    // The cluster's state changes with its object.
+    const basis = { object, spec, cluster: { key: cluster.key, uid: cluster.uid, spec: cluster.spec } };
+    const isShown = ({ status }: SafekeeperTimeline) => tracking.refused !== undefined || showsRecovery(status, task);
+    const order: TaskOrder = {
+      ...observed,
+      intent,
+      recorded,
+      sources,
+      log,
+      isLeading,
+      engine: engineOf(observed),
+      pullTimeoutMs: settings.pullTimeoutMs,
+      stallTimeoutMs: settings.stallTimeoutMs,
+      onElection: () => metrics.elections.inc(),
+      objection: (signal) => objectionTo(basis, current, isShown, clock, signal),
+    };
+    const id = Math.floor(random() * 2 ** 32)
+      .toString(16)
+      .padStart(8, '0');
+    const task = new RecoveryTask(order, id, (tracking.failed?.count ?? 0) + 1, slot);
+    tracking.task = task;
+    tracking.fence = intent.fence;
+    const start = () => {
+      const running = task.run(signal).then(() => {
+        this.running.delete(running);
+        enqueue(key);
+      });
+      this.running.add(running);
+      const { recipient, donor, fence, forced } = intent;
+      log.info(
+        { ...correlation(observed), safekeeper: recipient, recovery: id, donor, term: fence.term, forced },
+        'Recovery started',
+      );
+    };
+    const drop = () => {
+      slot[Symbol.dispose]();
+      tracking.task = undefined;
+    };
+    return { kind: 'Pull', start, drop };
+  }
+}
+
+/** The copy would be on a safekeeper that is no longer a member, or outlive its timeline. */
+function cancelIfObsolete(task: RecoveryTask, { plan, members }: Planned): void {
+  const { recipient } = task.intent;
+  if (members?.all.includes(recipient) === false)
+    task.cancel(new Failure('NotMember', `safekeeper ${recipient} is no longer a member`));
+  if (plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted')
+    task.cancel(new Failure('TimelineDeleted', 'the timeline was deleted'));
+}
+
+/** The recovery engine, with the operator's access to the timeline's members. */
+function engineOf(subject: Subject): RecoveryEngine {
+  const { cluster, timeline, tracking, record, clock } = subject;
+  const handle = (id: SafekeeperId) => cluster.safekeepers.get(id);
+  return new RecoveryEngine({
+    timeline,
+    source: sourceOf(subject),
+    disks: tracking.disks,
+    clientOf: (id) => handle(id)?.client,
+    readDisk: async (id, signal) => await handle(id)?.disk.ask(timeline, signal),
+    readRoom: async (id, signal) =>
+      await handle(id)
+        ?.room.measure(signal)
+        .catch(() => undefined),
+    readProcess: async (id, signal) =>
+      await handle(id)
+        ?.process.get(signal)
+        .catch(() => undefined),
+    readOwnership: async (id, signal) => {
+      const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
+      return (await cluster.ownership?.of(id, timeline, sinceMs, signal)) ?? 'NoAnswer';
+    },
+  });
+}

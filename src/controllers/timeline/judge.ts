@@ -1,0 +1,103 @@
+import { conditionsOf, type Outcome } from '../../domain/conditions.ts';
+import { isAheadOfClock, isConnected } from '../../domain/fence.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import { outdatedMembers } from '../../domain/membership-change.ts';
+import { areMajority, USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { answersOf, hasAnswered } from '../../domain/observation.ts';
+import type { Condition } from '../../domain/reasons.ts';
+import { highestTerm, witnessesOf } from '../../domain/recovery-intent.ts';
+import type { Planned } from '../../domain/recovery-plan.ts';
+import { mayServe, type Replica } from '../../domain/replica-state.ts';
+import { learnPositions, learnStanding } from '../../domain/timeline-facts.ts';
+import type { TimelineVerdict } from '../table/record.ts';
+import { cut } from '../text.ts';
+import { isGone } from './absent.ts';
+import { outcomeOf } from './outcome.ts';
+import { learnReplacement } from './replacement.ts';
+import type { Acted, Judged, Observed } from './steps.ts';
+
+/** In a larger cluster an object for every idle timeline with unknown members would be too much. */
+const UNKNOWN_SHOWN_MAX = 1_000;
+
+/** Puts what a reconcile has found into the table, before anything is written: no decision waits for the API server. */
+export function judge(observed: Observed, acted: Acted): Judged {
+  const { record, tracking, paused, clock } = observed;
+  const { planned, held } = acted;
+  const { plan, members, replicas } = planned;
+  const previous = record.verdict;
+  const standing = { ...learnStanding(record.standing, planned), ...learnReplacement(observed, planned) };
+  const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? standing.holders).includes(id)));
+  record.learn({ standing, losses, positions: learnPositions(record.positions, planned) });
+
+  if (plan.kind === 'Wait' && plan.reason === 'GracePeriod') tracking.seenInGrace = observed.observation;
+  if (plan.kind === 'Settled' && tracking.task === undefined) {
+    tracking.failed = undefined;
+    tracking.fence = undefined;
+  }
+  const hasGone = tracking.task === undefined && isGone(observed, replicas);
+  const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
+  const outcome = outcomeOf(observed, acted, waitedMs);
+  const conditions = conditionsOf(outcome, { ...planned, paused });
+  const verdict = verdictOf(observed, planned, outcome, conditions);
+  record.judge(verdict, observed.readAtMs);
+  return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
+}
+
+function verdictOf(
+  observed: Observed,
+  planned: Planned,
+  outcome: Outcome,
+  conditions: readonly Condition[],
+): TimelineVerdict {
+  const { key, cluster, record, observation, clock } = observed;
+  const { members, replicas } = planned;
+  const idsOf = (some: readonly { readonly id: SafekeeperId }[]) => some.map(({ id }) => id);
+  const witnesses = witnessesOf(replicas);
+  const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
+  // A compute that still commits shows that one safekeeper has deleted it by mistake.
+  const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
+  const isRemarkable = isRemarkableOutcome(observed, planned, outcome);
+  const problem = record.standing.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
+  return {
+    conditions: conditions.map(({ type, status, reason }) => ({ type, status, reason })),
+    sets: members?.sets ?? [],
+    witnesses: idsOf(witnesses),
+    serving: idsOf(replicas.filter(mayServe)),
+    having: idsOf(answersOf(observation)),
+    unanswered: idsOf([...observation.values()].filter(({ answer }) => !hasAnswered(answer))),
+    isObsolete: reason === 'TimelineNotFound' || (reason === 'TimelineDeleted' && !isInUse),
+    isRemarkable,
+    needsAttention: isRemarkable || isUnderWay(observed, replicas, outcome),
+    isTermAhead: isAheadOfClock(highestTerm(replicas), clock.wallTimeMs()),
+    migrationProblem: problem === undefined ? undefined : cut(problem),
+  };
+}
+
+function isRemarkableOutcome(
+  { cluster, record, observation }: Observed,
+  { members, replicas }: Planned,
+  outcome: Outcome,
+): boolean {
+  if (outcome.kind === 'Settled' || outcome.kind === 'Deleting' || outcome.kind === 'Observing') return false;
+  const { losses, standing } = record;
+  if (!('reason' in outcome) || losses.size + standing.hollow.length + standing.damaged.length > 0) return true;
+  if (outcome.reason === 'MembersUnknown') {
+    const isAllSeen =
+      cluster.memberIds !== undefined && cluster.expected.every(({ state }) => state.kind === 'Reachable');
+    return (
+      isAllSeen && (cluster.timelines.size <= UNKNOWN_SHOWN_MAX || witnessesOf(replicas).length < USUAL_MEMBER_COUNT)
+    );
+  }
+  const isOfCluster = ['WaitingForWitnesses', 'CredentialsInvalid', 'SafekeeperIdConflict'].includes(outcome.reason);
+  const isChanging =
+    members !== undefined && (members.sets.length > 1 || outdatedMembers(observation, members, replicas) !== undefined);
+  return !isOfCluster || isChanging || replicas.some(({ id }) => cluster.spec.replace.has(id));
+}
+
+/** Whether time will tell more. The return of a safekeeper is noticed by the scans. */
+function isUnderWay({ cluster, tracking }: Observed, replicas: readonly Replica[], outcome: Outcome): boolean {
+  if (outcome.kind === 'Settled') return outcome.untilMs !== undefined || tracking.rereadsOffloadedAtMs !== undefined;
+  const unread = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
+  if (unread.some(({ id }) => cluster.inventory.views.get(id)?.state.kind === 'Reachable')) return true;
+  return outcome.kind === 'Observing' || (outcome.kind === 'Deleting' && unread.length === 0);
+}

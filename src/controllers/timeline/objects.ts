@@ -1,0 +1,146 @@
+import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import {
+  API_VERSION,
+  CLUSTER_NAMES,
+  inventoryLabels,
+  isMadeByInventory,
+  labels,
+  TIMELINE_NAMES,
+  TIMELINE_RESOURCE,
+  timelineObjectName,
+} from '../../api/names.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import { describeError } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import { isApiError } from '../../kube/api-error.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import type { Reflector } from '../../kube/watching/reflector.ts';
+import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
+import type { TimelineRecord } from '../table/record.ts';
+import type { Judged, Subject } from './steps.ts';
+
+export interface ObjectsOptions {
+  readonly client: Pick<KubeClient, 'create' | 'delete'>;
+  readonly cache: Pick<Reflector<SafekeeperTimeline>, 'putOwnCreation'>;
+  readonly log: Logger;
+}
+
+const KEPT_AFTER_HEALING_MS = 24 * 60 * 60_000;
+/** A deleted timeline's object stays for so many more scans. */
+const CONFIRMING_SCANS = 2;
+
+/** Whether `inventory.timelines` asks for an object. */
+export function wantsObject({ inventory, drain }: ClusterSpec, { verdict, standing }: TimelineRecord): boolean {
+  if (verdict === undefined || inventory.timelines === 'None') return false;
+  if (verdict.isObsolete) return verdict.isRemarkable && verdict.having.length > 0;
+  const isMoving =
+    (standing.replaced.length > 0 && !standing.computeHasList) || standing.members.some((id) => drain.has(id));
+  return verdict.isRemarkable || isMoving || (inventory.timelines === 'All' && standing.holders.length > 0);
+}
+
+/** Creates and removes the SafekeeperTimelines of the inventory. A failure stops no recovery. */
+export class InventoryObjects {
+  private readonly options: ObjectsOptions;
+  private readonly creating = new Set<ObjectKey>();
+
+  constructor(options: ObjectsOptions) {
+    this.options = options;
+  }
+
+  /** Whether the reconcile that creates the timeline's object is still running, so that it needs no other. */
+  isCreating(key: ObjectKey): boolean {
+    return this.creating.has(key);
+  }
+
+  /** Returns the timeline's object, which it creates if one is wanted. Throws only the signal's reason. */
+  async ensure(subject: Subject, signal: AbortSignal): Promise<SafekeeperTimeline | undefined> {
+    const { key, cluster, record, object } = subject;
+    const { client, cache, log } = this.options;
+    if (object !== undefined || !cluster.creations.mayTry || !wantsObject(cluster.spec, record)) return object;
+    this.creating.add(key);
+    try {
+      const created = await client.create(TIMELINE_RESOURCE, newObject(subject), signal);
+      cache.putOwnCreation(created);
+      cluster.timelines.bind(record, created);
+      cluster.creations.succeeded();
+      return created;
+    } catch (error) {
+      signal.throwIfAborted();
+      if (isApiError(error, 'AlreadyExists')) return undefined;
+      if (cluster.creations.mayTry)
+        log.warn({ cluster: cluster.key, error: describeError(error) }, 'Timeline objects not created');
+      cluster.creations.failed(error);
+      return undefined;
+    } finally {
+      this.creating.delete(key);
+    }
+  }
+
+  /** Removes the timeline's object if it is no longer needed. During a pause nothing may change, and disks may be moved. */
+  async prune(subject: Subject, { isGone, waitedMs, outcome }: Judged, signal: AbortSignal): Promise<void> {
+    const { cluster, object } = subject;
+    const { prune, intervalMs } = cluster.spec.inventory;
+    if (object === undefined || !prune || cluster.paused !== undefined) return;
+    const isOver = isGone
+      ? waitedMs >= CONFIRMING_SCANS * intervalMs
+      : outcome.kind === 'Settled' && isLongHealed(subject);
+    if (isOver) await this.remove(object, cluster, signal);
+  }
+
+  /** Only our own, and only the version that was judged: a changed object is judged again. */
+  async remove(object: SafekeeperTimeline, cluster: ClusterRuntime, signal: AbortSignal): Promise<void> {
+    const { client, log } = this.options;
+    const { namespace, name, uid = '', resourceVersion = '' } = object.metadata;
+    if (!isOurs(object, cluster)) return;
+    try {
+      await client.delete(TIMELINE_RESOURCE, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
+      log.info({ object: keyOf(object) }, 'Timeline object removed');
+    } catch (error) {
+      signal.throwIfAborted();
+      if (isApiError(error, 'Conflict') || isApiError(error, 'NotFound')) return;
+      log.warn({ object: keyOf(object), error: describeError(error) }, 'Timeline object not removed');
+    }
+  }
+}
+
+/**
+ * Checks label and owner, because anybody can copy a label. Backup tools restore objects without owners; for those the
+ * name must be the one that the inventory gives.
+ */
+export function isOurs(
+  { metadata, spec }: SafekeeperTimeline,
+  { key, uid }: Pick<ClusterRuntime, 'key' | 'uid'>,
+): boolean {
+  const { name } = nameOf(key);
+  const { ownerReferences: owners = [] } = metadata;
+  if (!isMadeByInventory(metadata.labels) || metadata.labels?.[labels.cluster] !== name) return false;
+  return owners.length === 0
+    ? metadata.name === timelineObjectName(name, spec)
+    : owners.some((owner) => owner.uid === uid);
+}
+
+/** An object stays while it has a person's settings. */
+function isLongHealed({ cluster, record, object, status, paused, clock }: Subject): boolean {
+  if (cluster.spec.inventory.timelines !== 'UnderReplicated' || wantsObject(cluster.spec, record)) return false;
+  if (object?.spec.members !== undefined || object?.spec.recovery !== undefined || paused !== undefined) return false;
+  const ready = findCondition(status.conditions, 'Ready');
+  return ready?.status === 'True' && clock.wallTimeMs() - Date.parse(ready.lastTransitionTime) >= KEPT_AFTER_HEALING_MS;
+}
+
+function newObject({ cluster: { key, uid }, timeline }: Subject): SafekeeperTimeline {
+  const { namespace = '', name } = nameOf(key);
+  const ownerReferences = uid === undefined ? [] : [{ apiVersion: API_VERSION, kind: CLUSTER_NAMES.kind, name, uid }];
+  return {
+    apiVersion: API_VERSION,
+    kind: TIMELINE_NAMES.kind,
+    metadata: {
+      name: timelineObjectName(name, timeline),
+      namespace,
+      labels: inventoryLabels(name, timeline),
+      ownerReferences,
+    },
+    spec: { clusterRef: { name }, tenantId: timeline.tenantId, timelineId: timeline.timelineId },
+  };
+}

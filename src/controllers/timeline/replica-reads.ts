@@ -1,0 +1,72 @@
+import type { Clock } from '../../base/clock.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import type { Answer, Observation } from '../../domain/observation.ts';
+import { readInOrder, readReplicas, type ReplicaSource } from '../../recovery/read-replicas.ts';
+import { toReplicaStatus } from '../../recovery/replica-status.ts';
+import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
+import type { Inventory } from '../cluster/inventory/inventory.ts';
+import type { TimelineRecord } from '../table/record.ts';
+
+/** Input of every read of a timeline. */
+export interface Observer {
+  readonly cluster: {
+    readonly safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>;
+    readonly inventory: Inventory;
+  };
+  readonly record: TimelineRecord;
+  readonly timeline: TenantTimelineId;
+  readonly clock: Clock;
+}
+
+/**
+ * Reads all replicas at once. Safekeepers that let the last scan time out are skipped, because waiting for them would occupy
+ * all workers. The scan that finds them back has their timelines read.
+ */
+export async function readAll(
+  observer: Observer,
+  ids: readonly SafekeeperId[],
+  signal: AbortSignal,
+): Promise<Observation> {
+  const askUnlessSilent = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
+    const state = observer.cluster.inventory.views.get(id)?.state;
+    return state?.kind === 'Unreachable' && state.isSilent
+      ? { kind: 'Unreachable', problem: state.problem }
+      : await ask(observer, id, signal);
+  };
+  return await readReplicas({ ...sourceOf(observer), ask: askUnlessSilent }, ids, signal);
+}
+
+/** Reads the `others`, and then `last`, each with its id. */
+export async function readLast(
+  observer: Observer,
+  last: SafekeeperId,
+  others: readonly SafekeeperId[],
+  signal: AbortSignal,
+): Promise<Observation> {
+  return await readInOrder(sourceOf(observer), last, others, signal);
+}
+
+/** Access to the replicas of this timeline. */
+export function sourceOf(observer: Observer): ReplicaSource & { readonly clock: Clock } {
+  return {
+    clock: observer.clock,
+    ask: (id, signal) => ask(observer, id, signal),
+    identify: async (id, signal) => {
+      const safekeeper = observer.cluster.safekeepers.get(id);
+      if (safekeeper === undefined) return undefined;
+      const node = await safekeeper.identity.get(signal);
+      return { id: node.id, url: safekeeper.url };
+    },
+  };
+}
+
+async function ask({ cluster, timeline }: Observer, id: SafekeeperId, signal: AbortSignal): Promise<Answer> {
+  const safekeeper = cluster.safekeepers.get(id);
+  if (safekeeper === undefined)
+    return { kind: 'Unreachable', problem: 'it is not among the safekeepers of the cluster' };
+  const state = cluster.inventory.views.get(id)?.state;
+  if (state?.kind === 'IdConflict') return { kind: 'Unknown', problem: state.problem };
+  const answer = await safekeeper.client.timelineStatus(timeline, signal);
+  signal.throwIfAborted();
+  return answer.kind === 'Status' ? { kind: 'Status', status: toReplicaStatus(answer.status) } : answer;
+}

@@ -1,0 +1,87 @@
+import type { RecoverySettings } from '../../api/recovery.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import type { TimelineSpec } from '../../api/timeline-spec.ts';
+import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
+import type { Action, Veto } from '../../domain/actions.ts';
+import type { Outcome } from '../../domain/conditions.ts';
+import type { Migration } from '../../domain/migration.ts';
+import type { Observation } from '../../domain/observation.ts';
+import type { PlanInput } from '../../domain/plan.ts';
+import type { Planned } from '../../domain/recovery-plan.ts';
+import type { ObjectKey } from '../../kube/object.ts';
+import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
+import type { Migrations } from '../cluster/migrations.ts';
+import type { TimelineVerdict } from '../table/record.ts';
+import type { Observer } from './replica-reads.ts';
+import type { Tracking } from './tracking.ts';
+
+// What the steps of a reconcile hand to each other.
+
+/** The timeline of a reconcile, with its settings. */
+export interface Subject extends Observer {
+  readonly key: ObjectKey;
+  readonly cluster: ClusterRuntime;
+  readonly tracking: Tracking;
+  /** It gives settings and people's decisions, and shows the result. */
+  readonly object: SafekeeperTimeline | undefined;
+  /** Of the object, as last reported. */
+  readonly status: SafekeeperTimelineStatus;
+  /** Undefined without an object, or with an invalid one. */
+  readonly spec: TimelineSpec | undefined;
+  readonly specProblem: string | undefined;
+  readonly settings: RecoverySettings;
+  /** Why nothing may change now, if so. */
+  readonly paused: string | undefined;
+  /** Time in ms until the object's own pause ends by itself; infinite otherwise. */
+  readonly resumesAfterMs: number;
+}
+
+/** The timeline with one observation of its replicas. */
+export interface Observed extends Subject {
+  readonly observation: Observation;
+  /** Monotonic time in ms at which its reads began. */
+  readonly readAtMs: number;
+  /** Whether it is an earlier one, which is only good for waiting in the queue. */
+  readonly isReused: boolean;
+}
+
+/** The judgement of an observation, and all that should be done about it. */
+export interface Decision {
+  readonly input: PlanInput;
+  readonly planned: Planned;
+  readonly actions: readonly Action[];
+}
+
+/** A migration that a timeline needs, with the means to carry it out. */
+export interface WantedMigration {
+  readonly migration: Migration;
+  readonly migrations: Migrations;
+}
+
+/** What has become of a decision. */
+export interface Acted {
+  /** With the evidence that was read for it. */
+  readonly planned: Planned;
+  /** Why the recovery in the plan does not run. `Uninspected`: a safekeeper does not respond about its disk. */
+  readonly held?: Veto | 'Queued' | 'Uninspected' | 'Migrating' | undefined;
+  readonly wanted?: WantedMigration | undefined;
+  /** Long work, which starts once the status shows it: a restarted operator must know what it has begun. */
+  readonly pending?: { readonly kind: 'Pull' | 'Migrate'; start(): void; drop(): void };
+}
+
+/** A reconcile as the table has recorded it. */
+export interface Judged extends Acted {
+  readonly outcome: Outcome;
+  readonly verdict: TimelineVerdict;
+  /** The verdict before. */
+  readonly previous: TimelineVerdict | undefined;
+  /** Whether nothing of the timeline is left to remember. */
+  readonly isGone: boolean;
+  /** Time in ms for which it has been gone, or held for the same reason. */
+  readonly waitedMs: number;
+}
+
+/** Fields that identify a timeline in the log. */
+export function correlation({ cluster, timeline }: Subject) {
+  return { cluster: cluster.key, tenant: timeline.tenantId, timeline: timeline.timelineId };
+}

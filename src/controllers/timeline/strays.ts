@@ -1,0 +1,145 @@
+import { CLUSTER_NAMES, isMadeByInventory, labels } from '../../api/names.ts';
+import { parseTimelineSpec } from '../../api/parse.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import { didYouMean, nearNames } from '../../base/near-names.ts';
+import type { Outcome, ResourceProblem } from '../../domain/conditions.ts';
+import type { ObjectKey } from '../../kube/object.ts';
+import type { ClusterRegistry } from '../cluster/registry.ts';
+import { judgeDeletion } from '../deletion.ts';
+import { clusterKeyOf, timelineIdOf, timelineKeyOf, type TimelineStore } from '../timeline-keys.ts';
+import { BLOCKED_RECHECK_MS } from './pace.ts';
+import type { Reporter, ReporterOptions } from './report.ts';
+import { byPrecedence } from './siblings.ts';
+
+export interface StraysOptions extends Pick<ReporterOptions, 'clusterObject' | 'inventory' | 'clock'> {
+  readonly objects: TimelineStore;
+  readonly registry: ClusterRegistry;
+  readonly enqueue: (key: ObjectKey) => void;
+  readonly signal: AbortSignal;
+}
+
+/** A cluster's status says at once that it is being observed. With 100,000 timelines the list alone takes seconds. */
+const FIRST_SCAN_TIMEOUT_MS = 10_000;
+/** Time for the garbage collector to delete the objects of a deleted cluster. */
+const COLLECTION_TIMEOUT_MS = 60_000;
+
+/** Objects that show no timeline: duplicates, those being deleted, and those without a usable cluster. */
+export class Strays {
+  private readonly options: StraysOptions;
+  private readonly reporter: Reporter;
+  /** Monotonic time in ms since when objects have been waiting for their cluster. */
+  private readonly awaited = new Map<ObjectKey, number>();
+
+  constructor(options: StraysOptions, reporter: Reporter) {
+    this.options = options;
+    this.reporter = reporter;
+  }
+
+  /** Tells each why. Returns the time in ms until they are looked at again. */
+  async report(key: ObjectKey, signal: AbortSignal): Promise<number> {
+    const objects = this.options.objects.byIndex('timeline', key);
+    const [leading] = byPrecedence(objects);
+    let delayMs = Infinity;
+    for (const object of objects) {
+      const found = await this.judge(object, leading, signal);
+      if (typeof found !== 'number') await this.reporter.reportUnread(object, found, signal);
+      delayMs = Math.min(delayMs, typeof found === 'number' ? found : BLOCKED_RECHECK_MS);
+    }
+    return delayMs;
+  }
+
+  /**
+   * Whether the first scan of its cluster will enqueue the object. After a start that saves a reconcile of each. If the scan
+   * takes long they are enqueued before, so that their statuses say what they wait for.
+   */
+  isLeftToScan(object: SafekeeperTimeline): boolean {
+    const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;
+    const cluster = clusterKeyOf(object);
+    if (registry.get(cluster) !== undefined || clusterObject(cluster) === undefined) return false;
+    if (this.awaited.has(cluster)) return true;
+    const enqueueAll = () => {
+      if (registry.get(cluster) === undefined)
+        for (const each of objects.byIndex('cluster', cluster)) enqueue(timelineKeyOf(each));
+    };
+    clock.sleep(this.remainingMs(cluster, FIRST_SCAN_TIMEOUT_MS), signal).then(enqueueAll, () => undefined);
+    return true;
+  }
+
+  /** The object's problem, or the time in ms until it may have one. */
+  private async judge(
+    object: SafekeeperTimeline,
+    leading: SafekeeperTimeline | undefined,
+    signal: AbortSignal,
+  ): Promise<Outcome | number> {
+    const { registry, clusterObject, inventory, clock } = this.options;
+    const deletion = judgeDeletion(object, clock);
+    if (deletion?.kind === 'Expected') return deletion.afterMs;
+    if (deletion !== undefined) return leading === undefined ? problem('BeingDeleted', deletion.message) : Infinity;
+    const cluster = clusterKeyOf(object);
+    const entry = registry.get(cluster);
+    if (entry !== undefined) this.awaited.delete(cluster);
+    else if (clusterObject(cluster) !== undefined) {
+      return object.status?.conditions === undefined
+        ? this.remainingMs(cluster, FIRST_SCAN_TIMEOUT_MS) || { kind: 'Observing' }
+        : Infinity;
+    }
+    if (entry?.kind === 'Usable' && object === leading && timelineIdOf(object) !== undefined) return Infinity;
+    const spec = parseTimelineSpec(object);
+    if (!spec.ok) return problem('InvalidSpec', spec.error.message);
+    if (leading !== undefined && object !== leading) {
+      if (!isMadeByInventory(object.metadata.labels) || isMadeByInventory(leading.metadata.labels)) {
+        return {
+          ...problem(
+            'Duplicate',
+            `${leading.metadata.name} is older and has the same timeline: delete one of the two.`,
+          ),
+          remedy: 'DeleteObject',
+        };
+      }
+      // A person's object has taken over.
+      if (entry?.kind === 'Usable' && leading.status?.replicas !== undefined)
+        await inventory.remove(object, entry.cluster, signal);
+      return BLOCKED_RECHECK_MS;
+    }
+    if (entry?.kind === 'Unusable')
+      return problem(entry.reason, `SafekeeperCluster ${spec.value.clusterName}: ${entry.message}`);
+    // The garbage collector deletes it with its cluster, which is no reason for an alarm.
+    const isOwned = object.metadata.ownerReferences?.some(
+      ({ kind, name }) => kind === CLUSTER_NAMES.kind && name === spec.value.clusterName,
+    );
+    return (isOwned === true && this.remainingMs(cluster, COLLECTION_TIMEOUT_MS)) || this.clusterNotFound(object);
+  }
+
+  private clusterNotFound({
+    metadata,
+    spec: {
+      clusterRef: { name },
+    },
+  }: SafekeeperTimeline): Outcome {
+    const { namespace } = metadata;
+    const meant = didYouMean(nearNames(name, this.options.registry.namesIn(namespace)));
+    const missing = (otherwise: string) =>
+      problem(
+        'ClusterNotFound',
+        `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}: create it, or ${otherwise}.`,
+      );
+    // Backup tools restore objects without their owners, so the garbage collector does not delete them.
+    return isMadeByInventory(metadata.labels)
+      ? missing(
+          `delete all objects that its inventory made (kubectl delete -n ${namespace} skt -l ${labels.cluster}=${name})`,
+        )
+      : { ...missing('create the object again with the right clusterRef'), remedy: 'DeleteObject' };
+  }
+
+  /** The rest of `totalMs` since an object first waited for this cluster. */
+  private remainingMs(cluster: ObjectKey, totalMs: number): number {
+    const nowMs = this.options.clock.monotonicMs();
+    const sinceMs = this.awaited.get(cluster) ?? nowMs;
+    this.awaited.set(cluster, sinceMs);
+    return Math.max(0, sinceMs + totalMs - nowMs);
+  }
+}
+
+function problem(reason: ResourceProblem, message: string) {
+  return { kind: 'Problem', reason, message } as const;
+}

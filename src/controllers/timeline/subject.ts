@@ -1,0 +1,81 @@
+import { isMadeByInventory } from '../../api/names.ts';
+import { parseTimelineSpec, parseTimelineStatus } from '../../api/parse.ts';
+import { describePause, endsAfterMs, readPause } from '../../api/pause.ts';
+import { effectiveRecovery } from '../../api/recovery.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { ObjectKey } from '../../kube/object.ts';
+import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
+import type { TimelineRecord } from '../table/record.ts';
+import { splitTimelineKey, timelineIdOf } from '../timeline-keys.ts';
+import { withOldDecisions } from './decisions.ts';
+import type { Subject } from './steps.ts';
+
+/** Joins the timeline's record and its objects, which are in the order of their precedence. Undefined when it is gone. */
+export function subjectOf(
+  key: ObjectKey,
+  cluster: ClusterRuntime,
+  objects: readonly SafekeeperTimeline[],
+  clock: Clock,
+): Subject | undefined {
+  const record = recordOf(splitTimelineKey(key).name, cluster, objects);
+  if (record === undefined) return undefined;
+  const [object] = objects;
+  const parsed = object === undefined ? undefined : parseTimelineSpec(object);
+  const spec = parsed?.ok === true ? parsed.value : undefined;
+  const specProblem = parsed?.ok === false ? parsed.error.message : undefined;
+  const { recovery } = cluster.spec;
+  const settings = spec === undefined ? recovery : effectiveRecovery(recovery, spec.recovery);
+  const stored = storedStatus(objects);
+  const tracking = cluster.trackings.of(record, stored, clock);
+  const pause = readPause(spec?.paused ?? false, object?.metadata ?? {}, clock.wallTimeMs());
+  return {
+    key,
+    cluster,
+    record,
+    timeline: record.name,
+    tracking,
+    clock,
+    object,
+    status: tracking.refused?.status ?? stored,
+    spec,
+    specProblem,
+    // Nobody knows what an invalid spec allows.
+    settings: specProblem === undefined ? settings : { ...settings, mode: 'Disabled' },
+    paused: describePause(pause, 'timeline') ?? cluster.paused,
+    resumesAfterMs: endsAfterMs(pause, clock.wallTimeMs()),
+  };
+}
+
+function recordOf(
+  name: string,
+  cluster: ClusterRuntime,
+  objects: readonly SafekeeperTimeline[],
+): TimelineRecord | undefined {
+  const { timelines } = cluster;
+  const [object] = objects;
+  const known = timelines.get(name);
+  const shownBy = known?.object?.uid;
+  if (known !== undefined && shownBy !== undefined && shownBy !== object?.metadata.uid) {
+    const isDeleted = !objects.some(({ metadata }) => metadata.uid === shownBy);
+    cluster.abandon(known, isDeleted ? 'the resource is gone' : 'a person has made another object for the timeline');
+    if (isDeleted) timelines.accept(known);
+  }
+  const id = object === undefined ? undefined : timelineIdOf(object);
+  if (object === undefined || id === undefined) return timelines.get(name);
+  const record = timelines.add(id);
+  timelines.bind(record, object);
+  return record;
+}
+
+/** An unreadable status is written again. A person's new object goes on with the history of the inventory's. */
+function storedStatus([object, ...others]: readonly SafekeeperTimeline[]): SafekeeperTimelineStatus {
+  if (object === undefined) return {};
+  const parsed = parseTimelineStatus(object);
+  const own = withOldDecisions(object, parsed.ok ? parsed.value : {});
+  if (own.replicas !== undefined) return own;
+  const { history, fence, fencedTerm } =
+    others.find(({ metadata }) => isMadeByInventory(metadata.labels))?.status ?? {};
+  return { ...own, history, fence, fencedTerm };
+}

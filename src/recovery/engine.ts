@@ -1,0 +1,136 @@
+import type { SafekeeperId } from '../domain/ids.ts';
+import type { MissedMembership } from '../domain/membership-change.ts';
+import type {
+  DiskEvidence,
+  Evidence,
+  Observation,
+  OwnershipEvidence,
+  ProcessStart,
+  RoomEvidence,
+} from '../domain/observation.ts';
+import type { Plan, PlanInput, Refill } from '../domain/plan.ts';
+import { type Confirmation, confirmIntent, type Recheck } from '../domain/recovery-confirm.ts';
+import type { RecoveryIntent } from '../domain/recovery-intent.ts';
+import { type Planned, planRecovery } from '../domain/recovery-plan.ts';
+import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
+import type { KnownDisks } from './known-disks.ts';
+import { type FenceTarget, letSettle, type RaisedFence, raiseFence } from './raise-fence.ts';
+
+/** Access to the members of one timeline. Each read returns undefined without a response. */
+export interface RecoverySite extends FenceTarget {
+  readonly clientOf: (id: SafekeeperId) => SafekeeperClient | undefined;
+  readonly disks: KnownDisks;
+  readDisk(id: SafekeeperId, signal: AbortSignal): Promise<DiskEvidence | undefined>;
+  readRoom(id: SafekeeperId, signal: AbortSignal): Promise<RoomEvidence | undefined>;
+  /** Only needed for evidence that the caller does not bring. */
+  readProcess?(id: SafekeeperId, signal: AbortSignal): Promise<ProcessStart | 'NotOffered' | undefined>;
+  readOwnership?(id: SafekeeperId, signal: AbortSignal): Promise<OwnershipEvidence | undefined>;
+}
+
+type Inspect = Extract<Plan, { kind: 'Inspect' }>;
+
+/**
+ * The steps of every recovery up to the copy, for the operator, `restore` and `install`: decide, fence, confirm. The caller
+ * copies. Without a response no step goes on.
+ */
+export class RecoveryEngine {
+  private readonly site: RecoverySite;
+
+  constructor(site: RecoverySite) {
+    this.site = site;
+  }
+
+  /**
+   * Plans, and reads the evidence that the plan asks for, until it needs no more. It is still `Inspect` when a safekeeper
+   * does not respond, or `mayRead` says no.
+   */
+  async decide(
+    input: PlanInput,
+    signal: AbortSignal,
+    mayRead: (wanted: Inspect, planned: Planned) => boolean = () => true,
+  ): Promise<Planned> {
+    for (let { evidence } = input; ; ) {
+      const elapsedMs = this.site.source.clock.monotonicMs() - input.nowMs;
+      const planned = planRecovery({ ...input, evidence, wallTimeMs: input.wallTimeMs + elapsedMs });
+      if (planned.plan.kind !== 'Inspect' || !mayRead(planned.plan, planned)) return planned;
+      const more = await this.inspect(planned.plan, input.observation, evidence, signal);
+      if (countOf(more) === countOf(evidence)) return planned;
+      evidence = more;
+    }
+  }
+
+  /** Raises the fence, and waits until a copy may begin. */
+  async fence(intent: RecoveryIntent, signal: AbortSignal): Promise<RaisedFence> {
+    const raised = await raiseFence(intent, this.site, signal);
+    if (raised.kind === 'Raised') await letSettle(intent, raised, this.site, signal);
+    return raised;
+  }
+
+  /** Judges the last look. If the plan still holds, copy at once. */
+  confirm(intent: RecoveryIntent, look: Omit<Recheck, 'evidence'>): Confirmation {
+    return confirmIntent(intent, { ...look, evidence: { disks: this.site.disks.valid() } });
+  }
+
+  /** Sends a configuration to the members that missed it. Safekeepers only accept higher generations, so it may be repeated. */
+  async deliver({ membership, missedBy }: MissedMembership, signal: AbortSignal): Promise<void> {
+    const { clientOf, timeline } = this.site;
+    await Promise.allSettled(
+      missedBy.map(async (id) => await clientOf(id)?.switchMembership(timeline, membership, signal)),
+    );
+    signal.throwIfAborted();
+  }
+
+  /**
+   * Makes a compute refill a hollow replica: by a fence, and behind it by the configuration that the replica lacks. That
+   * gives it a vote, so it first gets the term below which it must not vote.
+   */
+  async refill({ fence, raised, admits, recipient }: Refill, signal: AbortSignal): Promise<RaisedFence | undefined> {
+    if (admits === undefined) return await raiseFence({ fence, raised, duringElection: false }, this.site, signal);
+    const { clientOf, timeline } = this.site;
+    try {
+      await clientOf(recipient)?.termBump(timeline, admits.term, signal);
+      await clientOf(recipient)?.switchMembership(timeline, admits.membership, signal);
+    } catch {
+      signal.throwIfAborted();
+    }
+    return undefined;
+  }
+
+  private async inspect(
+    wanted: Inspect,
+    observation: Observation,
+    known: Evidence,
+    signal: AbortSignal,
+  ): Promise<Evidence> {
+    const { site } = this;
+    const [rooms, processes, ownership] = await Promise.all([
+      withRead(known.rooms, [wanted.room], (id) => site.readRoom(id, signal)),
+      withRead(known.processes, wanted.processes, (id) => site.readProcess?.(id, signal)),
+      known.ownership === 'NotConfigured' || wanted.ownership !== true
+        ? Promise.resolve(known.ownership)
+        : withRead(known.ownership, [wanted.room], (id) => site.readOwnership?.(id, signal)),
+      ...wanted.disks.map(async (id) => site.disks.note(id, observation, await site.readDisk(id, signal))),
+    ]);
+    signal.throwIfAborted();
+    return { disks: site.disks.valid(observation), rooms, processes, ownership };
+  }
+}
+
+async function withRead<Value>(
+  known: ReadonlyMap<SafekeeperId, Value>,
+  ids: readonly SafekeeperId[],
+  read: (id: SafekeeperId) => Promise<Value | undefined> | undefined,
+): Promise<ReadonlyMap<SafekeeperId, Value>> {
+  const values = new Map(known);
+  await Promise.all(
+    ids.map(async (id) => {
+      const value = await read(id);
+      if (value !== undefined) values.set(id, value);
+    }),
+  );
+  return values;
+}
+
+function countOf({ disks, rooms, processes, ownership }: Evidence): number {
+  return disks.size + rooms.size + processes.size + (ownership === 'NotConfigured' ? 0 : ownership.size);
+}
