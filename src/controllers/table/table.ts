@@ -8,6 +8,7 @@ import { EmptiedCluster } from '../cluster/inventory/emptied.ts';
 import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../cluster/inventory/inventory.ts';
 import type { Ownership } from '../cluster/inventory/ownership.ts';
 import { parseTimelineKey, TimelineNames } from '../cluster/inventory/timeline-names.ts';
+import { USUAL_MEMBER_COUNT } from '../protection/pods/cluster-view.ts';
 import { timelineIdOf } from '../timeline-keys.ts';
 import { Ledger } from './ledger.ts';
 import { TimelineRecord } from './record.ts';
@@ -153,10 +154,10 @@ export class TimelineTable {
         const view = now.views.get(id);
         return view?.state.kind === 'Reachable' && view.timelines?.has(record.name.key) === false;
       };
-      const isLost =
-        record.verdict === undefined
-          ? record.standing.members.some(isUnlisted)
-          : isOlder(record) && record.verdict.having.some(isUnlisted);
+      const { verdict, standing } = record;
+      const seemsLost = () =>
+        standing.members.some(isUnlisted) || standing.holders.length < Math.min(USUAL_MEMBER_COUNT, reachable.length);
+      const isLost = verdict === undefined ? seemsLost() : isOlder(record) && verdict.having.some(isUnlisted);
       if (isLost) contradicted.add(record);
       else if (changed.some((id) => record.involves(id) || !before.views.has(id))) unread.push(record);
     }

@@ -19,7 +19,7 @@ export async function benchLostDisk(cluster: BenchCluster, count: number, lostCo
   await createObjects(cluster.client, namespace, addresses, SPEC, []);
   await using operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
   const read = async (name: string, label = '') => sum(await operator.metrics().catch(() => ''), name, label);
-  while ((await read('safekeeper_operator_last_scan_timestamp_seconds')) === 0) await pause(POLL_MS);
+  await operator.untilTimelines('AllReplicasPresent', count, TIMEOUT_MS);
   const before = { writes: await operator.writes(), cpu: await operator.cpuSeconds(), etcdMib: await etcdMib(cluster) };
 
   const lostMs = performance.now();

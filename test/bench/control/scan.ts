@@ -7,6 +7,7 @@ const INTERVAL_MS = 10_000;
 const SCANS = 6;
 const SPEC = { inventory: { timelines: 'UnderReplicated', interval: `${INTERVAL_MS / 1_000}s` } };
 const TIMEOUT_MS = 120_000;
+const FIRST_READ_TIMEOUT_MS = 30 * 60_000;
 
 /** Simulated safekeepers with `count` timelines, and objects only for those in trouble. */
 export async function benchScan(cluster: BenchCluster, count: number) {
@@ -20,7 +21,9 @@ export async function benchScan(cluster: BenchCluster, count: number) {
     const of = (what: string) => sum(text, `controller_reconcile_duration_seconds_${what}`, 'controller="cluster"');
     return { count: of('count'), seconds: of('sum') };
   };
-  while ((await scans()).count < 2) await pause(500);
+  const startedMs = performance.now();
+  await operator.untilTimelines('AllReplicasPresent', count, FIRST_READ_TIMEOUT_MS);
+  const firstReadMs = performance.now() - startedMs;
   const before = { ...(await scans()), cpu: await operator.cpuSeconds() };
   await pause(SCANS * INTERVAL_MS);
   const after = { ...(await scans()), cpu: await operator.cpuSeconds() };
@@ -37,6 +40,8 @@ export async function benchScan(cluster: BenchCluster, count: number) {
     await pause(100);
   }
   return {
+    first_read_100k_s: firstReadMs / 1_000,
+    first_read_100k_cpu_s: before.cpu,
     scan_100k_s: (after.seconds - before.seconds) / made,
     scan_100k_cpu_s: (after.cpu - before.cpu) / made,
     rss_mib_100k: await operator.peakMib(),
