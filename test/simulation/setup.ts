@@ -18,6 +18,8 @@ export interface Setup extends NeonOptions {
   readonly fencing: 'Always' | 'WhenIdle';
   /** The operator starts only after the first things have gone wrong. */
   readonly installedLate: boolean;
+  /** With `spec.protection`; needs pods. */
+  readonly isProtected?: boolean;
 }
 
 /** The default of scripts, and what a failing history is shrunk towards. */

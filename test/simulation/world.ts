@@ -10,6 +10,7 @@ import { STORAGE_CONTROLLER_URL, StorageController } from './neon/storage-contro
 import type { Timeline } from './neon/timeline.ts';
 import type { Host } from './product/host.ts';
 import { KUBERNETES_URL, Operator } from './product/operator.ts';
+import { Protection } from './product/protection.ts';
 import { Resources } from './product/resources.ts';
 import { Restore } from './product/restore.ts';
 import type { Setup } from './setup.ts';
@@ -24,6 +25,7 @@ export class World {
   readonly storageController: StorageController;
   readonly resources: Resources;
   readonly operator: Operator;
+  readonly protection: Protection | undefined;
   /** A second operator, whose lease has run out unnoticed. */
   readonly rival: Operator;
   readonly clockErrorsMs = { operator: 0, rival: 0, restore: 0 };
@@ -47,14 +49,16 @@ export class World {
     this.network = new Network(this.time, this.random.fork(), (origin) => this.connect(origin));
     this.neon = new Neon(setup, this.time, this.random.fork());
     this.storageController = new StorageController(this.neon);
-    this.operator = new Operator(this.hostOf('operator'), 'operator');
+    this.operator = new Operator(this.hostOf('operator'), 'operator', setup.isProtected);
     this.rival = new Operator(this.hostOf('rival'), 'rival');
+    this.protection = setup.isProtected ? new Protection(this, this.hostOf('restore')) : undefined;
     for (let count = 0; count < setup.safekeepers; count++) this.restart(this.neon.addSafekeeper());
     for (let count = 0; count < setup.timelines; count++) this.neon.createTimeline(this.placement(count));
     for (const timeline of this.neon.timelines.slice(0, setup.busy)) this.neon.startCompute(timeline);
     this.resources = new Resources(this.kubernetes, {
       ...this.source(),
       ...(setup.storageController && { storageController: { url: STORAGE_CONTROLLER_URL } }),
+      ...(setup.isProtected && { protection: { injectRestore: true, guardRollouts: true } }),
       inventory: { timelines: setup.inventory },
       recovery: { unknownTimeout: '60s', witnesses: setup.witnesses, fencing: setup.fencing },
     });
@@ -115,8 +119,9 @@ export class World {
     if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
     safekeeper.disk = disk;
     if (this.setup.source === 'Pods')
-      safekeeper.podUrl = this.pods.create(safekeeper.id, () => safekeeper.process !== undefined);
-    if (this.restoring.has(safekeeper)) void this.runRestore(safekeeper);
+      safekeeper.podUrl = this.pods.create(safekeeper.id, () => safekeeper.process !== undefined, this.protection?.admit);
+    if (this.protection) void this.protection.start(safekeeper);
+    else if (this.restoring.has(safekeeper)) void this.runRestore(safekeeper);
     else safekeeper.start(this.time.wallMs);
     this.neon.emit('pod');
   }
@@ -176,7 +181,7 @@ export class World {
   }
 
   private connect(origin: string): Server {
-    if (origin === KUBERNETES_URL) return this.kubernetes.serve;
+    if (origin === KUBERNETES_URL) return (this.protection ?? this.kubernetes).serve;
     if (origin === STORAGE_CONTROLLER_URL) return this.storageController.serve;
     const safekeeper = this.neon.safekeeperAt(origin);
     return safekeeper === undefined ? () => 'Reset' : new SafekeeperApi(this.neon, safekeeper).serve;

@@ -98,7 +98,7 @@ export class SafekeeperApi {
   private dump(only: string | null): Response {
     const chosen = this.loaded.filter(([{ id }]) => id === (only ?? id));
     const timelines = chosen.map(([timeline, replica]) => dumpJson(timeline, this.safekeeper.id, replica));
-    return json({ timelines, timelines_count: this.loaded.length });
+    return json({ timelines, timelines_count: this.loaded.length, config: { workdir: '/data' } });
   }
 
   private bumpTerm(timeline: Timeline, replica: Replica, term: number): Response {

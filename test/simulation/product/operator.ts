@@ -8,6 +8,7 @@ import { NAMESPACE } from '../machine/kubernetes.ts';
 import { type Host, loggerOf } from './host.ts';
 
 export const KUBERNETES_URL = 'http://kubernetes.invalid';
+export const WEBHOOK = { service: { namespace: NAMESPACE, name: 'webhook', port: 9443 }, caBundle: () => 'CA' };
 
 const ACCESS = fixedAccess({ server: KUBERNETES_URL, namespace: NAMESPACE, headers: {}, tls: { verify: true } });
 
@@ -17,10 +18,12 @@ export class Operator {
   starts = 0;
   private readonly host: Host;
   private readonly name: string;
+  private readonly hasWebhook: boolean;
   private process: AbortController | undefined;
   private registry = createRegistry();
 
-  constructor(host: Host, name: string) {
+  constructor(host: Host, name: string, hasWebhook = false) {
+    this.hasWebhook = hasWebhook;
     this.host = host;
     this.name = name;
   }
@@ -71,6 +74,7 @@ export class Operator {
       openHttp,
       registry,
       namespace: NAMESPACE,
+      webhook: this.hasWebhook ? WEBHOOK : undefined,
       isLeading: () => !killed.aborted,
     };
     await Promise.all([events.run(killed), runControllers(options, new AbortController().signal, killed)]);

@@ -23,6 +23,8 @@ export interface RestoreFlags {
   readonly peerUrls: readonly string[];
   readonly members: readonly number[] | undefined;
   readonly storageControllerUrl: string | undefined;
+  /** From a roster; replaces the others. */
+  readonly placement?: Partial<RunOptions>;
 }
 
 const CRASH_LOOP_MS = 10_000;
@@ -78,7 +80,7 @@ export class Restore {
   async run(host: Host, flags: RestoreFlags): Promise<boolean> {
     const killed = this.process.signal;
     while (!killed.aborted) {
-      const options = this.optionsFor(host, flags);
+      const options = { ...this.optionsFor(host, flags), ...flags.placement };
       const summary = await runUntilStart(options, async () => options, killed);
       if (isComplete(summary) || canBeLeftToOperator(summary)) break;
       await this.neon.time.sleep(CRASH_LOOP_MS);

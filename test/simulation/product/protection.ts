@@ -1,0 +1,155 @@
+import jsonPatch, { type Operation } from 'fast-json-patch';
+import { clusterSpecSchema } from '../../../src/api/cluster-spec.ts';
+import { podMarks } from '../../../src/api/protection.ts';
+import { parseRoster, type Roster } from '../../../src/api/roster.ts';
+import { planEmptyDisk } from '../../../src/cli/restore/empty-disk.ts';
+import { placementOf } from '../../../src/cli/restore/placement.ts';
+import { isReady, type Pod } from '../../../src/controllers/protection/pods/pod.ts';
+import { admit } from '../../../src/controllers/protection/webhook/admit.ts';
+import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
+import { json, type Reply, type Request } from '../machine/network.ts';
+import { allowsEviction } from '../machine/pods.ts';
+import type { Safekeeper } from '../neon/safekeeper.ts';
+import type { World } from '../world.ts';
+import type { Host } from './host.ts';
+import { WEBHOOK } from './operator.ts';
+import { Restore } from './restore.ts';
+
+const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
+const POD_PATH = /\/pods\/safekeeper-(\d+)(\/eviction)?$/;
+const RECREATE_S = 4;
+
+/** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
+export class Protection {
+  /** Called before a drain, a rollout or the operator takes a pod away. */
+  onDisruption: (safekeeper: Safekeeper) => void = () => undefined;
+  private readonly world: World;
+  private readonly host: Host;
+  /** Disks with the mark of a restore that has not finished. */
+  private readonly unfinished = new WeakSet<object>();
+  private revision = 0;
+
+  constructor(world: World, host: Host) {
+    this.world = world;
+    this.host = host;
+    const metadata = { name: WEBHOOK.service.name, labels: { 'safekeeper.dev/rollout-guard': 'true' } };
+    for (const plural of ['mutatingwebhookconfigurations', 'validatingadmissionpolicybindings'])
+      world.kubernetes.put(plural, { apiVersion: 'admissionregistration.k8s.io/v1', kind: '', metadata });
+    this.changeTemplate();
+    world.time.every(1_000, () => this.rollUnguarded());
+  }
+
+  get outdated(): Safekeeper[] {
+    return this.world.inService.filter((each) => this.podOf(each)?.metadata.labels?.['controller-revision-hash'] !== `${this.revision}`);
+  }
+
+  changeTemplate(): void {
+    const spec = { replicas: 5, ordinals: { start: 1 }, template: ++this.revision };
+    const status = { observedGeneration: this.revision, updateRevision: `${this.revision}` };
+    this.world.kubernetes.put('statefulsets', { apiVersion: SET.apiVersion, kind: SET.kind, metadata: { name: SET.name }, spec, status });
+  }
+
+  /** Makes it a pod of the set, and passes it through the webhook if that is up. */
+  readonly admit = ({ metadata, spec, status, ...type }: Stored): Stored => {
+    const { operator, kubernetes, resources } = this.world;
+    const container = { name: 'safekeeper', args: ['-D', '/data'], volumeMounts: [{ name: 'data', mountPath: '/data' }] };
+    const pod = {
+      ...type,
+      metadata: { ...metadata, ownerReferences: [SET], labels: { ...metadata.labels, 'controller-revision-hash': `${this.revision}` } },
+      spec: { ...(spec as object), containers: [container], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: metadata.name } }] },
+    };
+    if (!operator.isRunning) return { ...pod, status };
+    const view = {
+      name: 'main',
+      namespace: NAMESPACE,
+      spec: clusterSpecSchema.parse(resources.spec),
+      status: resources.status,
+      identities: resources.status.protection?.identities ?? [],
+      pods: kubernetes.list('pods') as unknown as Pod[],
+    };
+    return { ...jsonPatch.applyPatch(pod, admit(view, pod, 'operator').patch as Operation[]).newDocument, status };
+  };
+
+  /** As the eviction API decides. A local volume stays behind. */
+  evict(safekeeper: Safekeeper, keepsDisk = true): boolean {
+    const { kubernetes } = this.world;
+    const [pod, [budget]] = [this.podOf(safekeeper), kubernetes.list('poddisruptionbudgets')];
+    if (pod === undefined) return false;
+    const isSelected = podMarks.verified in pod.metadata.labels! || !JSON.stringify(budget!.spec).includes(podMarks.verified);
+    if (isSelected && !allowsEviction(kubernetes, budget!)) return false;
+    this.recreate(safekeeper, keepsDisk);
+    return true;
+  }
+
+  /** The API server, with what follows from evictions and deletions of pods. */
+  readonly serve = (request: Request): Reply => {
+    const { kubernetes, neon } = this.world;
+    const [, id, isEviction] = POD_PATH.exec(request.path) ?? [];
+    if (id === undefined || !kubernetes.isUp || request.method === 'PATCH') return kubernetes.serve(request);
+    const safekeeper = neon.safekeeper(Number(id));
+    const sent = JSON.parse(request.body!);
+    const { uid, resourceVersion } = this.podOf(safekeeper)?.metadata ?? {};
+    const wanted = { resourceVersion, ...(sent.deleteOptions ?? sent).preconditions };
+    if (wanted.uid !== uid || wanted.resourceVersion !== resourceVersion) return json({ reason: 'Conflict' }, 409);
+    if (isEviction) return json({}, this.evict(safekeeper) ? 201 : 429);
+    this.recreate(safekeeper, true);
+    return json({});
+  };
+
+  /** Runs the injected container, if the pod has one, and then the safekeeper. */
+  async start(safekeeper: Safekeeper): Promise<void> {
+    const { world } = this;
+    const { podUrl } = safekeeper;
+    for (let waitedMs = 0; safekeeper.podUrl === podUrl; waitedMs += 1_000) {
+      const roster = this.rosterOf(safekeeper);
+      if (roster === undefined) return world.letStart(safekeeper);
+      const isWhole = safekeeper.disk.size > 0 && !this.unfinished.has(safekeeper.disk);
+      const peers = roster.peers.map((peer) => {
+        const there = world.neon.safekeeperAt(peer.url ?? '');
+        return { ...peer, response: there?.isReachable ? { id: there.id, isEmpty: there.disk.size === 0 } : undefined };
+      });
+      const kind = isWhole ? 'Start' : planEmptyDisk({ roster, peers, id: roster.id, podIp: undefined, waitedMs }).kind;
+      if (kind === 'Start' || (kind === 'Restore' && (await this.restore(safekeeper, roster)))) return world.letStart(safekeeper);
+      await world.pass(1);
+    }
+  }
+
+  /** False when the pod has ended or its peers have changed. */
+  private async restore(safekeeper: Safekeeper, roster: Roster): Promise<boolean> {
+    const { neon } = this.world;
+    if (roster.id !== safekeeper.id) this.host.onBug(`safekeeper ${safekeeper.id} is restored as ${roster.id}`);
+    const restore = (safekeeper.initContainer = new Restore(neon, safekeeper));
+    const isOver = () => safekeeper.initContainer !== restore || JSON.stringify(this.rosterOf(safekeeper)?.peers) !== JSON.stringify(roster.peers);
+    void this.world.within(Infinity, isOver).then(() => restore.kill());
+    this.unfinished.add(safekeeper.disk);
+    const flags = { peerUrls: [], members: undefined, storageControllerUrl: undefined, placement: placementOf(roster, roster.id).options };
+    if (!(await restore.run(this.host, flags))) return false;
+    this.unfinished.delete(safekeeper.disk);
+    neon.emit('restored', safekeeper);
+    return true;
+  }
+
+  /** The set's own controller, which the admission policy stops only at guarded pods. */
+  private rollUnguarded(): void {
+    const next = this.outdated.at(-1);
+    const areAllReady = this.world.inService.map((each) => this.podOf(each)).every((pod) => pod && isReady(pod));
+    if (next && areAllReady && !(podMarks.guarded in this.podOf(next)!.metadata.labels!)) this.recreate(next, true);
+  }
+
+  private recreate(safekeeper: Safekeeper, keepsDisk: boolean): void {
+    const { world } = this;
+    this.onDisruption(safekeeper);
+    world.deletePod(safekeeper);
+    world.time.after(RECREATE_S * 1_000, () => {
+      if (safekeeper.podUrl === undefined) world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());
+    });
+  }
+
+  private podOf({ id }: Safekeeper): Pod | undefined {
+    return this.world.kubernetes.get('pods', `safekeeper-${id}`) as Pod | undefined;
+  }
+
+  private rosterOf(safekeeper: Safekeeper): Roster | undefined {
+    return parseRoster(this.podOf(safekeeper)?.metadata.annotations?.[podMarks.roster] ?? '');
+  }
+}
