@@ -1,7 +1,8 @@
 import { podMarks } from '../../../api/protection.ts';
+import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { PodSelector } from '../../cluster/discovery/selector.ts';
 import { describeHolds } from '../../cluster/maintenance.ts';
-import { type ClusterView, idOf, isReplaced, USUAL_MEMBER_COUNT } from '../pods/cluster-view.ts';
+import { type ClusterView, idOf, isReplaced } from '../pods/cluster-view.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
 export interface BudgetPlan {

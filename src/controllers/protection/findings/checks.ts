@@ -1,9 +1,10 @@
 import type { Finding } from '../../../api/protection.ts';
 import { parseRestoreReport } from '../../../api/roster.ts';
 import { limits } from '../../../base/limits.ts';
+import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import { formatSelector } from '../../cluster/discovery/selector.ts';
 import type { PodFate } from '../disruptions/workloads.ts';
-import { type ClusterView, idOf, isReplaced, memberSetsOf, USUAL_MEMBER_COUNT } from '../pods/cluster-view.ts';
+import { type ClusterView, idOf, isReplaced, memberSetsOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreState, showsCommand } from '../pods/layout.ts';
 import { isTerminating, namePods, type Pod } from '../pods/pod.ts';

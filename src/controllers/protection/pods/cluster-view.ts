@@ -2,6 +2,7 @@ import type { ClusterSpec } from '../../../api/cluster-spec.ts';
 import type { SafekeeperClusterStatus } from '../../../api/cluster-status.ts';
 import { toSafekeeperId } from '../../../api/fields.ts';
 import type { Identity } from '../../../api/protection.ts';
+import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import { identify } from './identities.ts';
 import { findRestore } from './layout.ts';
 import type { Pod } from './pod.ts';
@@ -15,8 +16,6 @@ export interface ClusterView {
   readonly identities: readonly Identity[];
   readonly pods: readonly Pod[];
 }
-
-export const USUAL_MEMBER_COUNT = 3;
 
 const knownIds = new WeakMap<ClusterView, Map<Pod, number | undefined>>();
 
@@ -50,6 +49,9 @@ export function isNewCluster(view: ClusterView): boolean {
 
 /** The sets of safekeepers that keep timelines without a membership configuration, as far as they are known. */
 export function memberSetsOf(view: ClusterView): number[][] {
+  const seen = (view.status.records?.groups ?? []).flatMap(({ isConfigured, members = [], membersWhenWhole = [] }) =>
+    isConfigured === true || members.length === 0 || membersWhenWhole.length === 0 ? [] : [[members.join(), members] as const]);
+  if (seen.length > 0) return [...new Map(seen).values()].sort((a, b) => a.join().localeCompare(b.join()));
   const holders = view.identities.filter(({ id, hadTimelines }) => hadTimelines === true && !isReplaced(view, id));
   return holders.length === USUAL_MEMBER_COUNT ? [holders.map(({ id }) => id)] : [];
 }

@@ -1,7 +1,8 @@
 import type { PodDiscovery } from '../../../api/discovery.ts';
 import type { Roster, RosterPeer } from '../../../api/roster.ts';
+import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import { urlOf } from '../../cluster/discovery/pods.ts';
-import { type ClusterView, idOf, isNewCluster, isReplaced, memberSetsOf, USUAL_MEMBER_COUNT } from './cluster-view.ts';
+import { type ClusterView, idOf, isNewCluster, isReplaced, memberSetsOf } from './cluster-view.ts';
 import { isTerminating, type Pod } from './pod.ts';
 
 /** What the `restore` container of a pod needs to know about the cluster. */
