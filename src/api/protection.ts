@@ -1,6 +1,16 @@
 import * as z from 'zod';
 import { bounds } from './bounds.ts';
-import { choice, count, flag, message, OBJECT_NAME_FORM, patterned, safekeeperId, timestamp } from './fields.ts';
+import {
+  choice,
+  count,
+  flag,
+  message,
+  OBJECT_NAME_FORM,
+  patterned,
+  safekeeperId,
+  TIMELINE_FORM,
+  timestamp,
+} from './fields.ts';
 import { atomicList, listMap } from './lists.ts';
 
 export type ProtectionSettings = z.output<typeof protectionSchema>;
@@ -8,6 +18,7 @@ export type ProtectionStatus = z.output<typeof protectionStatusSchema>;
 /** What the operator has learned from a running safekeeper, for the day when its disk is empty. */
 export type Identity = z.output<typeof identitySchema>;
 export type RestoreEntry = z.output<typeof restoreEntrySchema>;
+export type Repair = z.output<typeof repairSchema>;
 export type Finding = z.output<typeof findingSchema>;
 
 /** Type of the condition that says whether a lost disk would be healed. */
@@ -24,7 +35,9 @@ export const podMarks = {
 } as const;
 
 export const FINDING_COUNT_MAX = 32;
-export const PATH_LENGTH_MAX = 1024;
+export const REPAIR_TIMELINES_MAX = 1_000;
+export const BAD_REPLICAS_MAX = 50;
+const PATH_LENGTH_MAX = 1024;
 
 export const protectionSchema = z
   .object({
@@ -46,6 +59,9 @@ const identitySchema = z.object({
   claim: patterned(OBJECT_NAME_FORM).describe('The PersistentVolumeClaim with its data.').optional(),
   dataDirectory: z.string().max(PATH_LENGTH_MAX).describe('Its data directory, as it reports it.').optional(),
   user: count().describe('The user id of its process, if the kubelet reports it.').optional(),
+  badReplicas: atomicList(patterned(TIMELINE_FORM), BAD_REPLICAS_MAX)
+    .describe('The first timelines that its next pod repairs. Absent when there are none.')
+    .optional(),
   hadTimelines: flag().describe('Whether it ever listed a timeline. Absent before its first list.').optional(),
 });
 
@@ -54,6 +70,18 @@ const restoreEntrySchema = z.object({
   finishedAt: timestamp().describe('When the container ended.'),
   timelines: count().describe('Timelines that it restored.'),
   bytes: count().describe('Bytes that it copied.'),
+});
+
+const repairSchema = z.object({
+  safekeeper: safekeeperId().describe('The safekeeper with bad replicas.'),
+  podUid: patterned(OBJECT_NAME_FORM).describe('UID of the pod that is restarted.'),
+  timelines: atomicList(patterned(TIMELINE_FORM), REPAIR_TIMELINES_MAX).describe(
+    'What its restore container replaces, as tenant/timeline. Empty once the repair has ended.',
+  ),
+  restarts: count().describe(
+    'Restarts since the last two days without one. Each quadruples the pause before the next.',
+  ),
+  decidedAt: timestamp().describe('When the operator decided on it.'),
 });
 
 const findingSchema = z.object({
@@ -69,6 +97,7 @@ export const protectionStatusSchema = z
       'Which safekeeper belongs to which pod and disk, learned while they ran.',
     ),
     observedEmpty: flag().describe('Whether the operator saw the cluster before it had its first timeline.'),
+    repair: repairSchema.describe('The last restart of a pod for a repair. Absent before the first.').optional(),
     restores: atomicList(restoreEntrySchema, bounds.historyCountMax).describe(
       'The last disks that the restore container refilled, newest first.',
     ),

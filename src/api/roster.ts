@@ -35,6 +35,8 @@ const rosterSchema = z.object({
   isNew: z.boolean(),
   /** Every member of a timeline is among the known safekeepers. */
   isComplete: z.boolean(),
+  /** Replicas to replace, as tenant/timeline. */
+  repair: z.array(z.string()).optional(),
   /** The name that the peers' certificates carry. */
   serverName: z.string().optional(),
 });

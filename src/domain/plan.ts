@@ -155,6 +155,8 @@ export type Plan =
   | { readonly kind: 'Fence'; readonly refill: Refill }
   | {
       readonly kind: 'Blocked';
+      /** The member that takes no WAL. */
+      readonly stuck?: SafekeeperId;
       readonly reason: BlockedReason;
       readonly message: string;
       /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/safety.md). */

@@ -1,5 +1,5 @@
 import type { Members } from './members.ts';
-import { blocked, type Plan, type PlanInput } from './plan.ts';
+import type { Plan, PlanInput } from './plan.ts';
 import type { Witness } from './replica-state.ts';
 
 /**
@@ -25,8 +25,11 @@ export function planStuck(
   const untilMs = first.sinceMs + policy.unknownTimeoutMs;
   if (nowMs < untilMs) return { kind: 'Settled', untilMs };
   const list = first.compute === 'None' ? '. If no compute connects then, check that neon.safekeepers names it' : '';
-  return blocked(
-    'ReplicaStuck',
-    `Safekeeper ${first.id} answers, but has taken no WAL for ${Math.floor((nowMs - first.sinceMs) / 1_000)} s, while the others have committed more: look at its log and its disk, and restart it${list}.`,
-  );
+  return {
+    kind: 'Blocked',
+    reason: 'ReplicaStuck',
+    stuck: first.id,
+    proposal: undefined,
+    message: `Safekeeper ${first.id} answers, but has taken no WAL for ${Math.floor((nowMs - first.sinceMs) / 1_000)} s, while the others have committed more: look at its log and its disk, and restart it${list}.`,
+  };
 }

@@ -92,6 +92,16 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
       await expect.poll(() => status('protection.findings[*].reason')).toBe('MajorityOnOneNode');
   });
 
+  test.runIf(workloads === 'statefulset')(`${name}: the operator restarts a pod that has lost WAL files`, async () => {
+    await kubectl(`patch skc neon --type=merge --patch='{"spec": {"inventory": {"verifyInterval": "10s"}}}'`);
+    const [disk, other] = await Promise.all([diskOf(2), diskOf(3)]);
+    await run(`rm ${disk}/${TENANT}/a*/0*`);
+    await expect.poll(() => status('protection.repair.safekeeper')).toBe('2');
+    await expect.poll(() => status('protection.restores[*].timelines')).toBe('1 2');
+    await untilOpen();
+    await run(`ls ${disk}/quarantine/*; diff -r --exclude=safekeeper.control ${disk}/${TENANT} ${other}/${TENANT}`);
+  });
+
   test.runIf(workloads === 'statefulset')(`${name}: a fourth pod starts, and can be scaled away`, async () => {
     await kubectl('scale statefulset sk --replicas=4');
     await expect.poll(() => kubectl('get pdb -o jsonpath={..currentHealthy}')).toBe('4');

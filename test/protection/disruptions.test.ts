@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { Repair } from '../../src/api/protection.ts';
 import { planBudget } from '../../src/controllers/protection/disruptions/budget-plan.ts';
+import { planRepair } from '../../src/controllers/protection/disruptions/repair-plan.ts';
 import { needsGuard, planRollout } from '../../src/controllers/protection/disruptions/rollout-plan.ts';
 import { fateOf, type PodFate, type Workload } from '../../src/controllers/protection/disruptions/workloads.ts';
 import type { Pod } from '../../src/controllers/protection/pods/pod.ts';
@@ -45,6 +47,8 @@ test('a pod is verified only by a scan that ended after it was found', () => {
       isVerified: (id) => id === 1,
       isPaused: false,
       conflicts: [],
+      badReplicas: () => [],
+      repairs: () => new Map(),
       clientOf: () => undefined,
     });
   expect(update(1)).toEqual({ verified: new Set(), needsScan: true });
@@ -99,5 +103,33 @@ describe('a rollout', () => {
       status: { observedGeneration: 2, updateRevision: 'new' },
     };
     expect(fateOf(second, workload as Workload, { spec: { replicas: 0 } } as Workload)).toBe(fate);
+  });
+});
+
+describe('a repair', () => {
+  const wanted = new Map([[1, ['a/b']]]);
+  const recorded = (repair: Repair | undefined, pods = [first, second, third]) => {
+    const protection = { findings: [], identities: [], observedEmpty: false, restores: [], repair };
+    return { ...viewOf(), pods, status: { ...viewOf().status, protection } };
+  };
+  const begun = planRepair(recorded(undefined), wanted, 0)!;
+
+  test('closes the budget, and is called off when another pod goes', () => {
+    expect(planBudget(recorded(begun), SELECTOR, new Set(), true)?.spec.minAvailable).toBe(3);
+    expect(planRepair(recorded(begun, [first, second]), wanted, 0)).toMatchObject({ timelines: [], restarts: 0 });
+  });
+
+  test('spares a pod that nothing recreates, or whose data goes with it', () => {
+    for (const changes of [
+      { metadata: { ownerReferences: [] } },
+      { spec: { volumes: [{ name: 'data', emptyDir: {} }] } },
+    ])
+      expect(planRepair(recorded(undefined, [pod(1, changes), second, third]), wanted, 0)).toBeUndefined();
+  });
+
+  test('that has not helped is repeated ever more rarely', () => {
+    const after = (minutes: number) =>
+      planRepair(recorded({ ...begun, timelines: [], restarts: 3 }), wanted, minutes * 60_000)?.restarts;
+    expect([after(79), after(80), after(3 * 24 * 60)]).toEqual([3, 4, 1]);
   });
 });

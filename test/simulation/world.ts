@@ -119,7 +119,11 @@ export class World {
     if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
     safekeeper.disk = disk;
     if (this.setup.source === 'Pods')
-      safekeeper.podUrl = this.pods.create(safekeeper.id, () => safekeeper.process !== undefined, this.protection?.admit);
+      safekeeper.podUrl = this.pods.create(
+        safekeeper.id,
+        () => safekeeper.process !== undefined,
+        this.protection?.admit,
+      );
     if (this.protection) void this.protection.start(safekeeper);
     else if (this.restoring.has(safekeeper)) void this.runRestore(safekeeper);
     else safekeeper.start(this.time.wallMs);

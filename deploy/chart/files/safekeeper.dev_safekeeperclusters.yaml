@@ -831,6 +831,15 @@ spec:
                       description: Which safekeeper belongs to which pod and disk, learned while they ran.
                       items:
                         properties:
+                          badReplicas:
+                            description: The first timelines that its next pod repairs. Absent when there are none.
+                            items:
+                              maxLength: 128
+                              pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
+                              type: string
+                            maxItems: 50
+                            type: array
+                            x-kubernetes-list-type: atomic
                           claim:
                             description: The PersistentVolumeClaim with its data.
                             maxLength: 253
@@ -870,6 +879,47 @@ spec:
                     observedEmpty:
                       description: Whether the operator saw the cluster before it had its first timeline.
                       type: boolean
+                    repair:
+                      description: The last restart of a pod for a repair. Absent before the first.
+                      properties:
+                        decidedAt:
+                          description: When the operator decided on it.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        podUid:
+                          description: UID of the pod that is restarted.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                        restarts:
+                          description: Restarts since the last two days without one. Each quadruples the pause before the next.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        safekeeper:
+                          description: The safekeeper with bad replicas.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        timelines:
+                          description: What its restore container replaces, as tenant/timeline. Empty once the repair has ended.
+                          items:
+                            maxLength: 128
+                            pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
+                            type: string
+                          maxItems: 1000
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                        - safekeeper
+                        - podUid
+                        - timelines
+                        - restarts
+                        - decidedAt
+                      type: object
                     restores:
                       description: The last disks that the restore container refilled, newest first.
                       items:

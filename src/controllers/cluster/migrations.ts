@@ -71,6 +71,10 @@ export class Migrations {
     this.options = options;
   }
 
+  get isBusy(): boolean {
+    return this.running.size > 0;
+  }
+
   isRunning(key: ObjectKey): boolean {
     return this.running.has(key);
   }

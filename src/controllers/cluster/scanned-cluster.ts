@@ -1,16 +1,24 @@
 import { toSafekeeperId } from '../../api/fields.ts';
 import type { ScannedCluster } from '../protection/verification.ts';
+import { badReplicas, findRepairs } from '../table/repairs.ts';
 import type { ClusterEntry } from './registry.ts';
 
 /** What the protection controller may know of a cluster. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
   if (entry?.kind !== 'Usable') return undefined;
   const { cluster } = entry;
+  // A safekeeper that is away when it has to give up a timeline later deletes WAL in remote storage.
+  const isMigrating = () => cluster.migrations?.isBusy === true;
   return {
     scannedAtMs: cluster.scannedAtMs,
     isPaused: cluster.paused !== undefined,
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
     isVerified: (id) => cluster.timelines.isVerified(toSafekeeperId(id)),
+    repairs: () =>
+      cluster.brake === undefined && cluster.spec.recovery.mode === 'Automatic' && !isMigrating()
+        ? findRepairs([...cluster.timelines.values()])
+        : new Map(),
+    badReplicas: (id) => badReplicas(cluster.timelines.values(), toSafekeeperId(id)),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
   };
 }

@@ -1,19 +1,16 @@
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
-import { type Finding, FINDING_COUNT_MAX, type ProtectionStatus, type RestoreEntry } from '../../api/protection.ts';
+import { FINDING_COUNT_MAX, type ProtectionStatus, type Repair, type RestoreEntry } from '../../api/protection.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
-import { startDeadline } from '../../base/deadline.ts';
-import { describeError, Failure } from '../../base/failure.ts';
-import { isApiError, KubeApiError } from '../../kube/api-error.ts';
-import type { KubeClient } from '../../kube/kube-client.ts';
-import type { EventRecorder } from '../../kube/reporting/events.ts';
+import { describeError } from '../../base/failure.ts';
 import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
 import { mayChangePods } from './api-calls.ts';
 import { applyBudget, type BudgetState } from './disruptions/budget.ts';
-import { isLabelled, planBudget } from './disruptions/budget-plan.ts';
+import { isLabelled, planBudget, podToRepair } from './disruptions/budget-plan.ts';
 import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
 import { mark, marksFor, releasePods } from './disruptions/marks.ts';
-import { planRollout, type RolloutStep } from './disruptions/rollout-plan.ts';
+import { planRepair } from './disruptions/repair-plan.ts';
+import { planRollout } from './disruptions/rollout-plan.ts';
 import { type PodFate, readFates } from './disruptions/workloads.ts';
 import { runChecks } from './findings/checks.ts';
 import {
@@ -29,19 +26,18 @@ import { readZones, type Zones } from './findings/zones.ts';
 import { type ClusterView, isNewCluster } from './pods/cluster-view.ts';
 import { learnIdentities } from './pods/identities.ts';
 import { readsRoster } from './pods/layout.ts';
-import { type Pod, PODS } from './pods/pod.ts';
+import type { Pod } from './pods/pod.ts';
 import { readView } from './pods/read-view.ts';
 import { updateRestores } from './pods/restores.ts';
 import { Recent } from './recent.ts';
+import { type ReplaceOptions, replacePod, restartForRepair } from './replace-pod.ts';
+import { attempt, type Round } from './round.ts';
 import { type ScannedCluster, Verification } from './verification.ts';
 import { register, type WebhookEndpoint } from './webhook/registration.ts';
 
-export interface ClusterProtectionOptions {
-  readonly client: KubeClient;
-  readonly events: Pick<EventRecorder, 'record'>;
+export interface ClusterProtectionOptions extends ReplaceOptions {
   readonly metrics: Pick<OperatorMetrics, 'restoredBytes' | 'restoredAtStart'>;
   readonly webhook: WebhookEndpoint | undefined;
-  readonly isLeading: () => boolean;
   readonly clock: Clock;
   /** Ends the surveys. */
   readonly stop: AbortSignal;
@@ -59,17 +55,8 @@ export interface Outcome {
   readonly isSettled?: boolean;
 }
 
-/** One reconcile. Its steps add findings. */
-interface Round {
-  readonly object: SafekeeperCluster;
-  readonly findings: Finding[];
-  readonly signal: AbortSignal;
-}
-
 const RECHECK_MS = 10_000;
 const SLOW_RECHECK_MS = 5 * 60_000;
-/** The API server may ask to repeat a refused eviction later, when the decision is outdated. */
-const EVICTION_TIMEOUT_MS = 3_000;
 const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
 
 /** Protects the pods of one cluster. All that must outlive a restart is in the status and on the pods. */
@@ -118,16 +105,20 @@ export class ClusterProtection {
     const marked = mayChange === true ? await this.markPods(round, read, verifiedIn(read), fates) : undefined;
     const view = marked ?? read;
     const budget = await this.updateBudget(round, view, verifiedIn(view), mayChange !== false);
-    if (mayChange !== undefined) await this.updateWebhook(round, view, mayChange);
-    const step =
-      cluster?.isPaused === false && budget !== undefined ? planRollout(read, fates, verifiedIn(read)) : undefined;
-    if (step !== undefined) await attempt(round, 'replace an outdated pod', () => this.replacePod(round, step));
+    const injects = mayChange !== undefined && (await this.updateWebhook(round, view, mayChange));
+    const acting = cluster?.isPaused === false && budget !== undefined ? cluster : undefined;
+    const repair = await this.repair(round, view, injects && budget?.own !== undefined ? acting : undefined);
+    const mayRoll = acting !== undefined && podToRepair(view) === undefined;
+    const step = mayRoll ? planRollout(read, fates, verifiedIn(read)) : undefined;
+    if (step !== undefined)
+      await attempt(round, 'replace an outdated pod', () => replacePod(this.options, round, step));
     await this.check(round, read, fates, cluster?.conflicts ?? []);
 
     const protection = {
       findings: sortFindings(round.findings).slice(0, FINDING_COUNT_MAX),
       identities: [...view.identities],
       observedEmpty: before.observedEmpty || (view.identities.length > 0 && isNewCluster(view)),
+      repair,
       restores: this.recordRestores(round, before.restores, view.pods),
     };
     return {
@@ -147,7 +138,10 @@ export class ClusterProtection {
     if (cluster === undefined) return view;
     this.surveys.startNext(view, cluster.clientOf, this.options.stop);
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
-    return { ...view, identities: learnIdentities(view.identities, view.status, view.pods, directoryOf) };
+    return {
+      ...view,
+      identities: learnIdentities(view.identities, view.status, view.pods, directoryOf, cluster.badReplicas),
+    };
   }
 
   /** Undefined when the API server did not say. */
@@ -209,8 +203,8 @@ export class ClusterProtection {
     return state;
   }
 
-  /** The permission to change pods is also the administrator's consent to the webhook in that namespace. */
-  private async updateWebhook({ findings, signal }: Round, view: ClusterView, mayChange: boolean): Promise<void> {
+  /** Returns whether new pods get `restore`. The permission to change pods is the administrator's consent to that. */
+  private async updateWebhook({ findings, signal }: Round, view: ClusterView, mayChange: boolean): Promise<boolean> {
     const { client, webhook } = this.options;
     const { source, protection } = view.spec;
     const isWanted = mayChange && source.kind === 'pods' && protection?.injectRestore === true;
@@ -221,29 +215,22 @@ export class ClusterProtection {
         : await this.recent.registration
             .get(entry, recheckMs(isWanted), () => register(client, webhook, view, entry, signal))
             .then(() => undefined, describeError);
-    if (!isWanted || problem === undefined) return;
+    if (!isWanted || problem === undefined) return isWanted;
     const fix = `Install the operator from deploy/ or the chart. ${APPLY_MANIFESTS}`;
     findings.push(finding('WebhookUnavailable', `New pods get no restore container: ${problem}.`, fix));
+    return false;
   }
 
-  private async replacePod({ object, signal }: Round, { kind, pod: { metadata } }: RolloutStep): Promise<void> {
-    const { client, events, isLeading } = this.options;
-    if (!isLeading()) return;
-    const { uid = '', resourceVersion = '', name } = metadata;
-    using deadline = startDeadline(EVICTION_TIMEOUT_MS, `replacing pod ${name}`, signal);
-    try {
-      if (kind === 'Evict') await client.evict(PODS, metadata, { preconditions: { uid } }, deadline.signal);
-      // Not a pod that has become ready or verified meanwhile.
-      else await client.delete(PODS, metadata, { preconditions: { uid, resourceVersion } }, deadline.signal);
-    } catch (error) {
-      if (deadline.signal.aborted || (error instanceof KubeApiError && [404, 409, 429].includes(error.code))) return;
-      throw error;
-    }
-    const message =
-      kind === 'Evict'
-        ? `Evicted outdated pod ${name}: all other safekeepers are verified.`
-        : `Deleted outdated pod ${name}, which is not healthy.`;
-    events.record(object, { type: 'Normal', reason: 'PodReplaced', message });
+  /** A repair is recorded in one reconcile, and carried out in a later one. Without `cluster` none may begin. */
+  private async repair(
+    round: Round,
+    view: ClusterView,
+    cluster: ScannedCluster | undefined,
+  ): Promise<Repair | undefined> {
+    const repair = planRepair(view, cluster?.repairs() ?? new Map(), this.options.clock.wallTimeMs());
+    if (cluster !== undefined && repair === view.status.protection?.repair && podToRepair(view) !== undefined)
+      await attempt(round, 'restart a pod for a repair', () => restartForRepair(this.options, round, view, cluster));
+    return repair;
   }
 
   private async check(
@@ -278,25 +265,4 @@ function recheckMs(isInUse: boolean): number {
 
 function needsPermission({ spec: { protection }, pods }: ClusterView): boolean {
   return protection?.injectRestore === true || protection?.guardRollouts === true || pods.some(readsRoster);
-}
-
-/** A step that fails becomes a finding, and the others still run. */
-async function attempt<Value>(
-  { findings, signal }: Round,
-  what: string,
-  step: () => Promise<Value>,
-): Promise<Value | undefined> {
-  try {
-    return await step();
-  } catch (error) {
-    signal.throwIfAborted();
-    if (!(error instanceof Failure)) throw error;
-    const message = `Cannot ${what}: ${describeError(error)}.`;
-    findings.push(
-      isApiError(error, 'Forbidden')
-        ? finding('PermissionMissing', message, "Grant that permission to the operator's service account.")
-        : finding('Undetermined', message, 'The operator tries again.'),
-    );
-    return undefined;
-  }
 }

@@ -33,6 +33,11 @@ export interface TimelineVerdict {
   readonly isRemarkable: boolean;
   /** Whether it has to be read again before its next periodic check. */
   readonly needsAttention: boolean;
+  /** The member that takes no WAL, and the one whose restart would repair its replica. */
+  readonly stuck?: SafekeeperId | undefined;
+  readonly repair?: SafekeeperId | undefined;
+  /** Whether the timeline's settings let the operator restart that one. */
+  readonly allowsRestart?: boolean;
   readonly isTermAhead: boolean;
   /** Why the storage controller has not changed its members yet. */
   readonly migrationProblem: string | undefined;

@@ -1,3 +1,4 @@
+import { vetoOf } from '../../domain/actions.ts';
 import { conditionsOf, type Outcome } from '../../domain/conditions.ts';
 import { isAheadOfClock, isConnected } from '../../domain/fence.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
@@ -7,6 +8,7 @@ import { answersOf, hasAnswered } from '../../domain/observation.ts';
 import type { Condition } from '../../domain/reasons.ts';
 import { highestTerm, witnessesOf } from '../../domain/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery-plan.ts';
+import { repairTarget } from '../../domain/repair.ts';
 import { mayServe, type Replica } from '../../domain/replica-state.ts';
 import { learnPositions, learnStanding } from '../../domain/timeline-facts.ts';
 import type { TimelineVerdict } from '../table/record.ts';
@@ -68,9 +70,17 @@ function verdictOf(
     isObsolete: reason === 'TimelineNotFound' || (reason === 'TimelineDeleted' && !isInUse),
     isRemarkable,
     needsAttention: isRemarkable || isUnderWay(observed, replicas, outcome),
+    stuck: planned.plan.kind === 'Blocked' ? planned.plan.stuck : undefined,
+    repair: outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined,
+    allowsRestart: allowsRestart(observed),
     isTermAhead: isAheadOfClock(highestTerm(replicas), clock.wallTimeMs()),
     migrationProblem: problem === undefined ? undefined : cut(problem),
   };
+}
+
+/** A repair raises a fence that nobody has approved. Brake and leadership count at the restart. */
+function allowsRestart({ paused, settings: { mode } }: Observed): boolean {
+  return vetoOf('Fence', { isPaused: paused !== undefined, mode, isBraked: false, isLeading: true }) === undefined;
 }
 
 function isRemarkableOutcome(

@@ -25,13 +25,16 @@ export class Pods {
     const name = nameOf(ordinal);
     const podIP = `192.0.2.${++this.createdCount}`;
     this.probes.set(name, probe);
-    this.kubernetes.put('pods', admit({
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: { name, labels: POD_LABELS },
-      spec: { nodeName: `node-${ordinal}`, containers: [{ name: 'safekeeper' }] },
-      status: { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false) },
-    }));
+    this.kubernetes.put(
+      'pods',
+      admit({
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name, labels: POD_LABELS },
+        spec: { nodeName: `node-${ordinal}`, containers: [{ name: 'safekeeper' }] },
+        status: { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false) },
+      }),
+    );
     return `http://${podIP}:7676`;
   }
 

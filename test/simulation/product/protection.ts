@@ -40,23 +40,43 @@ export class Protection {
   }
 
   get outdated(): Safekeeper[] {
-    return this.world.inService.filter((each) => this.podOf(each)?.metadata.labels?.['controller-revision-hash'] !== `${this.revision}`);
+    return this.world.inService.filter(
+      (each) => this.podOf(each)?.metadata.labels?.['controller-revision-hash'] !== `${this.revision}`,
+    );
   }
 
   changeTemplate(): void {
     const spec = { replicas: 5, ordinals: { start: 1 }, template: ++this.revision };
     const status = { observedGeneration: this.revision, updateRevision: `${this.revision}` };
-    this.world.kubernetes.put('statefulsets', { apiVersion: SET.apiVersion, kind: SET.kind, metadata: { name: SET.name }, spec, status });
+    this.world.kubernetes.put('statefulsets', {
+      apiVersion: SET.apiVersion,
+      kind: SET.kind,
+      metadata: { name: SET.name },
+      spec,
+      status,
+    });
   }
 
   /** Makes it a pod of the set, and passes it through the webhook if that is up. */
   readonly admit = ({ metadata, spec, status, ...type }: Stored): Stored => {
     const { operator, kubernetes, resources } = this.world;
-    const container = { name: 'safekeeper', args: ['-D', '/data'], volumeMounts: [{ name: 'data', mountPath: '/data' }] };
+    const container = {
+      name: 'safekeeper',
+      args: ['-D', '/data'],
+      volumeMounts: [{ name: 'data', mountPath: '/data' }],
+    };
     const pod = {
       ...type,
-      metadata: { ...metadata, ownerReferences: [SET], labels: { ...metadata.labels, 'controller-revision-hash': `${this.revision}` } },
-      spec: { ...(spec as object), containers: [container], volumes: [{ name: 'data', persistentVolumeClaim: { claimName: metadata.name } }] },
+      metadata: {
+        ...metadata,
+        ownerReferences: [SET],
+        labels: { ...metadata.labels, 'controller-revision-hash': `${this.revision}` },
+      },
+      spec: {
+        ...(spec as object),
+        containers: [container],
+        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: metadata.name } }],
+      },
     };
     if (!operator.isRunning) return { ...pod, status };
     const view = {
@@ -75,7 +95,8 @@ export class Protection {
     const { kubernetes } = this.world;
     const [pod, [budget]] = [this.podOf(safekeeper), kubernetes.list('poddisruptionbudgets')];
     if (pod === undefined) return false;
-    const isSelected = podMarks.verified in pod.metadata.labels! || !JSON.stringify(budget!.spec).includes(podMarks.verified);
+    const isSelected =
+      podMarks.verified in pod.metadata.labels! || !JSON.stringify(budget!.spec).includes(podMarks.verified);
     if (isSelected && !allowsEviction(kubernetes, budget!)) return false;
     this.recreate(safekeeper, keepsDisk);
     return true;
@@ -104,12 +125,18 @@ export class Protection {
       const roster = this.rosterOf(safekeeper);
       if (roster === undefined) return world.letStart(safekeeper);
       const isWhole = safekeeper.disk.size > 0 && !this.unfinished.has(safekeeper.disk);
+      const flags = flagsOf(roster);
+      if (isWhole && flags.placement.repair) {
+        const restore = (safekeeper.initContainer = new Restore(world.neon, safekeeper));
+        if (!(await restore.repair(this.host, flags, flags.placement.repair))) continue;
+      }
       const peers = roster.peers.map((peer) => {
         const there = world.neon.safekeeperAt(peer.url ?? '');
         return { ...peer, response: there?.isReachable ? { id: there.id, isEmpty: there.disk.size === 0 } : undefined };
       });
       const kind = isWhole ? 'Start' : planEmptyDisk({ roster, peers, id: roster.id, podIp: undefined, waitedMs }).kind;
-      if (kind === 'Start' || (kind === 'Restore' && (await this.restore(safekeeper, roster)))) return world.letStart(safekeeper);
+      if (kind === 'Start' || (kind === 'Restore' && (await this.restore(safekeeper, roster))))
+        return world.letStart(safekeeper);
       await world.pass(1);
     }
   }
@@ -119,11 +146,12 @@ export class Protection {
     const { neon } = this.world;
     if (roster.id !== safekeeper.id) this.host.onBug(`safekeeper ${safekeeper.id} is restored as ${roster.id}`);
     const restore = (safekeeper.initContainer = new Restore(neon, safekeeper));
-    const isOver = () => safekeeper.initContainer !== restore || JSON.stringify(this.rosterOf(safekeeper)?.peers) !== JSON.stringify(roster.peers);
+    const isOver = () =>
+      safekeeper.initContainer !== restore ||
+      JSON.stringify(this.rosterOf(safekeeper)?.peers) !== JSON.stringify(roster.peers);
     void this.world.within(Infinity, isOver).then(() => restore.kill());
     this.unfinished.add(safekeeper.disk);
-    const flags = { peerUrls: [], members: undefined, storageControllerUrl: undefined, placement: placementOf(roster, roster.id).options };
-    if (!(await restore.run(this.host, flags))) return false;
+    if (!(await restore.run(this.host, flagsOf(roster)))) return false;
     this.unfinished.delete(safekeeper.disk);
     neon.emit('restored', safekeeper);
     return true;
@@ -152,4 +180,13 @@ export class Protection {
   private rosterOf(safekeeper: Safekeeper): Roster | undefined {
     return parseRoster(this.podOf(safekeeper)?.metadata.annotations?.[podMarks.roster] ?? '');
   }
+}
+
+function flagsOf(roster: Roster) {
+  return {
+    peerUrls: [],
+    members: undefined,
+    storageControllerUrl: undefined,
+    placement: placementOf(roster, roster.id).options,
+  };
 }

@@ -4,7 +4,7 @@ import type { HttpClient } from '../../../src/http/client.ts';
 import { isComplete } from '../../../src/restore/outcome.ts';
 import { createListener } from '../../../src/restore/peer-answers.ts';
 import { runUntilStart } from '../../../src/restore/restore.ts';
-import type { RunOptions } from '../../../src/restore/run.ts';
+import { Run, type RunOptions } from '../../../src/restore/run.ts';
 import { canBeLeftToOperator } from '../../../src/restore/start-rule.ts';
 import { Tally } from '../../../src/restore/tally.ts';
 import { parseTimelineStatus } from '../../../src/safekeeper/http-api/api.ts';
@@ -88,6 +88,23 @@ export class Restore {
     return !killed.aborted;
   }
 
+  /** One bounded run over the named replicas of a disk in use. False when it was killed. */
+  async repair(host: Host, flags: RestoreFlags, list: readonly TenantTimelineId[]): Promise<boolean> {
+    const faults: RunOptions['faults'] = new Map(
+      list.map((id) => [`${id.tenantId}/${id.timelineId}`, { id, reason: 'ReplicaDamaged', problem: 'requested' }]),
+    );
+    const options = {
+      ...this.optionsFor(host, flags),
+      ...flags.placement,
+      list,
+      faults,
+      replaceHollow: true,
+      unknownTimeoutMs: 15_000,
+    };
+    await new Run(options).run(this.process.signal);
+    return !this.process.signal.aborted;
+  }
+
   private optionsFor(host: Host, { peerUrls, members, storageControllerUrl: url }: RestoreFlags): RunOptions {
     const { clock, network, random } = host;
     const http = network.client(this.process.signal) as HttpClient;
@@ -159,6 +176,7 @@ function timelineMapOf(neon: Neon, safekeeper: Safekeeper): TimelineMap {
     safekeeperId: BigInt(safekeeper.id),
     files: { status: async () => ({ kind: 'Directory' }) },
     dataDirectory: SETTINGS.dataDirectory,
+    directoryOf: () => SETTINGS.dataDirectory,
     unloaded: [],
     find,
     get: (id: TenantTimelineId) => find(id).timeline,

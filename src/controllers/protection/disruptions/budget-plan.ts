@@ -15,6 +15,12 @@ export function isLabelled({ name }: ClusterView, pod: Pod, mark: 'verified' | '
   return pod.metadata.labels?.[podMarks[mark]] === name;
 }
 
+/** The pod of the recorded repair, until it is restarted. */
+export function podToRepair({ status, pods }: ClusterView): Pod | undefined {
+  const { podUid, timelines = [] } = status.protection?.repair ?? {};
+  return timelines.length === 0 ? undefined : pods.find((pod) => pod.metadata.uid === podUid && !isTerminating(pod));
+}
+
 /** The safekeepers that timelines depend on: not those that were replaced, drained or never used. */
 export function neededIds(view: ClusterView): number[] {
   const { safekeepers = [] } = view.status;
@@ -40,7 +46,10 @@ export function planBudget(
 ): BudgetPlan | undefined {
   const { pods, status, name } = view;
   const needed = neededIds(view);
-  const good = pods.filter((pod) => !isTerminating(pod) && (verified.has(pod) || isLabelled(view, pod, 'verified')));
+  const good = pods.filter(
+    (pod) =>
+      !isTerminating(pod) && pod !== podToRepair(view) && (verified.has(pod) || isLabelled(view, pod, 'verified')),
+  );
   const unverified = needed.filter((id) => good.every((pod) => idOf(view, pod) !== id));
   const waiting = unverified.length === 0 ? undefined : `safekeeper ${unverified.join(', ')}: no verified pod`;
   const heldBy = (status.maintenance === undefined ? undefined : describeHolds(status.maintenance)) ?? waiting;

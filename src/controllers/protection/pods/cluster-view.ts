@@ -50,7 +50,10 @@ export function isNewCluster(view: ClusterView): boolean {
 /** The sets of safekeepers that keep timelines without a membership configuration, as far as they are known. */
 export function memberSetsOf(view: ClusterView): number[][] {
   const seen = (view.status.records?.groups ?? []).flatMap(({ isConfigured, members = [], membersWhenWhole = [] }) =>
-    isConfigured === true || members.length === 0 || membersWhenWhole.length === 0 ? [] : [[members.join(), members] as const]);
+    isConfigured === true || members.length === 0 || membersWhenWhole.length === 0
+      ? []
+      : [[members.join(), members] as const],
+  );
   if (seen.length > 0) return [...new Map(seen).values()].sort((a, b) => a.join().localeCompare(b.join()));
   const holders = view.identities.filter(({ id, hadTimelines }) => hadTimelines === true && !isReplaced(view, id));
   return holders.length === USUAL_MEMBER_COUNT ? [holders.map(({ id }) => id)] : [];

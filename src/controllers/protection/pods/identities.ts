@@ -1,9 +1,9 @@
 import { bounds } from '../../../api/bounds.ts';
 import type { SafekeeperClusterStatus } from '../../../api/cluster-status.ts';
-import type { Identity } from '../../../api/protection.ts';
+import { BAD_REPLICAS_MAX, type Identity } from '../../../api/protection.ts';
 import { findCondition } from '../../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, readLayout } from './layout.ts';
-import { type Pod, slotOf } from './pod.ts';
+import { isTerminating, type Pod, slotOf } from './pod.ts';
 
 /** Adds what running safekeepers show. One that had timelines is forgotten only when no timeline lacks a replica. */
 export function learnIdentities(
@@ -11,6 +11,7 @@ export function learnIdentities(
   { safekeepers = [], conditions }: SafekeeperClusterStatus,
   pods: readonly Pod[],
   directoryOf: (id: number) => string | undefined,
+  badReplicasOf: (id: number) => readonly string[] = () => [],
 ): Identity[] {
   const running = new Set<Identity>();
   const current = safekeepers.map(({ id, podUid, reachable, timelines, lost = 0 }): Identity => {
@@ -18,8 +19,13 @@ export function learnIdentities(
     const hasTimelines = timelines === undefined ? known?.hadTimelines : timelines + lost > 0;
     const identity = { ...known, id, hadTimelines: known?.hadTimelines === true || hasTimelines };
     const pod = pods.find(({ metadata }) => metadata.uid === podUid);
-    if (pod === undefined || !reachable) return identity;
-    const learned = { ...identity, ...describe(pod, directoryOf(id) ?? known?.dataDirectory) };
+    if (pod === undefined || !reachable || isTerminating(pod)) return identity;
+    const bad = badReplicasOf(id).slice(0, BAD_REPLICAS_MAX);
+    const learned = {
+      ...identity,
+      ...describe(pod, directoryOf(id) ?? known?.dataDirectory),
+      badReplicas: bad.length > 0 ? bad : undefined,
+    };
     running.add(learned);
     return learned;
   });

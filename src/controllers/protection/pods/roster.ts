@@ -8,6 +8,7 @@ import { isTerminating, type Pod } from './pod.ts';
 /** What the `restore` container of a pod needs to know about the cluster. */
 export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod): Roster {
   const { identities, status, spec, namespace } = view;
+  const repair = status.protection?.repair;
   const ownId = idOf(view, pod);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
   // With fewer holders the operator may have come after a loss.
@@ -38,6 +39,10 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
     memberSets: memberSetsOf(view),
     isNew: isNewCluster(view),
     isComplete: hasAllHolders || status.protection?.observedEmpty === true,
+    repair:
+      repair !== undefined && repair.safekeeper === ownId && repair.timelines.length > 0
+        ? repair.timelines
+        : identities.find(({ id }) => id === ownId)?.badReplicas,
     serverName: spec.tls?.serverName,
   };
 }

@@ -1,0 +1,62 @@
+import { type Repair, REPAIR_TIMELINES_MAX } from '../../../api/protection.ts';
+import { formatTimestamp } from '../../../base/clock.ts';
+import { type ClusterView, entryOf, idOf } from '../pods/cluster-view.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { findRestore, isPersistent, readsRoster } from '../pods/layout.ts';
+import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
+import { neededIds, podToRepair } from './budget-plan.ts';
+
+const FIRST_PAUSE_MS = 5 * 60_000;
+const PAUSE_MAX_MS = 24 * 60 * 60_000;
+
+/**
+ * The cluster's one repair as it should be recorded now. `wanted` has the timelines of each safekeeper that may be
+ * restarted. A repair that has ended keeps its time and its count, which delay the next one.
+ */
+export function planRepair(
+  view: ClusterView,
+  wanted: ReadonlyMap<number, readonly string[]>,
+  nowMs: number,
+): Repair | undefined {
+  const last = view.status.protection?.repair;
+  if (last !== undefined && last.timelines.length > 0) return follow(view, last, wanted.has(last.safekeeper));
+  // After a step of the clock the record may be from the future.
+  const ageMs = last === undefined ? Infinity : Math.abs(nowMs - Date.parse(last.decidedAt));
+  const restarts = ageMs > 2 * PAUSE_MAX_MS ? 0 : (last?.restarts ?? 0);
+  if (restarts > 0 && ageMs < Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1))) return last;
+  // One that cannot be repaired must not take every turn.
+  const turns = [...wanted].sort(([a], [b]) => Number(a === last?.safekeeper) - Number(b === last?.safekeeper));
+  for (const [safekeeper, names] of turns) {
+    const podUid = view.pods.find((pod) => entryOf(view, pod)?.id === safekeeper && mayRestart(view, pod))?.metadata
+      .uid;
+    if (podUid === undefined) continue;
+    const timelines = names.slice(0, REPAIR_TIMELINES_MAX);
+    return { safekeeper, podUid, timelines, restarts: restarts + 1, decidedAt: formatTimestamp(nowMs) };
+  }
+  return last;
+}
+
+function follow(view: ClusterView, repair: Repair, isWanted: boolean): Repair {
+  const pod = podToRepair(view);
+  if (pod !== undefined)
+    return isWanted && mayRestart(view, pod)
+      ? repair
+      : { ...repair, timelines: [], restarts: Math.max(0, repair.restarts - 1) };
+  const isBack = view.pods.some(
+    (each) => idOf(view, each) === repair.safekeeper && entryOf(view, each)?.reachable === true && !isTerminating(each),
+  );
+  return isBack || !neededIds(view).includes(repair.safekeeper) ? { ...repair, timelines: [] } : repair;
+}
+
+/** Whether the pod comes back, with its disk and a `restore` that reads the roster, and all others still serve. */
+export function mayRestart(view: ClusterView, pod: Pod): boolean {
+  const serves = (id: number) =>
+    view.pods.some((each) => entryOf(view, each)?.id === id && isReady(each) && !isTerminating(each));
+  return (
+    !isTerminating(pod) &&
+    ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '') &&
+    isPersistent(layoutOf(pod, view.identities)) &&
+    (findRestore(pod) === undefined || readsRoster(pod)) &&
+    neededIds(view).every((id) => id === idOf(view, pod) || serves(id))
+  );
+}
