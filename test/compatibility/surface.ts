@@ -7,7 +7,7 @@ import { annotations, labels } from '../../src/api/names.ts';
 import { kubectlProgram } from '../../src/cli/kubectl-program.ts';
 import { loadProgram } from '../../src/cli/program.ts';
 import { REASONS } from '../../src/domain/reasons.ts';
-import { runBuilt } from '../cli/run-built.ts';
+import { runHere } from '../cli/run-here.ts';
 import { metricsPage } from '../docs/metrics.ts';
 import { OWN_ID, startPeer, temporaryData, TIMELINES } from '../restore/harness.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
@@ -106,7 +106,7 @@ async function runs(): Promise<string[]> {
   };
   const facts: string[] = [];
   for (const [name, argv] of Object.entries(commands)) {
-    const { code, output } = await runBuilt(argv);
+    const { code, output } = await runHere(argv);
     const json = JSON.parse(output.toString() || '{}') as { result?: string };
     const result = json.result === undefined ? [] : [`result ${json.result}`];
     facts.push(...[`exit ${code}`, ...result, ...keys(json, '')].map((fact) => `${name}: ${fact}`));
