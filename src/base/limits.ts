@@ -7,6 +7,8 @@ export const limits = {
    * written: safekeepers never forget one. Room for 600,000, five years with a start every five minutes.
    */
   statusBodyBytesMax: 32 * 1024 * 1024,
+  /** Concurrent responses of a cluster's safekeepers together. Beyond it, those of more than 1 MiB fail. */
+  responsesTogetherBytesMax: 96 * 1024 * 1024,
   /** A list of timelines: about 100 bytes each, so room for half a million. */
   timelineListBytesMax: 64 * 1024 * 1024,
   /** Items of such a list, however short they are. */

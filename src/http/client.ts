@@ -86,6 +86,7 @@ export class HttpClient implements AsyncDisposable {
   private readonly token: TokenSource | undefined;
   private readonly refuses: RefusesAddress | undefined;
   private readonly downloads = new SocketReaders();
+  private readonly collecting = { bytes: 0 };
 
   constructor(options: HttpClientOptions = {}) {
     this.token = options.token;
@@ -103,7 +104,8 @@ export class HttpClient implements AsyncDisposable {
         this.connections
           .send(
             request.method,
-            (dispatcher) => requestWhole(dispatcher, optionsOf(request, token), bodyBytesMax, deadline.signal),
+            (dispatcher) =>
+              requestWhole(dispatcher, optionsOf(request, token), bodyBytesMax, this.collecting, deadline.signal),
             deadline.signal,
           )
           .then((response) => redactResponse(response, token));

@@ -1,12 +1,21 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Dispatcher } from 'undici';
 import { Failure } from '../base/failure.ts';
+import { limits } from '../base/limits.ts';
 
 export interface WholeAnswer {
   readonly status: number;
   readonly headers: Readonly<IncomingHttpHeaders>;
   readonly text: string;
 }
+
+/** Bytes of the responses that one client is collecting. */
+export interface Collecting {
+  bytes: number;
+}
+
+/** An ordinary response does not fail because of the large ones beside it. */
+const ORDINARY_BYTES = 1024 * 1024;
 
 /**
  * Sends a request and collects its answer. It avoids the stream that undici's `request` creates for each body, which
@@ -17,16 +26,18 @@ export function requestWhole(
   dispatcher: Dispatcher,
   request: Dispatcher.DispatchOptions,
   bodyBytesMax: number,
+  collecting: Collecting,
   signal: AbortSignal,
 ): Promise<WholeAnswer> {
   return new Promise((resolve, reject) => {
-    const collector = new Collector(bodyBytesMax, signal, resolve, reject);
+    const collector = new Collector(bodyBytesMax, collecting, signal, resolve, reject);
     if (!signal.aborted) dispatcher.dispatch(request, collector);
   });
 }
 
 class Collector implements Dispatcher.DispatchHandler {
   private readonly bodyBytesMax: number;
+  private readonly collecting: Collecting;
   private readonly signal: AbortSignal;
   private readonly resolve: (answer: WholeAnswer) => void;
   private readonly reject: (error: unknown) => void;
@@ -41,11 +52,13 @@ class Collector implements Dispatcher.DispatchHandler {
 
   constructor(
     bodyBytesMax: number,
+    collecting: Collecting,
     signal: AbortSignal,
     resolve: (answer: WholeAnswer) => void,
     reject: (error: unknown) => void,
   ) {
     this.bodyBytesMax = bodyBytesMax;
+    this.collecting = collecting;
     this.signal = signal;
     this.resolve = resolve;
     this.reject = reject;
@@ -65,15 +78,22 @@ class Collector implements Dispatcher.DispatchHandler {
   }
 
   onResponseData(_controller: Dispatcher.DispatchController, chunk: Buffer): void {
+    if (this.failure !== undefined) return;
+    this.chunks.push(chunk);
     this.sizeBytes += chunk.length;
-    if (this.sizeBytes <= this.bodyBytesMax) this.chunks.push(chunk);
-    else this.fail(new Failure('BodyTooLarge', `the answer is larger than ${this.bodyBytesMax} bytes`));
+    this.collecting.bytes += chunk.length;
+    const togetherMax = Math.max(limits.responsesTogetherBytesMax, 2 * this.bodyBytesMax);
+    if (this.sizeBytes > this.bodyBytesMax) {
+      this.fail(new Failure('BodyTooLarge', `the answer is larger than ${this.bodyBytesMax} bytes`));
+    } else if (this.sizeBytes > ORDINARY_BYTES && this.collecting.bytes > togetherMax) {
+      this.fail(new Failure('BodyTooLarge', `concurrent responses are larger than ${togetherMax} bytes together`));
+    }
   }
 
   onResponseEnd(): void {
-    this.signal.removeEventListener('abort', this.onAbort);
     const [first] = this.chunks;
     const body = first !== undefined && this.chunks.length === 1 ? first : Buffer.concat(this.chunks);
+    this.release();
     this.resolve({ status: this.status, headers: this.headers, text: body.toString('utf8') });
   }
 
@@ -83,10 +103,17 @@ class Collector implements Dispatcher.DispatchHandler {
 
   private readonly onAbort = (): void => this.fail(this.signal.reason);
 
+  private release(): void {
+    this.signal.removeEventListener('abort', this.onAbort);
+    this.collecting.bytes -= this.sizeBytes;
+    this.sizeBytes = 0;
+    this.chunks.length = 0;
+  }
+
   private fail(error: unknown): void {
     if (this.failure !== undefined) return;
     this.failure = { error };
-    this.signal.removeEventListener('abort', this.onAbort);
+    this.release();
     this.reject(error);
     this.controller?.abort(error as Error);
   }

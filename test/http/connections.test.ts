@@ -111,3 +111,16 @@ test('a proxy reads plain requests, and tunnels those over TLS', async () => {
   const asking = strict.request({ method: 'GET', url: `https://api.test:${secure}/`, timeoutMs: 60_000 }, signal);
   await expect(asking).rejects.toMatchObject({ reason: 'Unreachable' });
 });
+
+test('large responses are bounded together, and free their share when they end', async () => {
+  const body = Buffer.alloc(25 * 1024 * 1024);
+  const port = await listen(
+    createHttpServer(({ url }, response) => void (url === '/whole' ? response.end(body) : response.write(body))),
+  );
+  const [client, stop] = [clientWith({}), new AbortController()];
+  const read = (path: string, until: AbortSignal) =>
+    client.request({ method: 'GET', url: `http://127.0.0.1:${port}${path}`, timeoutMs: 120_000 }, until);
+  await expect(Promise.all([1, 2, 3, 4].map(() => read('/endless', stop.signal)))).rejects.toThrow('bytes together');
+  stop.abort();
+  expect((await read('/whole', signal)).text.length).toBe(body.length);
+});
