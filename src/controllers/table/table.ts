@@ -8,7 +8,7 @@ import { EmptiedCluster } from '../cluster/inventory/emptied.ts';
 import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../cluster/inventory/inventory.ts';
 import type { Ownership } from '../cluster/inventory/ownership.ts';
 import { parseTimelineKey, TimelineNames } from '../cluster/inventory/timeline-names.ts';
-import { USUAL_MEMBER_COUNT } from '../protection/pods/cluster-view.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from '../timeline-keys.ts';
 import { Ledger } from './ledger.ts';
 import { TimelineRecord } from './record.ts';
