@@ -5,7 +5,9 @@ import { addStatusOptions } from './status/command.ts';
 import { approveCommand } from './verbs/approve.ts';
 import { drainCommand } from './verbs/drain.ts';
 import { forceDonorCommand } from './verbs/force-donor.ts';
+import { inspectPodCommand } from './verbs/inspect-pod.ts';
 import { pauseCommand, resumeCommand } from './verbs/pause.ts';
+import { repairCommand } from './verbs/repair.ts';
 import { replaceCommand } from './verbs/replace.ts';
 
 const NAME = 'kubectl safekeepers';
@@ -20,6 +22,8 @@ export function kubectlProgram(): Command {
     forceDonorCommand(NAME),
     replaceCommand(NAME),
     drainCommand(NAME),
+    repairCommand(NAME),
+    inspectPodCommand(NAME),
   ];
   const commands = [status, checkCommand(NAME), ...decisions, reportCommand(NAME)];
   const program = addStatusOptions(new Command(NAME), {

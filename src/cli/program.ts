@@ -22,6 +22,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   'force-donor': async () => (await import('./verbs/force-donor.ts')).forceDonorCommand(NAME),
   drain: async () => (await import('./verbs/drain.ts')).drainCommand(NAME),
   replace: async () => (await import('./verbs/replace.ts')).replaceCommand(NAME),
+  repair: async () => (await import('./verbs/repair.ts')).repairCommand(NAME),
   report: async () => (await import('./report/command.ts')).reportCommand(NAME),
   crds: async () => (await import('./crds.ts')).crdsCommand(),
   demo: async () => (await import('./demo.ts')).demoCommand(),

@@ -130,6 +130,16 @@ export class KubeClient implements AsyncDisposable {
     return this.patch(type, at, 'status', 'application/merge-patch+json', patch, {}, signal);
   }
 
+  /** Adds the patch's containers to those of the pod. */
+  patchEphemeralContainers<T extends KubeObject>(
+    type: ResourceType<T>,
+    at: ObjectName,
+    patch: Readonly<Record<string, unknown>>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    return this.patch(type, at, 'ephemeralcontainers', 'application/strategic-merge-patch+json', patch, {}, signal);
+  }
+
   /** Creates or changes an object. A resourceVersion in the metadata makes this conditional. */
   apply<T extends KubeObject>(
     type: ResourceType<T>,
@@ -201,7 +211,7 @@ export class KubeClient implements AsyncDisposable {
 
   private applyTo<T extends KubeObject>(
     type: ResourceType<T>,
-    subresource: 'status' | undefined,
+    subresource: 'status' | 'ephemeralcontainers' | undefined,
     body: ApplyBody,
     options: ApplyOptions,
     signal: AbortSignal,
@@ -220,7 +230,7 @@ export class KubeClient implements AsyncDisposable {
   private patch<T extends KubeObject>(
     type: ResourceType<T>,
     at: ObjectName,
-    subresource: 'status' | undefined,
+    subresource: 'status' | 'ephemeralcontainers' | undefined,
     contentType: string,
     body: unknown,
     query: Readonly<Record<string, string | undefined>>,

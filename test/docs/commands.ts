@@ -18,6 +18,7 @@ const GUIDES: Readonly<Record<string, string>> = {
   'force-donor': 'status.md#decisions',
   drain: 'replacing.md#draining-a-safekeeper',
   replace: 'replacing.md#by-one-with-another-id',
+  repair: 'restore.md#on-request',
   report: 'status.md#bug-reports',
   demo: 'getting-started.md',
 };

@@ -1,6 +1,7 @@
 import type { ContainerStatus, Pod } from '../connection/core-objects.ts';
 
 const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull'];
+const NEW_DISK_HINT = '; if the node of its volume is gone for good, run `kubectl safekeepers repair ID --new-disk`';
 
 /**
  * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
@@ -8,7 +9,10 @@ const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', '
  */
 export function podTrouble({ status }: Pod): string | undefined {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
-  if (scheduled?.status === 'False') return `no node takes the pod: ${scheduled.message ?? scheduled.reason}`;
+  if (scheduled?.status === 'False') {
+    const hint = /volume.* node affinity/i.test(scheduled.message ?? '') ? NEW_DISK_HINT : '';
+    return `no node takes the pod: ${scheduled.message ?? scheduled.reason}${hint}`;
+  }
   const stopped = status?.containerStatuses?.find(({ state }) => state?.running === undefined);
   if (stopped === undefined) return undefined;
   if (!waitsForOthers(stopped)) return containerTrouble(stopped);
