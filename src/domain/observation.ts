@@ -84,7 +84,15 @@ export type DiskEvidence =
    * `segments` is empty when they are no longer known. With `isOffloaded` they should be in remote storage, from where
    * the safekeeper cannot read them.
    */
-  | { readonly kind: 'Missing'; readonly segments: readonly string[]; readonly isOffloaded?: true }
+  | {
+      readonly kind: 'Missing';
+      readonly segments: readonly string[];
+      readonly isOffloaded?: true;
+      /** The files are there, but have wrong bytes. */
+      readonly differs?: true;
+      /** Remote storage has these segments, perhaps from this member. */
+      readonly isUploaded?: boolean;
+    }
   /** The safekeeper has no such API, or the timeline is offloaded or uninitialized. */
   | { readonly kind: 'NotApplicable' };
 

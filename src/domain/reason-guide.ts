@@ -88,16 +88,16 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl delete skt NAME'],
   },
   ReplicaHollow: {
-    todo: 'While the message says that a compute refills it, wait. Otherwise stop that safekeeper soon: it may vote without its WAL, which endangers commits, and the message says whether it does. Replace the replica before the safekeeper starts again; the init container of deploy/restore refills only empty disks. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
-    commands: ['safekeeper-operator restore --data-dir DIR --missing --replace-hollow --peer URLS'],
+    todo: 'While the message says that a compute refills it, wait. Otherwise [repair it](restore.md#repairs) soon: it may vote without its WAL, which endangers commits, and the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
+    commands: ['kubectl safekeepers repair ID'],
   },
   ReplicaDamaged: {
-    todo: 'Check which files are missing. If the message names remote storage, check that the safekeeper reaches it, and bring the object back if its bucket keeps deleted ones. Otherwise move the timeline’s directory away (never delete it) and restart the safekeeper: the replica then counts as lost, and is restored.',
-    commands: ['safekeeper-operator inspect DIR'],
+    todo: '[Repair it](restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a sound member’s file or an earlier version.',
+    commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   ReplicaCorrupt: {
-    todo: 'The operator never overwrites that directory. Restart the safekeeper, which loads it if only a copy was broken off. Otherwise check what is wrong with it, move it away and restart again: the replica is then restored.',
-    commands: ['safekeeper-operator inspect DIR'],
+    todo: '[Repair it](restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If only a copy was broken off, any restart of the safekeeper loads it.',
+    commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   GenerationConflict: {
     todo: 'Finish or repeat the membership change, or make `spec.members` name the members that the replicas report.',

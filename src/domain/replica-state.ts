@@ -73,6 +73,15 @@ function judge(
       const hollow = hollowness(status, peers) ?? regression(status, recorded.get(id));
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);
+      if (disk?.kind === 'Missing' && disk.differs) {
+        const doubt = disk.isUploaded === true ? ', so the object of that name in remote storage is in doubt' : '';
+        return {
+          id,
+          state: 'Damaged',
+          status,
+          message: `wrong bytes were found in its segment ${list(disk.segments)}${doubt}`,
+        };
+      }
       if (disk?.kind === 'Missing') {
         const which = disk.segments.length === 0 ? '' : `: ${list(disk.segments)}`;
         const where = disk.isOffloaded

@@ -17,7 +17,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       : 'it votes without its history, which endangers commits';
     return blocked(
       'ReplicaHollow',
-      `Safekeeper ${hollow.id}: ${hollow.message}; ${danger}: stop it and run restore --replace-hollow (should that keep it, move its directory away first)${describePrevention(hollow, members)}.`,
+      `Safekeeper ${hollow.id}: ${hollow.message}; ${danger}: ${repairAdvice(hollow)}${describePrevention(hollow, members)}.`,
       'ReplaceReplica',
     );
   }
@@ -25,14 +25,14 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
   if (corrupt !== undefined) {
     return blocked(
       'ReplicaCorrupt',
-      `Safekeeper ${corrupt.id}: ${corrupt.message}; nothing overwrites it: restart the safekeeper, which loads it if only a copy was broken off; otherwise inspect that directory, move it away and restart again.`,
+      `Safekeeper ${corrupt.id}: ${corrupt.message}; nothing overwrites it: restart the safekeeper, which loads it if only a copy was broken off; otherwise ${repairAdvice(corrupt)}.`,
     );
   }
   const damaged = first('Damaged');
   if (damaged !== undefined) {
     return blocked(
       'ReplicaDamaged',
-      `Safekeeper ${damaged.id}: ${damaged.message}; it is no donor and no witness: move the directory away and restart the safekeeper to have it restored.`,
+      `Safekeeper ${damaged.id}: ${damaged.message}; it is no donor and no witness: ${repairAdvice(damaged)}.`,
     );
   }
   return undefined;
@@ -55,6 +55,10 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
     `Safekeeper ${halfway.id} does not load its new copy of the timeline, because the request for it was broken off at the wrong moment: restart the safekeeper.`,
     'RestartSafekeeper',
   );
+}
+
+function repairAdvice({ id }: Replica): string {
+  return `run "kubectl safekeepers repair ${id}", or stop it and run restore --repair`;
 }
 
 /** Empty when the replica has the timeline's configuration, because then it is an old one that was put back. */

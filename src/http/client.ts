@@ -6,7 +6,7 @@ import { type ConnectionOptions, Connections } from './connections.ts';
 import { type Download, download, hostOf } from './download.ts';
 import { explainConnection } from './explain-connection.ts';
 import { redactResponse, redactStream, rememberCredentials } from './quoted-token.ts';
-import type { RefusesAddress } from './refused-address.ts';
+import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
 import { SocketReaders } from './socket-reader.ts';
 import { type ByteConnection, startTls, type TlsPrelude } from './start-tls.ts';
 import { requestWhole } from './whole-answer.ts';
@@ -69,7 +69,8 @@ export interface SettingNames {
 }
 
 /** The part of {@link HttpClient} that sends requests. */
-export type HttpSender = Pick<HttpClient, 'request' | 'stream'> & { readonly settings?: SettingNames | undefined };
+export type HttpSender = Pick<HttpClient, 'request' | 'stream'> &
+  Partial<Pick<HttpClient, 'connectBeside'>> & { readonly settings?: SettingNames | undefined };
 
 /**
  * HTTP with pooled connections and deadlines. Without an answer it throws a Failure `Unreachable`, `DeadlineExceeded`
@@ -85,6 +86,7 @@ export class HttpClient implements AsyncDisposable {
   private readonly downloadConnections: Connections;
   private readonly token: TokenSource | undefined;
   private readonly refuses: RefusesAddress | undefined;
+  private readonly lookup: ConnectionOptions['lookup'];
   private readonly downloads = new SocketReaders();
   private readonly collecting = { bytes: 0 };
 
@@ -92,6 +94,7 @@ export class HttpClient implements AsyncDisposable {
     this.token = options.token;
     this.settings = options.settings;
     this.refuses = options.refuses;
+    this.lookup = options.refuses === undefined ? options.lookup : lookupWithout(options.refuses, options.lookup);
     this.connections = new Connections(options, options.connectionsPerHostMax ?? 8);
     this.downloadConnections = new Connections(options, undefined);
   }
@@ -146,7 +149,7 @@ export class HttpClient implements AsyncDisposable {
 
   /**
    * Connects to another port of the URL's host, where a server speaks another protocol with the same token. Undefined
-   * unless the URL is that of a whole host and any address is allowed. An `https://` URL needs `tls`.
+   * unless the URL is that of a whole host. An `https://` URL needs `tls`.
    */
   async connectBeside(
     url: string,
@@ -156,12 +159,15 @@ export class HttpClient implements AsyncDisposable {
   ): Promise<{ readonly reader: ByteConnection; readonly token: string | undefined } | undefined> {
     const target = new URL(url);
     const isDowngrade = target.protocol !== 'http:' && tls === undefined;
-    if (isDowngrade || target.pathname !== '/' || this.refuses !== undefined) return undefined;
+    if (isDowngrade || target.pathname !== '/') return undefined;
     const token = await this.currentToken(signal);
     const host = hostOf(target);
-    if (tls === undefined) return { reader: this.downloads.connect({ host, port }), token };
+    const refusal = refuse(host, this.refuses);
+    if (refusal !== undefined) throw refusal;
+    const address = { host, port, lookup: this.lookup };
+    if (tls === undefined) return { reader: this.downloads.connect(address), token };
     const reader = await startTls(
-      { host, port },
+      address,
       tls,
       (plain) => this.downloadConnections.secure(plain, target, host),
       signal,

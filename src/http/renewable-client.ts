@@ -53,6 +53,10 @@ export class RenewableHttpClient implements HttpSender, AsyncDisposable {
     return await this.with((http) => http.stream(request, signal));
   }
 
+  async connectBeside(...target: Parameters<HttpClient['connectBeside']>): ReturnType<HttpClient['connectBeside']> {
+    return await this.with(async (http) => await http.connectBeside?.(...target));
+  }
+
   /** Also aborts running requests. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();

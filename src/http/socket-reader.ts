@@ -1,4 +1,4 @@
-import { connect, type Socket } from 'node:net';
+import { connect, type LookupFunction, type Socket } from 'node:net';
 import { BufferPool, type LentBuffer } from '../base/buffer-pool.ts';
 import { Failure } from '../base/failure.ts';
 
@@ -9,6 +9,7 @@ const BUFFERS_KEPT_MAX = 16;
 export interface SocketTarget {
   readonly host: string;
   readonly port: number;
+  readonly lookup?: LookupFunction | undefined;
 }
 
 /** Connections that reuse the same buffers. Disposing it closes the open ones. */

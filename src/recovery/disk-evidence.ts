@@ -105,7 +105,7 @@ async function missingSegments(
   return missing;
 }
 
-function digestOfZeros({ from, until }: WalRange): string {
+export function digestOfZeros({ from, until }: WalRange): string {
   return createHash('sha256')
     .update(Buffer.alloc(Number(until - from)))
     .digest('hex');

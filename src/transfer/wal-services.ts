@@ -10,7 +10,6 @@ export class WalServices {
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly ports = new LRUCache<string, number>({ max: limits.pullHostsMax });
   private readonly unusableUntilMs = new LRUCache<string, number>({ max: limits.pullHostsMax });
-  private readonly withTls = new LRUCache<string, true>({ max: limits.pullHostsMax });
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.clock = clock;
@@ -26,14 +25,6 @@ export class WalServices {
 
   learn(host: string, port: number): void {
     this.ports.set(host, port);
-  }
-
-  needsTls(host: string): boolean {
-    return host.startsWith('https:') || this.withTls.has(host);
-  }
-
-  requireTls(host: string): void {
-    this.withTls.set(host, true);
   }
 
   giveUp(host: string): void {

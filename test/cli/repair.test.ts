@@ -60,7 +60,10 @@ async function cluster(...states: string[]) {
       return send({ metadata });
     }
     if (last === 'log') return void response.end('a hole\n');
-    if (last === 'data-3') return writes.length < 2 ? send(CLAIM) : send({ kind: 'Status', reason: 'NotFound', code: 404, message: 'not found', details: { name: last } }, 404);
+    if (last === 'data-3')
+      return writes.length < 2
+        ? send(CLAIM)
+        : send({ kind: 'Status', reason: 'NotFound', code: 404, message: 'not found', details: { name: last } }, 404);
     if (last !== 'sk-3') return send({ metadata: {}, items: lists[last] ?? [] });
     const ended = { name: /inspect-\w+/.exec(JSON.stringify(writes))?.[0], state: { terminated: { exitCode: 1 } } };
     return send({ ...podOf(3, false), status: { ephemeralContainerStatuses: [ended] } });

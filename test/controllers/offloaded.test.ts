@@ -27,7 +27,7 @@ function offloaded(timelineId = '80000000') {
     async checkAfter(elapsedMs: number, observation = IDLE) {
       const subject = {
         cluster: { safekeepers },
-        record: { verdict: {}, readAtMs: nowMs },
+        record: { verdict: {}, standing: { members: [], hollow: [] }, readAtMs: nowMs },
         tracking,
         clock,
         timeline: { timelineId },

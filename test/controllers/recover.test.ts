@@ -4,6 +4,7 @@ import { takeEnded } from '../../src/controllers/timeline/ended.ts';
 import type { RecoveryTask } from '../../src/controllers/timeline/recovery-task.ts';
 import type { Tracking } from '../../src/controllers/timeline/tracking.ts';
 import { EMPTY_MEMORY } from '../../src/domain/recovery-memory.ts';
+import { KnownDisks } from '../../src/recovery/known-disks.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -15,7 +16,7 @@ function orderWith(values: Pick<RecoveryOrder, 'clock' | 'objection' | 'takeTurn
   const order = {
     intent: { recipient: 2n, members: { all: [2n] }, witnesses: [], raised: [], fence: { term: 1n, lost: new Map() } },
     cluster: { safekeepers: new Map([[2n, {}]]) },
-    tracking: { memory: EMPTY_MEMORY },
+    tracking: { memory: EMPTY_MEMORY, disks: new KnownDisks(values.clock) },
     engine: { fence: async () => ({ kind: 'Raised', atMs: 0 }) },
     ...values,
   };

@@ -27,8 +27,8 @@ export async function readClaim(
 ): Promise<Claim> {
   const name = layout.volume?.persistentVolumeClaim?.claimName;
   if (name === undefined) throw refused(`the data of pod ${pod.metadata.name} is not on a PersistentVolumeClaim`);
-  const sharing = others.find(({ spec }) =>
-    spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name),
+  const sharing = others.find(
+    ({ spec }) => spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name) === true,
   );
   if (sharing !== undefined) throw refused(`pod ${sharing.metadata.name} uses claim ${name}, too`);
   return await client.get(CLAIMS, { namespace, name }, signal);

@@ -7,17 +7,29 @@ import type { Observation, Reading, RecordedReplica } from '../../domain/observa
 import type { Recheck } from '../../domain/recovery-confirm.ts';
 import type { RecoveryMemory } from '../../domain/recovery-memory.ts';
 import { statusOf } from '../../domain/replica-state.ts';
+import type { Comparison } from '../../recovery/compare-wal.ts';
+import type { KnownDisks } from '../../recovery/known-disks.ts';
 import type { RecoveryEngine } from '../../recovery/engine.ts';
 import { PULL_TIMEOUT_MS, type Slot, type Turn, TURN_TIMEOUT_MS } from '../cluster/admission/admission.ts';
 import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
 import { conclude, type Confirmed, type Copied, discarded, type RecoveryResult } from './conclude.ts';
+import {
+  compareWitnesses,
+  type Failed,
+  refuseCopy,
+  refuseDonor,
+  residentMembers,
+  suspectSegment,
+} from './copy-check.ts';
 import { pull, type PullOrder } from './pull.ts';
 import { type Observer, readLast } from './replica-reads.ts';
 
 /** Input of one recovery, fixed when it starts. */
 export interface RecoveryOrder extends Observer, PullOrder {
   readonly engine: RecoveryEngine;
-  readonly tracking: { readonly memory: RecoveryMemory };
+  readonly tracking: { readonly memory: RecoveryMemory; readonly disks: KnownDisks };
+  /** What the plan was based on. */
+  readonly observation: Observation;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
   readonly sources: MemberSources;
   /** Why the current objects on the API server no longer allow this recovery; undefined when they do. */
@@ -53,10 +65,11 @@ const ELECTION = { kind: 'Overtaken', message: 'a compute is being elected' } as
 const NOT_LEADING = discarded('this process does not lead any more');
 
 type Discarded = ReturnType<typeof discarded>;
-type NotCopied = Discarded | typeof OVERTAKEN | typeof ELECTION;
+type ComparedOrder = RecoveryOrder & { readonly comparisons: readonly Comparison[] };
+type NotCopied = Discarded | Failed | typeof OVERTAKEN | typeof ELECTION;
 
 /**
- * Carries out one intent: raises the fence, waits for computes to settle, reads everything again, pulls and verifies.
+ * Carries out one intent: compares the witnesses, raises the fence, waits for computes to settle, reads everything again, pulls and verifies.
  * It needs its turn only for the last look and the pull, because the limits are for pulls. It can be repeated: after a
  * crash the next reconcile plans again, and the fence is still valid. Throws only the signal's reason.
  */
@@ -67,11 +80,27 @@ export async function recover(
 ): Promise<RecoveryResult> {
   const objection = notAskedAgain(order.objection, order.clock);
   try {
+    const { intent, observation, tracking } = order;
+    const witnesses = await residentMembers(
+      order,
+      intent.witnesses,
+      observation,
+      tracking.disks.valid(observation),
+      signal,
+    );
+    const comparisons = await compareWitnesses(order, witnesses, signal);
+    const donor = [intent.donor, ...intent.witnesses].find((id) => suspectSegment(comparisons, id) === undefined);
+    const compared = { ...order, objection, comparisons, intent: { ...intent, donor: donor ?? intent.donor } };
+    const refusal = refuseDonor(compared, compared.intent.donor);
+    if (refusal !== undefined) return refusal;
     for (let copies = 1; ; copies++) {
-      const copied = await copy({ ...order, objection }, progress, signal);
+      const copied = await copy(compared, progress, signal);
       if (copied.kind !== 'Copied') return copied;
       if (copies < COPIES_MAX && (await hasLostItsTerm(order, copied, signal))) continue;
-      return await conclude(order, copied, () => (progress.phase = 'Verifying'), signal);
+      const result = await conclude(order, copied, () => (progress.phase = 'Verifying'), signal);
+      return result.kind === 'Recovered'
+        ? ((await refuseCopy(compared, copied, result.reads, signal)) ?? result)
+        : result;
     }
   } catch (error) {
     signal.throwIfAborted();
@@ -80,7 +109,7 @@ export async function recover(
 }
 
 async function copy(
-  order: RecoveryOrder,
+  order: ComparedOrder,
   progress: RecoveryProgress,
   signal: AbortSignal,
 ): Promise<Copied | NotCopied> {
@@ -151,7 +180,7 @@ interface Ready {
 
 /** The last look and the pull, without anything in between. */
 async function confirmAndPull(
-  order: RecoveryOrder,
+  order: ComparedOrder,
   ready: Ready,
   progress: RecoveryProgress,
   signal: AbortSignal,
@@ -169,6 +198,8 @@ async function confirmAndPull(
   let confirmed = confirm(order, ready, look);
   if (confirmed.kind === 'Discarded') return confirmed;
   const { id } = confirmed.donor;
+  const refusal = refuseDonor(order, id);
+  if (refusal !== undefined) return refusal;
   const donor = cluster.safekeepers.get(id);
   if (donor === undefined) return discarded(`safekeeper ${id} left the cluster`);
   progress.chosenDonor = id;

@@ -2,6 +2,8 @@ import { isConnected } from '../../domain/fence.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { answersOf, type Observation, type Reading } from '../../domain/observation.ts';
 import { DISK_RECHECK_MS } from '../../recovery/known-disks.ts';
+import { isReconcileRequested } from './decisions.ts';
+import { recheckDamage, scrub } from './scrub.ts';
 import type { Subject } from './steps.ts';
 
 // Replicas whose WAL is gone although their safekeepers respond would count as redundancy until a recovery needs them.
@@ -21,6 +23,7 @@ export async function checkDisks(
     timeline,
     tracking: { disks },
   } = subject;
+  let respondedCount = 0;
   const check = async ({ id, answer }: Reading) => {
     const disk = cluster.safekeepers.get(id)?.disk;
     // Damage ends when the replica is gone, because a later one is new.
@@ -28,12 +31,37 @@ export async function checkDisks(
     if (answer.kind !== 'Status' || disk === undefined) return;
     if (fileRound !== undefined && !disks.valid().has(id)) {
       const sampled = await disk.askForSome(timeline, fileRound, signal);
+      if (sampled !== undefined) respondedCount++;
       if (sampled?.kind === 'Missing') disks.suspect(id, sampled);
     }
-    if (disks.isDue(id)) disks.note(id, observation, await disk.ask(timeline, signal, true));
+    const damage = disks.valid().get(id);
+    if (damage?.kind !== 'Missing' || !disks.isDue(id)) return;
+    const files = await disk.ask(timeline, signal, true);
+    const isFinal = files === undefined || files.kind === 'Missing';
+    disks.note(id, observation, isFinal ? files : await recheckDamage(subject, observation, id, damage, signal));
   };
   await Promise.all([...observation.values()].map(check));
+  // Each further request would block a thread of a safekeeper whose disk hangs.
+  const haveAllResponded = respondedCount === answersOf(observation).length;
+  if (fileRound !== undefined && haveAllResponded) await scrub(subject, observation, fileRound, signal);
+  releaseWitnesses(subject, observation);
   if (isOffloadedTurn(subject)) await readOffloaded(subject, observation, signal);
+}
+
+/**
+ * A member with wrong bytes counts as a witness while another one is worse off: the copy compares them anyway. And a
+ * person can end the doubt about an uploaded segment.
+ */
+function releaseWitnesses(subject: Subject, observation: Observation): void {
+  const { disks } = subject.tracking;
+  const damages = [...disks.valid()].flatMap(([id, disk]) => (disk.kind === 'Missing' ? [{ id, ...disk }] : []));
+  if (damages.length === 0) return;
+  const { members, hollow } = subject.record.standing;
+  const isGone = (id: SafekeeperId) => ['NotFound', 'NotLoaded'].includes(observation.get(id)?.answer.kind ?? '');
+  const isNeeded = members.some(isGone) || hollow.length > 0 || damages.some(({ differs }) => !differs);
+  for (const { id, differs, isUploaded = false } of damages) {
+    if (differs && (isNeeded || (isUploaded && isReconcileRequested(subject)))) disks.forget(id);
+  }
 }
 
 /** Every timeline has its own time in each interval, which restarts of the operator do not move. */

@@ -2,14 +2,12 @@ import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import type { HttpClient } from '../../http/client.ts';
 import type { Download } from '../../http/download.ts';
-import type { ByteConnection } from '../../http/start-tls.ts';
-import { SSL_REQUEST } from '../wal/wal-stream.ts';
-import { SafekeeperClient, timelinePath } from './client.ts';
+import { timelinePath } from './client.ts';
 import { readErrorBody } from './error-body.ts';
-import { parseWalServiceView, walServiceQuery, type WalServiceView } from './wal-service.ts';
+import { WalClient } from './wal-client.ts';
 
 /** A safekeeper's API for its peers: it also sends snapshots of its timelines. */
-export class PeerClient extends SafekeeperClient {
+export class PeerClient extends WalClient {
   private readonly peer: HttpClient;
 
   constructor(options: { readonly http: HttpClient; readonly url: string }) {
@@ -45,23 +43,5 @@ export class PeerClient extends SafekeeperClient {
       throw new Failure('UnexpectedAnswer', `${this.url}: nobody asked for the content coding ${String(sent)}`);
     }
     return { ...stream, isCoded: sent !== undefined };
-  }
-
-  /** Undefined when the safekeeper does not have the timeline or this API. */
-  async walServiceView(timeline: TenantTimelineId, signal: AbortSignal): Promise<WalServiceView | undefined> {
-    const path = `/v1/debug_dump?${walServiceQuery(timeline)}`;
-    const response = await this.peer.request(this.toRequest({ method: 'GET', path }), signal);
-    if (response.status === 404) return undefined;
-    if (response.status !== 200) throw this.refusal(response);
-    return parseWalServiceView(timeline, response.text);
-  }
-
-  /** Undefined where the service cannot be reached directly. */
-  async connectToWalService(
-    port: number,
-    signal: AbortSignal,
-    withTls = false,
-  ): Promise<{ readonly reader: ByteConnection; readonly token: string | undefined } | undefined> {
-    return await this.peer.connectBeside(this.url, port, signal, withTls ? SSL_REQUEST : undefined);
   }
 }

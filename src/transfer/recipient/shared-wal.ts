@@ -14,7 +14,6 @@ import type { PeerStatus } from '../peer-statuses.ts';
 import { SegmentMembers } from '../stream/archive-members.ts';
 import type { TimelineMap } from '../timelines/timeline-map.ts';
 import { openArchive } from './receive.ts';
-import { openWalStream } from './wal-connection.ts';
 
 export type WalPeer = Pick<PeerStatus, 'host' | 'client'>;
 
@@ -70,7 +69,7 @@ async function fromWalService(
   if (port === undefined) throw unavailable('it has no WAL service');
   const term = range.until <= status.commitLsn ? undefined : status.term;
   const request = { timeline, from: range.from, term, clock: map.clock };
-  const { reader, stream } = await openWalStream(peer, port, request, map.walServices, signal);
+  const { reader, stream } = await peer.client.openWalStream(port, request, signal);
   using _reader = reader;
   const hash = createHash('sha256');
   const sizeBytes = Number(range.until - range.from);

@@ -9,6 +9,7 @@ import { type Lsn, maxLsn } from '../../domain/lsn.ts';
 import type { ByteConnection } from '../../http/start-tls.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
+import { OPEN_TIMEOUT_MS } from '../../safekeeper/http-api/wal-client.ts';
 import type { WalServiceView } from '../../safekeeper/http-api/wal-service.ts';
 import {
   partialSegmentFileName,
@@ -25,7 +26,6 @@ import { TarWriter } from '../stream/tar-writer.ts';
 import { generatedBody, type SnapshotBody } from '../stream/watched-body.ts';
 import type { WalServices } from '../wal-services.ts';
 import { writeControlFile } from './control-file-copy.ts';
-import { OPEN_TIMEOUT_MS, openWalStream } from './wal-connection.ts';
 
 export interface WalCopyOptions {
   readonly services: WalServices;
@@ -113,7 +113,7 @@ async function openSource(
   donor: PeerStatus,
   first: SegmentRange['first'],
   port: number,
-  { services, clock }: WalCopyOptions,
+  { clock }: WalCopyOptions,
   signal: AbortSignal,
 ): Promise<Source | undefined> {
   const { client, status } = donor;
@@ -121,7 +121,7 @@ async function openSource(
   const isCommitted = status.commitLsn >= status.flushLsn;
   const from = segmentStart(first, status.server.walSegmentSize);
   const term = isCommitted ? undefined : status.term;
-  const { reader, stream } = await openWalStream(donor, port, { timeline: id, from, term, clock }, services, signal);
+  const { reader, stream } = await client.openWalStream(port, { timeline: id, from, term, clock }, signal);
   try {
     const view = await client.walServiceView(id, signal);
     signal.throwIfAborted();

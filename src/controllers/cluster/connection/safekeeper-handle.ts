@@ -9,6 +9,7 @@ import { DiskQuestions } from '../../../recovery/disk-questions.ts';
 import { DiskRoom } from '../../../recovery/disk-room.ts';
 import type { NodeStatus } from '../../../safekeeper/http-api/api.ts';
 import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
+import { WalClient } from '../../../safekeeper/http-api/wal-client.ts';
 import { type Presence, readPresence } from './presence.ts';
 
 /** The operator's access to one safekeeper. */
@@ -17,7 +18,7 @@ export interface SafekeeperHandle {
   readonly url: string;
   /** Address for the other safekeepers. */
   readonly peerUrl: string;
-  readonly client: SafekeeperClient;
+  readonly client: WalClient;
   /** Client for `peerUrl`, if that is another address. It may only be reachable for safekeepers. */
   readonly peerClient: SafekeeperClient | undefined;
   /** The safekeeper that answers at `url` now ("Who answers" in docs/safety.md). */
@@ -48,7 +49,7 @@ export function absentSafekeeper(id: SafekeeperId, url: string, clock: ReadingCl
 }
 
 function handleOf({ id, url, peerUrl }: SafekeeperAddress, http: HttpSender, clock: ReadingClock) {
-  const client = new SafekeeperClient({ http, url });
+  const client = new WalClient({ http, url });
   return {
     id,
     url,

@@ -6,11 +6,9 @@ import { systemClock } from '../../src/base/clock.ts';
 import { describeError } from '../../src/base/failure.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { HttpClient } from '../../src/http/client.ts';
-import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
-import { openWalStream } from '../../src/transfer/recipient/wal-connection.ts';
-import { WalServices } from '../../src/transfer/wal-services.ts';
+import { WalClient } from '../../src/safekeeper/http-api/wal-client.ts';
 import { readFixture } from '../support/fixtures.ts';
-import { never, timelineId } from './harness.ts';
+import { never, timelineId } from '../transfer/harness.ts';
 
 const pem = (name: string) => readFixture('tls', name).toString();
 const refusal = (text: string) => `E\0\0\0${String.fromCodePoint(text.length + 7)}M${text}\0\0`;
@@ -41,15 +39,23 @@ test.each([
     const { port } = server.address() as AddressInfo;
     await using http = new HttpClient({ ca: pem(ca) });
     const url = `${scheme}://127.0.0.1:${port}`;
-    const peer = { host: url, client: new PeerClient({ http, url }) };
+    const client = new WalClient({ http, url });
     const request = {
       timeline: timelineId('1'.repeat(32), '2'.repeat(32)),
       from: lsn(0n),
       term: undefined,
       clock: systemClock,
     };
-    expect(await openWalStream(peer, port, request, new WalServices(systemClock), never).catch(describeError)).toMatch(
-      expected,
-    );
+    expect(await client.openWalStream(port, request, never).catch(describeError)).toMatch(expected);
   },
 );
+
+test('the WAL port is not contacted at a refused address', async () => {
+  await using server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await using http = new HttpClient({ refuses: (address) => (address === 'localhost' ? undefined : 'is refused') });
+  await expect(http.connectBeside(`http://127.0.0.1:${port}`, port, never)).rejects.toThrow('is refused');
+  const byName = await http.connectBeside(`http://localhost:${port}`, port, never);
+  await expect(byName?.reader.read()).rejects.toThrow('is refused');
+});

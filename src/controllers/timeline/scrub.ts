@@ -1,0 +1,118 @@
+import { startDeadline } from '../../base/deadline.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import { INVALID_LSN, type Lsn, lsn, maxLsn } from '../../domain/lsn.ts';
+import { witnessBound } from '../../domain/membership.ts';
+import type { DiskEvidence, Observation } from '../../domain/observation.ts';
+import { type ComparedMember, compareSegment, keeps, sharedSegments } from '../../recovery/compare-wal.ts';
+import { digestOfZeros } from '../../recovery/disk-evidence.ts';
+import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
+import { parseSegmentFileName, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
+import { residentMembers } from './copy-check.ts';
+import type { Subject } from './steps.ts';
+
+type Damage = Extract<DiskEvidence, { kind: 'Missing' }>;
+
+/** A safekeeper hashes as many in about half a second. */
+const ROUND_SEGMENTS_MAX = 16;
+/** The timeline's reconcile waits meanwhile. */
+const TIMEOUT_MS = 20_000;
+
+/**
+ * Compares some segments between the members, other ones in each round, and marks members with wrong bytes as damaged.
+ * These still know how far their log goes, and `restore` takes each record from one that has it intact. So enough stay
+ * witnesses for a repair, and are marked after it.
+ */
+export async function scrub(
+  subject: Subject,
+  observation: Observation,
+  round: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const {
+    tracking: { disks },
+    record,
+    timeline,
+  } = subject;
+  await withMembers(subject, observation, signal, async (all, signal) => {
+    const members = all.filter(({ id }) => !disks.valid().has(id));
+    const spareCount = members.length - witnessBound(record.standing.members.length);
+    const segments = spareCount > 0 ? sharedSegments(members) : [];
+    const stride = Math.ceil(segments.length / ROUND_SEGMENTS_MAX);
+    for (const segment of segments.toReversed().filter((_, index) => index === 0 || (index + round) % stride === 0)) {
+      const { suspects } = await compareSegment(timeline, members, segment, signal);
+      for (const id of suspects.slice(0, spareCount))
+        disks.note(id, observation, { kind: 'Missing', segments: [segment.name], differs: true });
+      if (suspects.length > 0) return;
+    }
+  });
+}
+
+/**
+ * What is left of known damage when a member's files look complete again. They also do once the bad segment is uploaded,
+ * and then all members read the same object. Undefined without a response.
+ */
+export async function recheckDamage(
+  subject: Subject,
+  observation: Observation,
+  id: SafekeeperId,
+  damage: Damage,
+  signal: AbortSignal,
+): Promise<DiskEvidence | undefined> {
+  return await withMembers<DiskEvidence>(subject, observation, signal, async (members, signal) => {
+    const own = members.find((member) => member.id === id);
+    // Offloading uploads the bad bytes, too.
+    if (own === undefined) return damage.differs ? { ...damage, isUploaded: true } : { kind: 'NotApplicable' };
+    const { walSegmentSize: size, timelineStartLsn, backupLsn = INVALID_LSN } = own.status;
+    const shared = sharedSegments(members);
+    // A restarted operator only knows who was damaged.
+    const names = damage.segments.length > 0 ? damage.segments : shared.map(({ name }) => name);
+    for (const name of names.slice(-ROUND_SEGMENTS_MAX)) {
+      const number = parseSegmentFileName(name, size)?.segment;
+      if (number === undefined) continue;
+      const from = maxLsn(segmentStart(number, size), timelineStartLsn);
+      const until = segmentEnd(from, size);
+      const left: Damage = { kind: 'Missing', segments: [name], differs: true, isUploaded: until <= backupLsn };
+      const segment = shared.find((each) => each.name === name);
+      if (!keeps(own.status, from)) {
+        const verdict = await own.checkRecords({ from, until }, signal);
+        if (verdict === 'Unknown' ? damage.differs || (await hasHole(subject, own, from, signal)) : verdict !== 'Sound')
+          return left;
+      } else if (segment !== undefined) {
+        const { suspects, digests } = await compareSegment(subject.timeline, members, segment, signal);
+        if (suspects.includes(id) || (damage.differs && digests.size < 2)) return left;
+      }
+    }
+    return { kind: 'Complete' };
+  });
+}
+
+/** A missing file cannot have been uploaded, but one that was created again can. */
+async function hasHole(
+  { timeline }: Subject,
+  { client }: ComparedMember,
+  from: Lsn,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const head = { from, until: lsn(from + 8n) };
+  const digest = await client.walDigest(timeline, head, TIMEOUT_MS, signal);
+  return digest.kind === 'Read' && digest.sha256 === digestOfZeros(head);
+}
+
+async function withMembers<Result>(
+  subject: Subject,
+  observation: Observation,
+  signal: AbortSignal,
+  work: (members: readonly ComparedMember[], signal: AbortSignal) => Promise<Result>,
+): Promise<Result | undefined> {
+  using deadline = startDeadline(TIMEOUT_MS, 'comparing WAL', signal);
+  try {
+    const { members } = subject.record.standing;
+    return await work(
+      await residentMembers(subject, members, observation, new Map(), deadline.signal),
+      deadline.signal,
+    );
+  } catch {
+    signal.throwIfAborted();
+    return undefined;
+  }
+}
