@@ -37,6 +37,7 @@ function judged(reason: string, witnesses = ALL, members = ALL) {
   const verdict = {
     conditions,
     sets: [members],
+    memberCount: members.length,
     witnesses,
     serving: witnesses,
     having: witnesses,

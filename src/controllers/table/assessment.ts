@@ -1,5 +1,5 @@
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { areMajority, quorumSize, USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { areMajority, quorumSize } from '../../domain/membership.ts';
 import type { Condition, ConditionType, Reason } from '../../domain/reasons.ts';
 import { type Redundancy, redundancyLevel } from '../../observability/operator-metrics.ts';
 import type { Inventory } from '../cluster/inventory/inventory.ts';
@@ -45,7 +45,7 @@ export function assessor(inventory: Inventory): (record: TimelineRecord) => Asse
 }
 
 function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
-  const { conditions, sets, isObsolete } = verdict;
+  const { conditions, sets, memberCount, isObsolete } = verdict;
   const find = (type: ConditionType, status?: Condition['status']) =>
     conditions.find((condition) => condition.type === type && condition.status === (status ?? condition.status));
   const stateOf = (id: SafekeeperId) => views.get(id)?.state.kind ?? 'Unreachable';
@@ -54,8 +54,6 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
   const { status, reason } = isAway ? AWAY : (find('Ready') ?? AWAY);
   // A stuck replica is there, but no commit reaches it.
   const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
-  // Unknown members are taken for an odd number, and at least three.
-  const memberCount = new Set(sets.flat()).size || Math.max(USUAL_MEMBER_COUNT, verdict.having.length) | 1;
   const isCounted = reason !== 'TimelineNotFound' && !(isObsolete && status === 'Unknown');
   const isJudged = !isObsolete && sets.length > 0 && status !== 'Unknown';
   const serving = verdict.serving.filter((id) => stateOf(id) !== 'Unreachable');

@@ -83,8 +83,8 @@ export class Ledger {
       if (object?.isStored !== true && wasSeen) (losses.size > 0 && kind === derivable ? needed : kind).push(record);
     }
     const groups = new Groups();
-    for (const { members, holders, isConfigured } of standings.keys()) {
-      const standing = members.length === 0 ? { holders } : { members, membersWhenWhole: members, holders: members };
+    for (const { members, membersWhenWhole, holders, isConfigured } of standings.keys()) {
+      const standing = { members, membersWhenWhole, holders };
       if (!isConfigured && holders.length > 0)
         groups.add({ standing: { ...NO_STANDING, ...standing }, losses: NO_LOSSES });
     }

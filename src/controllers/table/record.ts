@@ -21,6 +21,8 @@ export interface TimelineVerdict {
   readonly conditions: readonly Omit<Condition, 'message'>[];
   /** Empty while the members are not known. */
   readonly sets: readonly Ids[];
+  /** Of unknown members: all that may be one, at least three, and an odd number. */
+  readonly memberCount: number;
   /** Members with their own history, and those that may serve a compute. */
   readonly witnesses: Ids;
   readonly serving: Ids;

@@ -127,7 +127,11 @@ export class TimelineTable {
     const before = this.lastScan;
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
-    const isOlder = (record: TimelineRecord) => record.verdict !== undefined && record.readAtMs <= now.startedMs;
+    const isSame = ({ id, state, timelines }: SafekeeperView) =>
+      before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
+    // A verdict is compared once with the lists that were read after it.
+    const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
+    const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
     // A new timeline may have been created with one of them.
     const departed = this.holders().filter((id) => !now.views.has(id));
     for (const { id, timelines } of reachable) {
@@ -219,15 +223,6 @@ export class TimelineTable {
     const mayName = ({ members, membersWhenWhole, deletedOn }: Standing) =>
       deletedOn.length === 0 && (members.length === 0 || members.includes(id) || membersWhenWhole.includes(id));
     return this.standings().some(mayName);
-  }
-
-  /** The members of timelines without a configuration that have been seen complete. */
-  memberSets(): (readonly SafekeeperId[])[] {
-    const known = this.standings().filter(
-      ({ isConfigured, members, membersWhenWhole }) =>
-        !isConfigured && members.length > 0 && membersWhenWhole.length > 0,
-    );
-    return [...new Map(known.map(({ members }) => [members.join(), members])).values()];
   }
 
   /** Safekeepers that hold timelines without a configuration. */

@@ -55,6 +55,7 @@ function verdictOf(
   const { members, replicas } = planned;
   const idsOf = (some: readonly { readonly id: SafekeeperId }[]) => some.map(({ id }) => id);
   const witnesses = witnessesOf(replicas);
+  const possible = new Set([...record.standing.holders, ...(observed.spec?.members ?? [])]);
   const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
   // A compute that still commits shows that one safekeeper has deleted it by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
@@ -63,6 +64,7 @@ function verdictOf(
   return {
     conditions: conditions.map(({ type, status, reason }) => ({ type, status, reason })),
     sets: members?.sets ?? [],
+    memberCount: members?.all.length ?? Math.max(USUAL_MEMBER_COUNT, possible.size) | 1,
     witnesses: idsOf(witnesses),
     serving: idsOf(replicas.filter(mayServe)),
     having: idsOf(answersOf(observation)),
