@@ -179,7 +179,7 @@ export const timelineStatusSchema = z
       .describe('The members when all of them last had the timeline. Absent while all of them have it.')
       .optional(),
     holders: memberIds()
-      .describe('Safekeepers that have had the timeline since then. Absent while all members have it.')
+      .describe('Safekeepers that have had the timeline since then. Absent while just the members have it.')
       .optional(),
     deletedOn: memberIds().describe('Members that have answered "deleted", which they forget at a restart.').optional(),
     remedy: z

@@ -51,19 +51,19 @@ export function planDeletion(
  */
 export function withTombstones(
   observation: Observation,
-  { deletedOn, holders }: Readonly<Record<'deletedOn' | 'holders', readonly SafekeeperId[]>>,
+  { deletedOn, holders, members }: Readonly<Record<'deletedOn' | 'holders' | 'members', readonly SafekeeperId[]>>,
 ): Observation {
   const readings = [...observation.values()];
   if (readings.every(({ answer }) => answer.kind === 'Status')) return observation;
   const newest = answersOf(observation)
     .map(({ status }) => status.membership)
     .reduce((one, other) => (other.generation > one.generation ? other : one), NO_MEMBERSHIP);
+  // At its first read nothing is known of who had the timeline before.
+  const mayBeOld =
+    members.length > 0 &&
+    readings.filter(({ id, answer }) => answer.kind === 'Deleted' && isMember(newest, id)).length === 1;
   const isAddedAgain = (id: SafekeeperId) =>
-    newest.generation > 1 &&
-    newest.newMembers === null &&
-    isMember(newest, id) &&
-    holders.length > 0 &&
-    !holders.includes(id);
+    newest.generation > 1 && newest.newMembers === null && isMember(newest, id) && mayBeOld && !holders.includes(id);
   const read = ({ id, answer }: Reading): Answer => {
     if (deletedOn.includes(id)) return answer.kind === 'NotFound' ? { kind: 'Deleted' } : answer;
     return answer.kind === 'Deleted' && isAddedAgain(id) ? { kind: 'NotFound' } : answer;

@@ -62,11 +62,13 @@ export function replaceMembers<Some extends Sources>(
   const { declared = [], lastWhole = [], lastKnown = [], cluster = [], former: before = [] } = sources;
   const known = [declared, lastWhole, lastKnown, cluster].find((ids) => ids.length > 0) ?? [];
   const hasTimeline = (id: SafekeeperId | undefined) => id !== undefined && hasStatus(id, observation);
+  const hasMoved = (id: SafekeeperId) =>
+    before.includes(id) && (sources.hasMoved === true || lastWhole.includes(replacements.get(id) ?? id));
   const former = [...replacements.keys()].filter(
     (id) =>
       (known.includes(id) || before.includes(id)) &&
       // Until its successor has the timeline, a safekeeper that runs is a member like before.
-      (sources.hasMoved === true || hasTimeline(replacements.get(id)) || findReturned([id], observation) === undefined),
+      (hasMoved(id) || hasTimeline(replacements.get(id)) || findReturned([id], observation) === undefined),
   );
   if (former.length === 0) return { observation, sources, former };
   for (const id of former) {
@@ -81,7 +83,11 @@ export function replaceMembers<Some extends Sources>(
       return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already: set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
     }
   }
-  const replace = (ids: readonly SafekeeperId[]) => [...new Set(ids.map((id) => replacements.get(id) ?? id))];
+  // Each entry applies by itself: a member that still runs keeps its place.
+  const isStaying = (id: SafekeeperId) => known.includes(id) && !former.includes(id);
+  const replace = (ids: readonly SafekeeperId[]) => [
+    ...new Set(ids.map((id) => (isStaying(id) ? id : (replacements.get(id) ?? id)))),
+  ];
   const replaceKnown = (ids: readonly SafekeeperId[] | undefined) => (ids === undefined ? undefined : replace(ids));
   const without = (ids: readonly SafekeeperId[]) => ids.filter((id) => !former.includes(id));
   return {

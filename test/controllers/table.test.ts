@@ -98,11 +98,14 @@ test('members that cannot be derived are stored compactly, and what does not fit
 
 test('the status of an earlier version gives baselines, missing timelines and safekeepers that have left', () => {
   const nameOf = (number: number) => Object.values(timeline(number)).join('/');
-  const table = tableOf({
+  const blind = tableOf({
     baselines: [`${nameOf(0)} 0/10 0/20`, `${nameOf(8)} 0/10 0/20`],
     missing: { count: 1, names: [nameOf(9)] },
-    safekeepers: [{ id: 3, timelines: 1 }],
+    safekeepers: [{ id: 3, timelines: 2 }],
   });
+  // The first new operator reaches no safekeeper.
+  expect(scan(blind, { 3: undefined }).unseenCount).toBe(1);
+  const table = tableOf(blind.ledger.write(blind.values(), ALL));
   scan(table, { 1: 1, 2: 1, 4: 0 });
   expect([...table.values()].map(({ name }) => name.key)).toEqual([nameOf(9), nameOf(0)]);
   expect(table.get(nameOf(0))).toMatchObject({

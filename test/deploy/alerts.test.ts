@@ -72,7 +72,15 @@ const redundancy = (level: string, labels = MAIN) =>
 const stalled = (kind: string, reason: string) => `safekeeper_operator_${kind}_stalled{${MAIN}, reason="${reason}"}`;
 const silent = `safekeeper_operator_clusters{${MAIN}, reason="ReplicaUnreachable"}`;
 
+const unavailable = { ...HEALTHY, [silent]: '1x60', [`safekeeper_operator_timelines_unavailable{${MAIN}}`]: '2x60' };
+
 const SITUATIONS: Readonly<Record<string, Situation>> = {
+  'no majority is reachable': { series: unavailable, atMinute: 2, firing: { SafekeeperCommitsStopped: [IS_MAIN] } },
+  'a paused cluster is scaled to zero': {
+    series: { ...unavailable, [`safekeeper_operator_cluster_asleep{${MAIN}}`]: '1x60' },
+    atMinute: 40,
+    firing: {},
+  },
   'nothing is wrong': { series: { ...HEALTHY, [redundancy('full')]: '9x60' }, atMinute: 50, firing: {} },
   'timelines are at a bare quorum for a while': {
     series: { ...HEALTHY, [redundancy('quorum')]: '3x10 stale' },

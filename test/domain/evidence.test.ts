@@ -37,8 +37,18 @@ test.each([
 ])('a member %s', (_, answer, holders, deletedOn, kind) => {
   const membership = { generation: 3, members: ids(1, 2, 3).map((member) => ({ id: member })), newMembers: null };
   const configured = { ...OK, status: { ...OK.status, membership } };
-  const observation = withTombstones(observe({ 1: answer, 2: configured, 3: configured }), { holders, deletedOn });
+  const observation = withTombstones(observe({ 1: answer, 2: configured, 3: configured }), {
+    holders,
+    deletedOn,
+    members: ids(2, 3, 4),
+  });
   expect(observation.get(id(1))?.answer.kind).toBe(kind);
+  const firstRead = withTombstones(observe({ 1: answer, 2: configured, 3: configured }), {
+    holders,
+    deletedOn,
+    members: [],
+  });
+  expect(firstRead.get(id(1))?.answer.kind).toBe('Deleted');
 });
 
 test.each([
@@ -73,4 +83,19 @@ test.each([
   const permissions = { isPaused: false, mode: 'Automatic', isBraked: false, isLeading: true, ...change } as const;
   const kinds = ['Exclude', 'Migrate', 'Deliver', 'Fence', 'Pull'] as const;
   expect(kinds.filter((kind) => vetoOf(kind, permissions) === undefined).join(' ')).toBe(allowed);
+});
+
+test.each([
+  ['is dead', { declared: ids(1, 2, 3) }, LOST],
+  ['has been replaced', { declared: undefined, lastWhole: ids(1, 2, 4), former: ids(3), hasMoved: true }, OK],
+])('a safekeeper that runs is not replaced along with one that %s', (_, known, successor) => {
+  const observation = observe({ 1: OK, 2: OK, 3: { kind: 'Unreachable', problem: '' }, 4: successor, 5: LOST });
+  const replacements = new Map([
+    [id(3), id(4)],
+    [id(2), id(5)],
+  ]);
+  expect(resolveMembers(observation, { ...known, cluster: ids(1, 2, 3, 4, 5), replacements })).toMatchObject({
+    kind: 'Members',
+    members: { all: ids(1, 2, 4), former: ids(3) },
+  });
 });

@@ -124,7 +124,7 @@ spec:
             runbook: docs/alerts.md#safekeeperreplicalostforlong
         - alert: SafekeeperClusterUnprotected
           expr: max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_protection_findings{reason!="Undetermined"}) > 0
-          for: 30m
+          for: 1h
           labels:
             severity: warning
           annotations:

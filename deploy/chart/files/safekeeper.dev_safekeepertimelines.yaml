@@ -424,7 +424,7 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 holders:
-                  description: Safekeepers that have had the timeline since then. Absent while all members have it.
+                  description: Safekeepers that have had the timeline since then. Absent while just the members have it.
                   items:
                     format: int64
                     maximum: 9007199254740991

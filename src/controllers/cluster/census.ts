@@ -56,21 +56,22 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
   const count = (fits: (assessment: Assessment) => boolean) =>
     [...tally].reduce((sum, [assessment, times]) => sum + (fits(assessment) ? times : 0), 0);
   const { unnamedCount } = table;
+  const outsideCount = unnamedCount + table.unseenCount;
   return {
     counts: {
-      total: count(() => true) + unnamedCount,
+      total: count(() => true) + outsideCount,
       redundant: count(({ state }) => state === 'Redundant'),
-      degraded: count(({ state }) => state === 'Degraded') + unnamedCount,
+      degraded: count(({ state }) => state === 'Degraded') + outsideCount,
       recovering: count(({ reconciling }) => RECOVERING.has(reconciling)),
       blocked: count(({ stalled }) => stalled !== undefined),
-      unavailable: count(({ isUnavailable }) => isUnavailable) + unnamedCount || undefined,
+      unavailable: count(({ isUnavailable }) => isUnavailable) + outsideCount || undefined,
     },
     troubles: [...tally.keys()].filter(({ state }) => state === 'Degraded'),
     quorumLostCount: count(({ redundancy }) => redundancy === 'below') + unnamedCount,
     lostOn,
     maintenance: {
-      allowed: holding.length + unnamedCount === 0,
-      holding: holding.length + unnamedCount,
+      allowed: holding.length + outsideCount === 0,
+      holding: holding.length + outsideCount,
       heldBy: holding
         .flatMap(({ object }) => object?.name ?? [])
         .sort()

@@ -56,6 +56,7 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
   const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
   const isCounted = reason !== 'TimelineNotFound' && !(isObsolete && status === 'Unknown');
   const isJudged = !isObsolete && sets.length > 0 && status !== 'Unknown';
+  const isLostEverywhere = reason === 'MembersUnknown' && verdict.having.length + verdict.unanswered.length === 0;
   const serving = verdict.serving.filter((id) => stateOf(id) !== 'Unreachable');
   return {
     state: isCounted ? STATES[status] : 'Uncounted',
@@ -64,8 +65,10 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
     stalled: find('Stalled', 'True')?.reason,
     redundancy: isJudged
       ? redundancyLevel(`${presentCount}/${memberCount}`, find('QuorumIntact', 'False') !== undefined)
-      : 'unknown',
-    isUnavailable: isJudged && !areMajority(serving, sets),
+      : isLostEverywhere
+        ? 'below'
+        : 'unknown',
+    isUnavailable: isLostEverywhere || (isJudged && !areMajority(serving, sets)),
     holdsMaintenance: !isObsolete && presentCount < memberCount && presentCount <= quorumSize(memberCount),
   };
 }

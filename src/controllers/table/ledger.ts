@@ -27,8 +27,8 @@ export interface WrittenLedger extends Pick<SafekeeperClusterStatus, 'records' |
 export class Ledger {
   /** Timelines that a former operator has named, as `tenant/timeline`. */
   readonly names: readonly string[];
-  /** Safekeepers that had timelines for a former operator. */
-  readonly holders: readonly SafekeeperId[];
+  /** Safekeepers that had timelines for a former operator, until all have sent their lists. */
+  holders: readonly SafekeeperId[];
   /** By fingerprint, until a list shows which timeline it is. */
   private readonly unclaimed = new Map<string, Grouped>();
   private readonly positions = new Map<string, Positions>();
@@ -67,6 +67,7 @@ export class Ledger {
   /** Call it when every safekeeper has sent its list. */
   dropUnclaimed(): void {
     this.unclaimed.clear();
+    this.holders = [];
   }
 
   /** Timelines in trouble come first. `cluster` are the ids of all safekeepers. */
@@ -88,6 +89,10 @@ export class Ledger {
       if (!isConfigured && holders.length > 0)
         groups.add({ standing: { ...NO_STANDING, ...standing }, losses: NO_LOSSES });
     }
+    const hasOthers = this.holders.some(
+      (id) => ![...standings.keys()].some(({ members, holders }) => members.includes(id) || holders.includes(id)),
+    );
+    if (hasOthers) groups.add({ standing: { ...NO_STANDING, holders: this.holders }, losses: NO_LOSSES });
     const store = (record: TimelineRecord) => !groups.isFull && groups.add(record, fingerprint(record.name.key));
     const first = [...troubled, ...needed];
     const unstoredCount = first.filter((record) => !store(record)).length;
@@ -97,9 +102,12 @@ export class Ledger {
       .filter(({ standing }) => standing.deletedOn.length === 0)
       .slice(0, bounds.baselineCountMax)
       .sort((a, b) => (a.name.key < b.name.key ? -1 : 1));
-    const baselines = sample.flatMap(({ name, positions: { baseline } }) =>
-      baseline === undefined ? [] : [`${name.key} ${formatLsn(baseline.startLsn)} ${formatLsn(baseline.commitLsn)}`],
-    );
+    const unclaimed = this.holders.length > 0 ? this.positions : [];
+    const baselines = [...sample.map(({ name, positions }) => [name.key, positions] as const), ...unclaimed]
+      .flatMap(([key, { baseline }]) =>
+        baseline === undefined ? [] : [`${key} ${formatLsn(baseline.startLsn)} ${formatLsn(baseline.commitLsn)}`],
+      )
+      .slice(0, bounds.baselineCountMax);
     return {
       records: {
         groups: groups.entries(),
@@ -150,12 +158,12 @@ function isTroubled({ deletedOn, hollow, damaged }: Standing): boolean {
 }
 
 function isDerivable(
-  { isConfigured, members, replaced, computeHasList }: Standing,
+  { isConfigured, members, membersWhenWhole, replaced, computeHasList }: Standing,
   cluster: readonly SafekeeperId[],
 ): boolean {
   if (isConfigured) return replaced.length === 0 || computeHasList;
   const isWholeCluster = cluster.length === USUAL_MEMBER_COUNT && setKey([members]) === setKey([cluster]);
-  return replaced.length === 0 && (members.length === 0 || isWholeCluster);
+  return replaced.length === 0 && (members.length + membersWhenWhole.length === 0 || isWholeCluster);
 }
 
 /** 48 bits: a timeline is taken for one of 20,000 others once in 14 billion. */

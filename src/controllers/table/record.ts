@@ -121,7 +121,9 @@ export class TimelineRecord {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
     if (isAlive) this.learn({ standing: { ...this.standing, deletedOn: [] } });
-    if (this.standing.hollow.length > 0)
+    // Beside a sound majority a hollow replica is repaired, not accepted.
+    const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
+    if (hasNoQuorum === true && this.standing.hollow.length > 0)
       this.learn({ standing: { ...this.standing, hollow: [] }, positions: NO_POSITIONS });
   }
 }

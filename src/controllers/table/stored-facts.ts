@@ -53,7 +53,7 @@ export function factEntries({ standing, positions: { baseline } }: Facts, isRead
   return {
     members: entry(standing.members),
     membersWhenWhole: isReady || standing.isConfigured ? undefined : entry(standing.membersWhenWhole),
-    holders: isReady ? undefined : entry(standing.holders),
+    holders: isReady && standing.holders.length === standing.members.length ? undefined : entry(standing.holders),
     deletedOn: entry(standing.deletedOn),
     baseline:
       baseline === undefined

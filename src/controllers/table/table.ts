@@ -74,6 +74,14 @@ export class TimelineTable {
     return this.emptied.count;
   }
 
+  /** Timelines, at least, that are not in the table because no safekeeper has sent this operator a list. */
+  get unseenCount(): number {
+    const views = [...this.lastScan.views.values()];
+    return views.some(({ timelines }) => timelines !== undefined)
+      ? 0
+      : Math.max(this.size, ...this.lastCounts.values()) - this.size;
+  }
+
   get(key: string): TimelineRecord | undefined {
     return this.records.get(key);
   }
@@ -102,7 +110,7 @@ export class TimelineTable {
     const { uid, name } = object.metadata;
     if (record.object?.uid === uid) return;
     const facts = record.verdict === undefined ? factsOf(object, this.clock) : undefined;
-    record.learn(facts ?? {});
+    if (facts !== undefined) record.learn({ ...facts, standing: withWarnings(facts.standing, record.standing) });
     record.object = { uid, name, isStored: facts !== undefined };
   }
 
@@ -230,7 +238,7 @@ export class TimelineTable {
     const held = this.standings().flatMap(({ isConfigured, holders, deletedOn }) =>
       isConfigured || deletedOn.length > 0 ? [] : holders,
     );
-    return sortedIds([...held, ...(this.lastScan === EMPTY_INVENTORY || this.size === 0 ? this.ledger.holders : [])]);
+    return sortedIds([...held, ...this.ledger.holders]);
   }
 
   private standings(): Standing[] {
@@ -238,4 +246,11 @@ export class TimelineTable {
     for (const { standing } of this.records.values()) standings.add(standing);
     return [...standings];
   }
+}
+
+/** An object's status is outdated when the API server has refused later ones. The cluster's status has the news then. */
+function withWarnings(stored: Standing, other: Standing): Standing {
+  const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);
+  const base = other.replaced.length > stored.replaced.length ? other : stored;
+  return { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') };
 }

@@ -1,6 +1,7 @@
 import { isMadeByInventory } from '../../api/names.ts';
 import type { Outcome } from '../../domain/conditions.ts';
 import type { Plan } from '../../domain/plan.ts';
+import type { Planned } from '../../domain/recovery-plan.ts';
 import type { Replica } from '../../domain/replica-state.ts';
 import { isOurs } from './objects.ts';
 import type { Subject } from './steps.ts';
@@ -54,10 +55,10 @@ export function beingDeleted(subject: Subject, { reason }: Blocked, replicas: re
  * Whether nothing is left to remember: no safekeeper has the timeline, and it was deleted, or has no object and never was on
  * one of today's safekeepers. A timeline that is missing for other reasons is an alarm.
  */
-export function isGone(subject: Subject, replicas: readonly Replica[]): boolean {
+export function isGone(subject: Subject, { plan, replicas }: Planned): boolean {
   const { cluster, record, object } = subject;
   if (replicas.some(({ status }) => status !== undefined) || isNamed(subject)) return false;
-  const { deletedOn, holders } = record.standing;
+  const { holders } = record.standing;
   const isListedNowhere =
     cluster.memberIds !== undefined &&
     cluster.expected.length > 0 &&
@@ -69,7 +70,7 @@ export function isGone(subject: Subject, replicas: readonly Replica[]): boolean 
     holders.length === 0
       ? !record.isInherited && record.standing.replaced.length === 0
       : holders.every((id) => !cluster.safekeepers.has(id));
-  return deletedOn.length > 0 || (object === undefined && isOfOthers);
+  return (plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted') || (object === undefined && isOfOthers);
 }
 
 /** Whether the storage controller lists the timeline for a safekeeper. */

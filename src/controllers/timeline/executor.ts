@@ -84,16 +84,14 @@ export class Executor {
     return { ...acted, wanted };
   }
 
-  /** Starts the long work once `report` has succeeded. A status is refused when its object has changed meanwhile. */
-  async startAfter(report: Promise<void>, subject: Subject, { pending }: Acted): Promise<void> {
-    try {
-      await report;
-    } catch (error) {
-      pending?.drop();
-      throw error;
-    }
-    if (pending !== undefined && this.veto(pending.kind, subject) === undefined) pending.start();
-    else pending?.drop();
+  /** Call `start` once the status is written, which fails when the object has changed meanwhile. Otherwise the work is dropped. */
+  hold(subject: Subject, { pending }: Acted): Disposable & { start(): void } {
+    const start = () => {
+      if (pending === undefined || this.veto(pending.kind, subject) !== undefined) return;
+      pending.start();
+      pending = undefined;
+    };
+    return { start, [Symbol.dispose]: () => pending?.drop() };
   }
 
   private veto(kind: Action['kind'], { paused, settings, cluster }: Subject): Veto | undefined {

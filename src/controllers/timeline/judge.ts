@@ -1,10 +1,10 @@
 import { vetoOf } from '../../domain/actions.ts';
 import { conditionsOf, type Outcome } from '../../domain/conditions.ts';
 import { isAheadOfClock, isConnected } from '../../domain/fence.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { outdatedMembers } from '../../domain/membership-change.ts';
 import { areMajority, USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
-import { answersOf, hasAnswered } from '../../domain/observation.ts';
+import { answersOf, hasAnswered, type Reading } from '../../domain/observation.ts';
 import type { Condition } from '../../domain/reasons.ts';
 import { highestTerm, witnessesOf } from '../../domain/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery-plan.ts';
@@ -25,9 +25,11 @@ const UNKNOWN_SHOWN_MAX = 1_000;
 export function judge(observed: Observed, acted: Acted): Judged {
   const { record, tracking, paused, clock } = observed;
   const { planned, held } = acted;
-  const { plan, members, replicas } = planned;
+  const { plan, members } = planned;
   const previous = record.verdict;
-  const standing = { ...learnStanding(record.standing, planned), ...learnReplacement(observed, planned) };
+  const learned = learnStanding(record.standing, planned);
+  const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned)]);
+  const standing = { ...learned, holders, ...learnReplacement(observed, planned) };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? standing.holders).includes(id)));
   record.learn({ standing, losses, positions: learnPositions(record.positions, planned) });
 
@@ -36,13 +38,23 @@ export function judge(observed: Observed, acted: Acted): Judged {
     tracking.failed = undefined;
     tracking.fence = undefined;
   }
-  const hasGone = tracking.task === undefined && isGone(observed, replicas);
+  const hasGone = tracking.task === undefined && isGone(observed, planned);
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
   const outcome = outcomeOf(observed, acted, waitedMs);
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = verdictOf(observed, planned, outcome, conditions);
   record.judge(verdict, observed.readAtMs);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
+}
+
+/** They are evidence against the declared members, until they say that they no longer have the timeline. */
+function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
+  if (spec?.members === undefined || members?.membership.generation !== 0) return [];
+  const mayHaveIt = ({ id, answer }: Reading) =>
+    answer.kind === 'Status' || (!hasAnswered(answer) && record.standing.holders.includes(id));
+  return [...observation.values()]
+    .filter(mayHaveIt)
+    .flatMap(({ id }) => (cluster.safekeepers.has(id) && !cluster.spec.replace.has(id) ? [id] : []));
 }
 
 function verdictOf(

@@ -1,5 +1,6 @@
 import { withTombstones } from '../../domain/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { answersOf, hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/recovery-members.ts';
 import { answeredSince, EMPTY_MEMORY, isStillMissing, remember } from '../../domain/recovery-memory.ts';
@@ -65,9 +66,10 @@ function reuseInQueue(subject: Subject): Observed | undefined {
 
 /** All that are known to have to do with the timeline. */
 function replicasToRead({ spec, record, cluster }: Subject): SafekeeperId[] {
-  const { members, replaced } = record.standing;
+  const { members, replaced, holders } = record.standing;
+  const held = holders.filter((id) => cluster.safekeepers.has(id));
   const listed = cluster.timelines.listers(record).map(({ id }) => id);
-  return withSuccessors([...(spec?.members ?? []), ...members, ...replaced, ...listed], cluster);
+  return withSuccessors([...(spec?.members ?? []), ...members, ...replaced, ...held, ...listed], cluster);
 }
 
 /** Reads again if there turn out to be other members, and every safekeeper while the members are not known. */
@@ -96,15 +98,22 @@ async function askWhetherDeleted(
   const { ownership, safekeepers } = cluster;
   const { holders, deletedOn } = record.standing;
   const lacking = [...reads.values()].flatMap(({ id, answer }) => (answer.kind === 'NotFound' ? [id] : []));
-  if (ownership === undefined || deletedOn.length > 0 || lacking.length <= answersOf(reads).length) return;
+  const left = answersOf(reads);
+  if (ownership === undefined || deletedOn.length > 0 || left.length >= Math.min(lacking.length, USUAL_MEMBER_COUNT))
+    return;
   const sinceMs = Math.min(clock.monotonicMs(), ...[...record.losses.values()].map((loss) => loss.sinceMs));
   // It does not name a timeline that is still being created either.
   const isOld =
     lacking.some((id) => holders.includes(id)) ||
     (holders.length > 0 && clock.monotonicMs() - sinceMs >= cluster.spec.recovery.gracePeriodMs) ||
     record.isInherited;
-  if (isOld && (await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)))
-    record.learn({ standing: { ...record.standing, deletedOn: lacking } });
+  if (!isOld) return;
+  // Its lists also lack timelines that it does not manage, so they never condemn a last replica.
+  const isDeleted =
+    left[0] === undefined
+      ? await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)
+      : (await ownership.of(left[0].id, timeline, sinceMs, signal)) === 'Deleted';
+  if (isDeleted) record.learn({ standing: { ...record.standing, deletedOn: lacking } });
 }
 
 /** Records which process reports each loss. A safekeeper that does not respond may return with the same one. */

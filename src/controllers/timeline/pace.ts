@@ -30,7 +30,7 @@ export function isPassing({ held, waitedMs }: Judged): boolean {
 export function pace(subject: Subject, judged: Judged): number {
   const { cluster, record, tracking, object, clock } = subject;
   const { outcome, verdict, waitedMs, isGone } = judged;
-  const isShownBusy = object !== undefined && outcome.kind !== 'Settled';
+  const isShownBusy = object !== undefined && outcome.kind !== 'Settled' && !cluster.trackings.isCrowded;
   const isBusy = verdict.needsAttention || isShownBusy || tracking.refused !== undefined;
   const hasRoom = tracking.task !== undefined || cluster.trackings.freeCount >= 0;
   if (isGone && record.object === undefined) cluster.timelines.remove(record);

@@ -59,8 +59,10 @@ export class TimelineReconciler {
     const observed = await observe(subject, ended, check, signal);
     const decision = plan(observed);
     const acted = await executor.act(observed, decision, signal);
+    using longWork = executor.hold(subject, acted);
     const judged = judge(observed, acted);
-    await executor.startAfter(reporter.report(subject, judged, signal), subject, acted);
+    await reporter.report(subject, judged, signal);
+    longWork.start();
     return pace(subject, judged);
   }
 

@@ -88,6 +88,11 @@ export class Trackings {
     return COUNT_MAX - this.all.size;
   }
 
+  /** Whether the rest is kept for timelines that need attention. */
+  get isCrowded(): boolean {
+    return this.all.size > COUNT_MAX / 2;
+  }
+
   has(record: TimelineRecord): boolean {
     return this.all.has(record);
   }

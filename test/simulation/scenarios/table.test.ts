@@ -101,6 +101,20 @@ describe.each(VARIANTS)('timelines: $inventory, operator restarts: $restarts', (
       expect(await operator.metric('cluster_asleep')).toBe(1);
     }));
 
+  test('no copy is made while a safekeeper is away that has the timeline, but is not declared', () =>
+    scenario({ inventory, safekeepers: 4 }, async (world) => {
+      const { neon, resources } = world;
+      const [timeline] = neon.timelines;
+      neon.safekeeper(4).install(timeline, structuredClone(neon.safekeeper(3).replica(timeline)));
+      resources.editObject(timeline, { members: [1, 2, 3] });
+      await world.pass(45);
+      neon.safekeeper(4).stop();
+      await next(world);
+      world.wipe(neon.safekeeper(1));
+      await world.pass(120);
+      expect(holders(world)).toEqual(['234']);
+    }));
+
   test('volumes that all go back in time are noticed', () =>
     scenario({ inventory, busy: 1 }, async (world) => {
       const { neon, resources } = world;
