@@ -191,6 +191,22 @@ describe.skipIf(!hasPromtool)('with promtool (of the package prometheus)', () =>
 
   test('the rules are valid', () => run({ 'rules.yaml': rule.spec }, 'check', 'rules', 'rules.yaml'));
 
+  test('the tiles of the dashboard show 0 while all is well, and nothing once the operator is gone', () => {
+    const tiles = JSON.parse(read('deploy/monitoring/dashboard.json')).panels.filter(({ type }) => type === 'stat');
+    const queries = tiles.flatMap(({ targets: [target], fieldConfig }) => {
+      // A range would keep the last value.
+      expect([target.instant, fieldConfig.defaults.noValue]).toEqual([true, 'no data']);
+      const expr = target.expr.replaceAll(/\$\w+/g, '.*');
+      return [
+        { expr, eval_time: '5m', exp_samples: [{ labels: '{}', value: 0 }] },
+        { expr, eval_time: '7m', exp_samples: [] },
+      ];
+    });
+    const scans = { series: `safekeeper_operator_last_scan_timestamp_seconds{${MAIN}}`, values: '0+60x5 stale' };
+    const tests = [{ interval: '1m', input_series: [scans], promql_expr_test: queries }];
+    run({ 'tests.yaml': { tests } }, 'test', 'rules', 'tests.yaml');
+  });
+
   test.each(Object.entries(SITUATIONS))('%s', (_, { series, atMinute, firing }) => {
     // Through ALERTS, because only the texts differ otherwise.
     const samples = Object.entries(firing).flatMap(([alertname, labels]) =>

@@ -1,9 +1,9 @@
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { startOwnKubeApiserver } from '../api-server/api-server.ts';
 import { type KubeApiserver, kubeconfigOf } from '../envtest/kube-apiserver.ts';
@@ -89,6 +89,46 @@ describe.skipIf(missing !== undefined)('the Helm chart', () => {
       const { spec } = render(`image.repository=${image}`, `image.tag=${digest}`)[`Deployment ${NAME}`] ?? {};
       expect(spec).toMatchObject({ template: { spec: { containers: [{ image: `${image}:${digest}` }] } } });
     }
+  });
+
+  test('has the usual settings of pods', () => {
+    const digest = `sha256:${'a'.repeat(64)}`;
+    const { spec } = render(
+      `image.digest=${digest}`,
+      'extraEnv[0].name=TZ,extraEnv[0].value=UTC',
+      'topologySpreadConstraints[0].topologyKey=zone',
+      'containerSecurityContext.readOnlyRootFilesystem=false',
+      'serviceAccount.create=false,serviceAccount.name=mine',
+    )[`Deployment ${NAME}`]!;
+    const container = {
+      image: `${NAME}@${digest}`,
+      env: expect.arrayContaining([{ name: 'TZ', value: 'UTC' }]),
+      securityContext: { readOnlyRootFilesystem: false, allowPrivilegeEscalation: false },
+    };
+    const spread = { topologyKey: 'zone', labelSelector: { matchLabels: { 'app.kubernetes.io/name': NAME } } };
+    const pod = { serviceAccountName: 'mine', containers: [container], topologySpreadConstraints: [spread] };
+    expect(spec).toMatchObject({ template: { spec: pod } });
+  });
+
+  test('labels all objects, and those for Prometheus, but no selector', () => {
+    const chart = render('commonLabels.team=7,monitoring.enabled=true,monitoring.labels.release=metrics');
+    for (const [name, object] of Object.entries(chart)) expect(object, name).toHaveProperty('metadata.labels.team', '7');
+    for (const kind of ['PodMonitor', 'PrometheusRule'])
+      expect(chart[`${kind} ${NAME}`]).toHaveProperty('metadata.labels.release', 'metrics');
+    expect(chart[`Deployment ${NAME}`]).toHaveProperty('spec.selector.matchLabels', { 'app.kubernetes.io/name': NAME });
+  });
+
+  test('as a dependency it uses neither the name nor the labels of its parent, and warns of nothing', () => {
+    const parent = mkdtempSync(join(tmpdir(), 'parent-'));
+    onTestFinished(() => rmSync(parent, { recursive: true }));
+    cpSync(CHART, join(parent, 'charts', NAME), { recursive: true });
+    const dependencies = [{ name: NAME, version: '*', condition: `${NAME}.enabled` }];
+    writeFileSync(join(parent, 'Chart.yaml'), JSON.stringify({ apiVersion: 'v2', name: 'db', version: '1.0.0', dependencies }));
+    const values = ['', '.networkPolicy', '.monitoring'].map((part) => `--set=${NAME}${part}.enabled=true`);
+    const { stdout, stderr } = spawnSync(program, ['template', 'db', parent, ...values], { encoding: 'utf8' });
+    expect(stderr).toBe('');
+    expect(objects(stdout)).toHaveProperty([`Deployment db-${NAME}`]);
+    expect(stdout).not.toMatch(/: "?db"?$/m);
   });
 
   describe('on a real API server', () => {

@@ -96,13 +96,13 @@ describe.skipIf(!hasKubectl)('deploy/', () => {
   });
 
   test('the samples are accepted', async () => {
-    await kubectl('create', 'namespace', 'neon');
+    await kubectl('create', 'namespace', 'neon', '--save-config');
     const applied = await kubectl('apply', '--dry-run=server', '-f', 'deploy/samples');
     expect(applied.stderr).toBe('');
     expect(applied.stdout).toMatch(/safekeepercluster.safekeeper.dev\/neon created/);
   });
 
-  test.each(['deploy/restore', 'deploy/restore-secure', 'deploy/restore-openshift'])(
+  test.each(['deploy/restore', 'deploy/restore-secure', 'deploy/restore-openshift', 'deploy/example'])(
     '%s is accepted without a warning of pod security',
     async (directory) => {
       const applied = await kubectl('apply', '--dry-run=server', '-k', directory);
@@ -110,6 +110,10 @@ describe.skipIf(!hasKubectl)('deploy/', () => {
       expect(applied.stdout).toMatch(/statefulset.apps\/safekeeper created/);
     },
   );
+
+  test('deploy/restore can also be applied as plain files', async () => {
+    expect(await output('apply', '--dry-run=server', '-f', 'deploy/restore/')).toContain('statefulset.apps/safekeeper');
+  });
 
   test('the role has the necessary rights and no others', async () => {
     const can = async (...what: string[]) =>
