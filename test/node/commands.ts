@@ -10,13 +10,15 @@ const CLONE = join(HOME, 'clone');
 /** The README's `export` lasts for the rest of a user's session. */
 const EXPORTS = shellBlocks('README.md').flatMap(({ text }) => text.match(/^export .*/gm) ?? []);
 
-/** What a reader writes for words like NAME. */
+const ENDLESS = /^(kubectl .* (--watch|-w)|safekeeper-operator operator)(?=\s|$)[^#\n]*/gm;
+
+/** What a reader writes for words like NAME, which are regular expressions. */
 export type Placeholders = Readonly<Record<string, string>>;
 
 /** Runs shell commands in the node's network and the user's clone. Throws, with all output, when one fails. */
 export async function run(commands: string, directory = CLONE): Promise<string> {
   const shell = ['inside', 'bash', '-euo', 'pipefail', '-c', [...EXPORTS, commands].join('\n')];
-  const env = { ...process.env, MAKEFLAGS: '', npm_config_prefix: HOME, PATH: `${HOME}/bin:${process.env['PATH']}` };
+  const env = { ...process.env, MAKEFLAGS: '', npm_config_offline: 'true', KUBE_EDITOR: 'true', npm_config_prefix: HOME, PATH: `${HOME}/bin:${process.env['PATH']}` };
   const running = promisify(execFile)(MACHINE, shell, { cwd: directory, env });
   running.child.stdin?.end();
   const { stdout } = await running.catch(({ code, stdout, stderr }: Record<string, string>) => {
@@ -25,11 +27,11 @@ export async function run(commands: string, directory = CLONE): Promise<string> 
   return stdout.trim();
 }
 
-/** Runs commands of the docs as they are written. A watch gets its Ctrl-C after `watchSeconds`. */
-export async function paste(text: string, placeholders: Placeholders = {}, watchSeconds = 3): Promise<string> {
-  const typed = text.replaceAll(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word);
+/** Runs commands of the docs as they are written. One that does not end gets its Ctrl-C after 5 s. */
+export async function paste(text: string, placeholders: Placeholders = {}): Promise<string> {
+  const typed = Object.entries(placeholders).reduce((sofar, [word, value]) => sofar.replaceAll(new RegExp(`(?<!\\w)${word}(?!\\w)`, 'g'), value), text);
   return await run(
-    typed.replaceAll(/^kubectl .* (--watch|-w)(?=\s|$)[^#\n]*/gm, `timeout ${watchSeconds} $& || [ $? = 124 ] `),
+    typed.replaceAll(ENDLESS, `timeout 5 $& || [ $? = 124 ] `),
   );
 }
 
@@ -37,7 +39,7 @@ export async function paste(text: string, placeholders: Placeholders = {}, watch
 export async function follow(page: string, heading: string, placeholders: Placeholders = {}): Promise<string> {
   const blocks = shellBlocks(page).filter((block) => block.heading === heading);
   if (blocks.length === 0) throw new Error(`${page} has no commands below "${heading}"`);
-  return await paste(blocks.map(({ text }) => text).join('\n'), placeholders, 60);
+  return await paste(blocks.map(({ text }) => text).join('\n'), placeholders);
 }
 
 /** Gives the user a clone with the changes that are not committed yet. Documented commands make files in it. */

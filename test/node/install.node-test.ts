@@ -25,10 +25,9 @@ test('the README installs the operator and the example', async () => {
 });
 
 test('the README shows a lost disk heal', async () => {
-  let watched = '';
-  await withNewDisk(2, async () => (watched = await follow('README.md', 'Lose a disk of the example')));
-  expect(watched).toContain('2/3');
-  await run('kubectl wait pod/safekeeper-2 -n neon --for=condition=Ready --timeout=120s');
+  let printed = '';
+  await withNewDisk(2, async () => (printed = await follow('README.md', 'Lose a disk of the example')));
+  for (const digit of 'abcde') expect(printed).toMatch(new RegExp(`(?=.*${digit}{8}).*restored`, 'i'));
   await expect.poll(async () => (await run('kubectl get skt -n neon')).match(/ 3\/3 +True /g)).toHaveLength(5);
   expect(await run(`ls ${await diskOf(2)}/*/*/safekeeper.control | wc -l`)).toBe('5');
 });

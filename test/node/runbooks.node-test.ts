@@ -1,0 +1,68 @@
+import { afterAll, describe, expect, test } from 'vitest';
+import { TENANT } from '../agent/test-agent.ts';
+import { follow, paste, type Placeholders, run } from './commands.ts';
+import { shellBlocks } from './markdown.ts';
+import { diskOf, fillDisks, removeAll, ROLLED_OUT, TIMELINES } from './safekeepers.ts';
+
+const RUNBOOKS = ['alerts', 'operations', 'troubleshooting', 'replacing', 'lost-timelines'].map((name) => `docs/${name}.md`);
+const TIMELINE = TIMELINES[2]!;
+
+/** Commands that cannot run on the node, and why. */
+const LEFT_OUT: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^psql /, 'there is no compute'],
+  [/storage-controller\./, 'there is no storage controller'],
+  [/…/, 'the reader has to complete it'],
+];
+
+/** The cluster is healthy, so these must refuse, and for this reason. All other commands must succeed. */
+const REFUSALS: ReadonlyArray<readonly [RegExp, RegExp]> = [];
+
+let name: string;
+
+afterAll(() => run('kubectl config set-context --current --namespace=default'));
+
+test('a healthy cluster, an old disk, a new one and remote storage', async () => {
+  await removeAll();
+  await follow('docs/install.md', 'The operator');
+  await follow('docs/install.md', 'Safekeepers');
+  await run(ROLLED_OUT);
+  await fillDisks();
+  await follow('docs/install.md', 'The commands on your machine', { DIR: await diskOf(3) });
+  name = await run(`kubectl get skt -n neon -o name | grep ${TIMELINE} | cut -d/ -f2`);
+  await run(`rm -rf old-disk new-disk bucket; cp -a ${await diskOf(3)} old-disk; mkdir -p new-disk bucket/${TENANT}
+    cp old-disk/safekeeper.id new-disk; cp -a old-disk/${TENANT}/${TIMELINE} bucket/${TENANT}
+    rm bucket/*/*/{safekeeper.control,*.partial}`);
+  await run('kubectl config set-context --current --namespace=neon');
+});
+
+async function placeholders(): Promise<Placeholders> {
+  const pods = await run('kubectl get pods safekeeper-{1,2,3} -o jsonpath={.items[*].status.podIP}');
+  const urls = pods.split(' ').map((address) => `http://${address}:7676`);
+  return {
+    'skc NAME': 'skc neon',
+    NAME: name,
+    CLUSTER: 'neon',
+    POD: 'safekeeper-3',
+    DIR: 'old-disk',
+    URLS: urls.slice(0, 2).join(),
+    TENANT,
+    TIMELINE,
+    '/mnt/old-disk': 'old-disk',
+    '/data': 'new-disk',
+    '(s3|azure)://\\S+': '"file://$PWD/bucket"',
+    ...Object.fromEntries(urls.map((url, index) => [`http://safekeeper-${index + 1}:7676`, url])),
+  };
+}
+
+describe.each(RUNBOOKS.filter((page) => shellBlocks(page).length > 0))('%s', (page) => {
+  test.for(shellBlocks(page))('$heading', async ({ text }, { skip }) => {
+    const [, why] = LEFT_OUT.find(([pattern]) => pattern.test(text)) ?? [];
+    skip(why !== undefined, why);
+    // The block before may have deleted a pod or an object, or made files.
+    await expect.poll(() => run(`kubectl wait pod/safekeeper-3 skc/neon skt/${name} --for=condition=Ready`)).toBeTruthy();
+    const pasted = paste(`rm -rf timeline.tar new-disk/${TENANT}\n${text}`, await placeholders());
+    const [, refusal] = REFUSALS.find(([pattern]) => pattern.test(text)) ?? [];
+    if (refusal === undefined) await pasted;
+    else await expect(pasted).rejects.toThrow(refusal);
+  });
+});
