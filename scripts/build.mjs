@@ -20,6 +20,8 @@ const dropUnusedKubernetesModels = {
     onResolve({ filter: /./ }, async ({ path, importer, resolveDir, kind, pluginData }) => {
       const isLibrary = path === '@kubernetes/client-node' || importer.includes('@kubernetes/client-node/dist/');
       if (!isLibrary || pluginData === 'resolved') return undefined;
+      // Each call of `resolve` reads the directory again, which for these thousands takes most of a build.
+      if (/^\..*\.js$/.test(path)) return { path: join(resolveDir, path), sideEffects: false };
       const resolved = await resolve(path, { importer, resolveDir, kind, pluginData: 'resolved' });
       return resolved.path.includes('@kubernetes/client-node/dist/') ? { ...resolved, sideEffects: false } : resolved;
     });
