@@ -112,7 +112,8 @@ describe.skipIf(missing !== undefined)('the Helm chart', () => {
 
   test('labels all objects, and those for Prometheus, but no selector', () => {
     const chart = render('commonLabels.team=7,monitoring.enabled=true,monitoring.labels.release=metrics');
-    for (const [name, object] of Object.entries(chart)) expect(object, name).toHaveProperty('metadata.labels.team', '7');
+    for (const [name, object] of Object.entries(chart))
+      expect(object, name).toHaveProperty('metadata.labels.team', '7');
     for (const kind of ['PodMonitor', 'PrometheusRule'])
       expect(chart[`${kind} ${NAME}`]).toHaveProperty('metadata.labels.release', 'metrics');
     expect(chart[`Deployment ${NAME}`]).toHaveProperty('spec.selector.matchLabels', { 'app.kubernetes.io/name': NAME });
@@ -123,7 +124,10 @@ describe.skipIf(missing !== undefined)('the Helm chart', () => {
     onTestFinished(() => rmSync(parent, { recursive: true }));
     cpSync(CHART, join(parent, 'charts', NAME), { recursive: true });
     const dependencies = [{ name: NAME, version: '*', condition: `${NAME}.enabled` }];
-    writeFileSync(join(parent, 'Chart.yaml'), JSON.stringify({ apiVersion: 'v2', name: 'db', version: '1.0.0', dependencies }));
+    writeFileSync(
+      join(parent, 'Chart.yaml'),
+      JSON.stringify({ apiVersion: 'v2', name: 'db', version: '1.0.0', dependencies }),
+    );
     const values = ['', '.networkPolicy', '.monitoring'].map((part) => `--set=${NAME}${part}.enabled=true`);
     const { stdout, stderr } = spawnSync(program, ['template', 'db', parent, ...values], { encoding: 'utf8' });
     expect(stderr).toBe('');

@@ -19,9 +19,14 @@ const make = (...args: string[]) =>
 test.each([
   [[], `docker push ${IMG}`],
   [['LOAD=kind'], `docker save --output (\\S+) ${IMG}\nkind load image-archive \\1`],
-  [['LOAD=minikube', 'CONTAINER_TOOL=podman'], `podman push ${IMG} docker-archive:(\\S+):${IMG}\nminikube image load \\1`],
+  [
+    ['LOAD=minikube', 'CONTAINER_TOOL=podman'],
+    `podman push ${IMG} docker-archive:(\\S+):${IMG}\nminikube image load \\1`,
+  ],
 ])('make image %j builds and delivers', (settings, delivery) => {
-  expect(make('image', `IMG=${IMG}`, ...settings).stdout).toMatch(new RegExp(`^\\w+ build .* --tag ${IMG} .\n${delivery}\n$`));
+  expect(make('image', `IMG=${IMG}`, ...settings).stdout).toMatch(
+    new RegExp(`^\\w+ build .* --tag ${IMG} .\n${delivery}\n$`),
+  );
 });
 
 test.each([
@@ -36,7 +41,10 @@ test.each([
   expect(make(...args)).toMatchObject({ status: 2, stdout: '', stderr: expect.stringContaining(message) });
 });
 
-test.each(readdirSync(join(ROOT, 'deploy/chart/files')))('`make crds` has copied the current %s into the chart', (name) => {
-  const read = (directory: string) => readFileSync(join(ROOT, directory, name), 'utf8');
-  expect(read('deploy/chart/files')).toBe(read(name.startsWith('safekeeper.dev_') ? 'crds' : 'deploy/monitoring'));
-});
+test.each(readdirSync(join(ROOT, 'deploy/chart/files')))(
+  '`make crds` has copied the current %s into the chart',
+  (name) => {
+    const read = (directory: string) => readFileSync(join(ROOT, directory, name), 'utf8');
+    expect(read('deploy/chart/files')).toBe(read(name.startsWith('safekeeper.dev_') ? 'crds' : 'deploy/monitoring'));
+  },
+);

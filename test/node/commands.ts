@@ -18,7 +18,14 @@ export type Placeholders = Readonly<Record<string, string>>;
 /** Runs shell commands in the node's network and the user's clone. Throws, with all output, when one fails. */
 export async function run(commands: string, directory = CLONE): Promise<string> {
   const shell = ['inside', 'bash', '-euo', 'pipefail', '-c', [...EXPORTS, commands].join('\n')];
-  const env = { ...process.env, MAKEFLAGS: '', npm_config_offline: 'true', KUBE_EDITOR: 'true', npm_config_prefix: HOME, PATH: `${HOME}/bin:${process.env['PATH']}` };
+  const env = {
+    ...process.env,
+    MAKEFLAGS: '',
+    npm_config_offline: 'true',
+    KUBE_EDITOR: 'true',
+    npm_config_prefix: HOME,
+    PATH: `${HOME}/bin:${process.env['PATH']}`,
+  };
   const running = promisify(execFile)(MACHINE, shell, { cwd: directory, env });
   running.child.stdin?.end();
   const { stdout } = await running.catch(({ code, stdout, stderr }: Record<string, string>) => {
@@ -29,10 +36,11 @@ export async function run(commands: string, directory = CLONE): Promise<string> 
 
 /** Runs commands of the docs as they are written. One that does not end gets its Ctrl-C after 5 s. */
 export async function paste(text: string, placeholders: Placeholders = {}): Promise<string> {
-  const typed = Object.entries(placeholders).reduce((sofar, [word, value]) => sofar.replaceAll(new RegExp(`(?<!\\w)${word}(?!\\w)`, 'g'), value), text);
-  return await run(
-    typed.replaceAll(ENDLESS, `timeout 5 $& || [ $? = 124 ] `),
+  const typed = Object.entries(placeholders).reduce(
+    (sofar, [word, value]) => sofar.replaceAll(new RegExp(`(?<!\\w)${word}(?!\\w)`, 'g'), value),
+    text,
   );
+  return await run(typed.replaceAll(ENDLESS, `timeout 5 $& || [ $? = 124 ] `));
 }
 
 /** Pastes the shell blocks between a heading of a page and the next one. */

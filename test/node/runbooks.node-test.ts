@@ -1,10 +1,12 @@
-import { afterAll, describe, expect, test } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { TENANT } from '../agent/test-agent.ts';
 import { follow, paste, type Placeholders, run } from './commands.ts';
-import { shellBlocks } from './markdown.ts';
+import { type ShellBlock, shellBlocks } from './markdown.ts';
 import { diskOf, fillDisks, removeAll, ROLLED_OUT, TIMELINES } from './safekeepers.ts';
 
-const RUNBOOKS = ['alerts', 'operations', 'troubleshooting', 'replacing', 'lost-timelines'].map((name) => `docs/${name}.md`);
+const RUNBOOKS = ['alerts', 'operations', 'troubleshooting', 'replacing', 'lost-timelines'].map(
+  (name) => `docs/${name}.md`,
+);
 const TIMELINE = TIMELINES[2]!;
 
 /** Commands that cannot run on the node, and why. */
@@ -15,7 +17,18 @@ const LEFT_OUT: ReadonlyArray<readonly [RegExp, string]> = [
 ];
 
 /** The cluster is healthy, so these must refuse, and for this reason. All other commands must succeed. */
-const REFUSALS: ReadonlyArray<readonly [RegExp, RegExp]> = [];
+const REFUSALS: ReadonlyArray<readonly [RegExp, RegExp]> = [
+  [/safekeepers (approve|force-donor) /, /refused: .* has no open proposal/],
+  [/safekeepers replace /, /refused: safekeeper 4 /],
+  [/safekeepers drain /, /refused: (safekeeper 4 |only the storage controller)/],
+  [/--from s3:[^]*--all-lost/, /snapshot written[^]*refused: The archive is too old/],
+];
+
+/** A block that retires a safekeeper comes last. */
+const retires = ({ text }: ShellBlock) => Number(text.includes('{"replace":'));
+const BLOCKS = RUNBOOKS.flatMap((page) => shellBlocks(page).map((block) => ({ page, ...block }))).sort(
+  (a, b) => retires(a) - retires(b),
+);
 
 let name: string;
 
@@ -42,6 +55,7 @@ async function placeholders(): Promise<Placeholders> {
     'skc NAME': 'skc neon',
     NAME: name,
     CLUSTER: 'neon',
+    VOLUME: '"$(kubectl get pvc data-safekeeper-3 -o jsonpath={.spec.volumeName})"',
     POD: 'safekeeper-3',
     DIR: 'old-disk',
     URLS: urls.slice(0, 2).join(),
@@ -54,15 +68,13 @@ async function placeholders(): Promise<Placeholders> {
   };
 }
 
-describe.each(RUNBOOKS.filter((page) => shellBlocks(page).length > 0))('%s', (page) => {
-  test.for(shellBlocks(page))('$heading', async ({ text }, { skip }) => {
-    const [, why] = LEFT_OUT.find(([pattern]) => pattern.test(text)) ?? [];
-    skip(why !== undefined, why);
-    // The block before may have deleted a pod or an object, or made files.
-    await expect.poll(() => run(`kubectl wait pod/safekeeper-3 skc/neon skt/${name} --for=condition=Ready`)).toBeTruthy();
-    const pasted = paste(`rm -rf timeline.tar new-disk/${TENANT}\n${text}`, await placeholders());
-    const [, refusal] = REFUSALS.find(([pattern]) => pattern.test(text)) ?? [];
-    if (refusal === undefined) await pasted;
-    else await expect(pasted).rejects.toThrow(refusal);
-  });
+test.for(BLOCKS)('$page: $heading', async ({ text }, { skip }) => {
+  const [, why] = LEFT_OUT.find(([pattern]) => pattern.test(text)) ?? [];
+  skip(why !== undefined, why);
+  // The block before may have deleted a pod or an object, or made files.
+  await expect.poll(() => run(`kubectl wait pod/safekeeper-3 skc/neon skt/${name} --for=condition=Ready`)).toBeTruthy();
+  const pasted = paste(`rm -rf timeline.tar new-disk/${TENANT}\n${text}`, await placeholders());
+  const [, refusal] = REFUSALS.find(([pattern]) => pattern.test(text)) ?? [];
+  if (refusal === undefined) await pasted;
+  else await expect(pasted).rejects.toThrow(refusal);
 });
