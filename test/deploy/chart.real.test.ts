@@ -55,7 +55,14 @@ describe.skipIf(missing !== undefined)('the Helm chart', () => {
       'monitoring.enabled=true',
       'networkPolicy.enabled=true',
     );
-    const args = ['operator', '--health-listen', ':8080', '--namespace=neon', '--status-page'];
+    const args = [
+      'operator',
+      '--health-listen',
+      ':8080',
+      `--webhook=${NAME}-webhook`,
+      '--namespace=neon',
+      '--status-page',
+    ];
     expect(chart[`Deployment ${NAME}`]).toMatchObject({ spec: { template: { spec: { containers: [{ args }] } } } });
     expect(Object.keys(chart)).not.toContain(`ClusterRoleBinding ${NAME}`);
     for (const kind of ['PodMonitor', 'PrometheusRule', 'NetworkPolicy'])

@@ -81,5 +81,8 @@ export async function allReady(): Promise<void> {
 /** Without the container `restore` the operator refills lost disks. */
 export async function removeRestoreContainer(): Promise<void> {
   const patch = '[{"op": "remove", "path": "/spec/template/spec/initContainers"}]';
+  // The webhook would add it again.
+  await run(`kubectl patch skc neon -n neon --type=merge --patch='{"spec": {"protection": null}}'
+    kubectl wait skc/neon -n neon --for=jsonpath={.status.observedGeneration}="$(kubectl get skc neon -n neon -o jsonpath={.metadata.generation})"`);
   await run(`kubectl patch statefulset safekeeper -n neon --type=json --patch='${patch}'; ${ROLLED_OUT}`);
 }
