@@ -8,7 +8,7 @@ interface Streamed<Chunk> {
   readonly body: AsyncIterable<Chunk> & { destroy(error?: Error): void };
 }
 
-/** Hiding a placeholder like `x` would garble the messages by which errors are recognized. */
+/** Hiding a placeholder like `x` would garble the messages by which a missing timeline is recognized. */
 const TOKEN_LENGTH_MIN = 8;
 const SECRET_HEADER = /^(authorization|x-amz-security-token)$/i;
 
@@ -24,7 +24,7 @@ export function redactResponse<Whole extends { readonly status: number; readonly
   response: Whole,
   token: string | undefined,
 ): Whole {
-  return response.status < 300 ? response : { ...response, text: redactError(response.text, token) };
+  return response.status < 300 ? response : { ...response, text: redactError(response.status, response.text, token) };
 }
 
 export function redactStream<Stream extends Streamed<Uint8Array>>(
@@ -39,12 +39,12 @@ export function redactStream<Stream extends Streamed<Uint8Array>>(
       text += decoder.decode(chunk, { stream: true });
       if (text.length > limits.errorBodyBytesMax) break;
     }
-    yield Buffer.from(redactError(text, token));
+    yield Buffer.from(redactError(stream.status, text, token));
   }
   return { ...stream, body: Object.assign(read(), { destroy: (error?: Error) => stream.body.destroy(error) }) };
 }
 
-function redactError(text: string, token: string | undefined): string {
-  const isSecret = token !== undefined && token.length >= TOKEN_LENGTH_MIN;
+function redactError(status: number, text: string, token: string | undefined): string {
+  const isSecret = token !== undefined && (status === 401 || status === 403 || token.length >= TOKEN_LENGTH_MIN);
   return redact((isSecret ? text.replaceAll(token, '[token]') : text).slice(0, limits.errorBodyBytesMax));
 }
