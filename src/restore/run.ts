@@ -13,11 +13,12 @@ import { Inventory, type KnownTimeline, type TimelineSource } from './inventory.
 import { INTERRUPTED, type RestoreSummary, type Stop } from './outcome.ts';
 import { OwnershipList } from './ownership-list.ts';
 import { RestoringPeerClient } from './peer-answers.ts';
+import type { RestoreContext } from './restore-context.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { Room } from './room.ts';
 import { keepsFromStart } from './start-rule.ts';
 import { type Again, TaskQueue } from './task-queue.ts';
-import { type RestoreContext, TimelineRestore } from './timeline-restore.ts';
+import { TimelineRestore } from './timeline-restore.ts';
 
 export interface RunOptions
   extends Omit<RestoreOptions, 'safekeeperId' | 'mode' | 'readList'>,

@@ -1,69 +1,20 @@
-import type { Clock } from '../base/clock.ts';
-import type { Semaphore } from '../base/concurrency.ts';
 import { describeError, Failure } from '../base/failure.ts';
-import type { Logger } from '../base/log.ts';
-import type { RateLimit } from '../base/rate-limit.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
-import type { Fence } from '../domain/fence.ts';
-import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
-import type { OwnershipEvidence } from '../domain/observation.ts';
+import { formatTenantTimelineId } from '../domain/ids.ts';
 import type { RecoveryIntent } from '../domain/recovery-intent.ts';
-import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
-import { INITIAL_TERM, maxTerm, type Term } from '../domain/term.ts';
+import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
 import { type ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';
-import type { Peers } from '../recovery/peers.ts';
-import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import { pullFrom } from '../transfer/recipient/pull.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
-import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
-import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import { walServiceRemedy } from '../transfer/wal-services.ts';
 import { judgeDeletion } from './deletion.ts';
-import type { Faults } from './disk-check.ts';
 import type { KnownTimeline } from './inventory.ts';
 import { knownMembers } from './known-members.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
-import type { Room, UnreservedRoom } from './room.ts';
-
-/** Shared by all timelines of one run. */
-export interface RestoreContext {
-  readonly map: TimelineMap;
-  readonly peers: Peers;
-  readonly hasTimelines: (peer: SafekeeperId) => boolean;
-  readonly declared: readonly SafekeeperId[] | undefined;
-  readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
-  readonly replaceHollow: boolean;
-  /** Monotonic time at which the data directory was locked. */
-  readonly sinceMs: number;
-  readonly unknownTimeoutMs: number;
-  readonly fencing: RecoveryPolicy['fencing'];
-  readonly attemptsMax: number;
-  readonly stallTimeoutMs: number;
-  readonly rate?: RateLimit | undefined;
-  /** An entry goes when its replica is replaced. */
-  readonly faults: Faults;
-  readonly readOwnership: (id: KnownTimeline, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
-  readonly room: Room;
-  /** Call it before writing to the data directory. */
-  readonly claimDirectory: () => Promise<void>;
-  /** Limits the copies that one donor sends at once. */
-  readonly permitsOf: (donor: SafekeeperId) => Semaphore;
-  /**
-   * Fences of timelines that are not restored yet, by `tenant/timeline`. Later runs use them again, because a new one
-   * would interrupt a connected compute.
-   */
-  readonly fences: Map<string, Fence>;
-  /** Highest terms of the replicas in quarantine. */
-  readonly quarantinedTerms: ReadonlyMap<string, Term>;
-  /** Copies a timeline into the data directory; by default `pullFrom`. */
-  readonly pull?: typeof pullFrom;
-  readonly transfers: TransferRegistry;
-  readonly remoteStorage: RemoteStorage | undefined;
-  readonly clock: Clock;
-  readonly log: Logger;
-}
+import type { UnreservedRoom } from './room.ts';
+import type { RestoreContext } from './restore-context.ts';
 
 /** State of a timeline's restore after a step. */
 export type Step =
@@ -171,13 +122,16 @@ export class TimelineRestore {
   }
 
   private refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>): Step {
-    const { map, hasTimelines, clock, sinceMs, unknownTimeoutMs, log } = this.context;
+    const { map, peers, hasTimelines, clock, sinceMs, unknownTimeoutMs, log } = this.context;
     const [holder] = this.known.listedBy;
     if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
       const message = `Safekeeper ${holder} lists the timeline but does not serve it. If it is being restored, too, it has the last replica: keep its disk.`;
       return ended({ ...outcome, message });
     }
-    const deletion = judgeDeletion(outcome.reason, this.recovery.observation, map.safekeeperId, hasTimelines);
+    const deletion = judgeDeletion(outcome.reason, this.recovery.observation, map.safekeeperId, {
+      hasTimelines,
+      areAllReachable: peers.silent.length === 0,
+    });
     if (deletion === undefined) return ended(outcome);
     if (this.known.isNamed) return { kind: 'Ended', outcome, allowsStart: deletion === 'Certain' };
     if (deletion === 'Certain') {

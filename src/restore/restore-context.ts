@@ -1,0 +1,55 @@
+import type { Clock } from '../base/clock.ts';
+import type { Semaphore } from '../base/concurrency.ts';
+import type { Logger } from '../base/log.ts';
+import type { RateLimit } from '../base/rate-limit.ts';
+import type { Fence } from '../domain/fence.ts';
+import type { SafekeeperId } from '../domain/ids.ts';
+import type { OwnershipEvidence } from '../domain/observation.ts';
+import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
+import type { Term } from '../domain/term.ts';
+import type { Peers } from '../recovery/peers.ts';
+import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
+import type { pullFrom } from '../transfer/recipient/pull.ts';
+import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import type { TransferRegistry } from '../transfer/transfer-progress.ts';
+import type { Faults } from './disk-check.ts';
+import type { KnownTimeline } from './inventory.ts';
+import type { Room } from './room.ts';
+
+/** Shared by all timelines of one run. */
+export interface RestoreContext {
+  readonly map: TimelineMap;
+  readonly peers: Peers;
+  readonly hasTimelines: (peer: SafekeeperId) => boolean;
+  readonly declared: readonly SafekeeperId[] | undefined;
+  readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
+  readonly replaceHollow: boolean;
+  /** Monotonic time at which the data directory was locked. */
+  readonly sinceMs: number;
+  readonly unknownTimeoutMs: number;
+  readonly fencing: RecoveryPolicy['fencing'];
+  readonly attemptsMax: number;
+  readonly stallTimeoutMs: number;
+  readonly rate?: RateLimit | undefined;
+  /** An entry goes when its replica is replaced. */
+  readonly faults: Faults;
+  readonly readOwnership: (id: KnownTimeline, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
+  readonly room: Room;
+  /** Call it before writing to the data directory. */
+  readonly claimDirectory: () => Promise<void>;
+  /** Limits the copies that one donor sends at once. */
+  readonly permitsOf: (donor: SafekeeperId) => Semaphore;
+  /**
+   * Fences of timelines that are not restored yet, by `tenant/timeline`. Later runs use them again, because a new one
+   * would interrupt a connected compute.
+   */
+  readonly fences: Map<string, Fence>;
+  /** Highest terms of the replicas in quarantine. */
+  readonly quarantinedTerms: ReadonlyMap<string, Term>;
+  /** Copies a timeline into the data directory; by default `pullFrom`. */
+  readonly pull?: typeof pullFrom;
+  readonly transfers: TransferRegistry;
+  readonly remoteStorage: RemoteStorage | undefined;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
