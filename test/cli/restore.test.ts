@@ -143,9 +143,9 @@ describe('exit codes', () => {
     expect(inUse.code).toBe(3);
     expect(resultOf(inUse)).toMatchObject({ result: 'Refused', reason: 'DataDirectoryLocked' });
     using data = temporaryData();
-    writeFileSync(join(data.path, 'notes.txt'), 'mine');
+    writeFileSync(join(data.path, 'PG_VERSION'), 'mine');
     expect((await restore(data.path, '--id', '3', '--peer', REFUSING_URL)).code).toBe(3);
-    rmSync(join(data.path, 'notes.txt'));
+    rmSync(join(data.path, 'PG_VERSION'));
     writeFileSync(join(data.path, 'safekeeper.id'), '8');
     const ofOther = await restore(data.path, '--id', '3', '--peer', REFUSING_URL);
     expect(ofOther.code).toBe(3);

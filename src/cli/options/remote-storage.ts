@@ -9,7 +9,7 @@ export function remoteStorageOption(
   return new Option(
     '--remote-storage <url>',
     `${purpose}: the TOML table of a safekeeper's own --remote-storage, file:///path, ` +
-      's3://bucket/prefix with the optional query parameters region, endpoint and path-style, or ' +
+      's3://bucket/prefix with the optional query parameters region=, endpoint= and path-style=, or ' +
       'azure://account/container/prefix with ?endpoint= (clouds other than the public one); credentials come from the ' +
       'environment, like AZURE_STORAGE_ACCESS_KEY, or from where the SDKs of AWS and Azure find them',
   ).argParser(parse);
