@@ -38,7 +38,7 @@ export interface ContainerStatus {
 }
 
 /** One of the three. */
-interface ContainerState {
+export interface ContainerState {
   readonly waiting?: { readonly reason?: string; readonly message?: string };
   readonly running?: object;
   readonly terminated?: { readonly exitCode: number; readonly message?: string; readonly finishedAt?: string | null };
