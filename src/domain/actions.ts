@@ -73,13 +73,16 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     moves.isReplaced(id) &&
     answerOf(id) === 'Unreachable' &&
     sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
+  // Of five members two may be gone for good. Neither must wait for the other.
+  const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
+  const areOthersReady = (id: SafekeeperId) =>
+    replicas.every(
+      (replica) => isWitness(replica) || (isGone(replica.id) && (replica.id === id || (hasBound && isGone(id)))),
+    );
   return planMigration({
     ...moves,
     members,
-    mayLeave: (id) =>
-      brake === undefined &&
-      (isGone(id) || !moves.isReplaced(id)) &&
-      replicas.every((replica) => isWitness(replica) || (replica.id === id && isGone(id))),
+    mayLeave: (id) => brake === undefined && (isGone(id) || !moves.isReplaced(id)) && areOthersReady(id),
     isUntouched: (id) =>
       answerOf(id) === 'Deleted' || replicas.some((replica) => replica.id === id && isWitness(replica)),
     isStuck: brake === undefined && isStuck(input, planned),

@@ -186,6 +186,12 @@ function majorityConditions(census: Census | undefined): Condition[] {
   } = census;
   const message = `Timelines that have lost their quorum: ${quorumLostCount}.`;
   const lost: Condition = { type: 'QuorumIntact', status: 'False', reason: 'QuorumLost', message };
+  // Replicas are missing or unreachable, and without its members nobody knows what a majority is.
+  const isInDoubt = census.troubles.some(
+    ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
+  );
+  if (unavailable === undefined && isInDoubt)
+    return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];
   if (unavailable === undefined) return [quorumLostCount > 0 ? lost : QUORUM_PRESENT, AVAILABLE];
   return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, { ...UNAVAILABLE, message: describeUnavailable(unavailable) }];
 }
