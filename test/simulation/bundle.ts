@@ -28,7 +28,8 @@ export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof
   return module.exports as typeof Campaign;
 }
 
-async function substituting(edits: readonly Edit[]): Promise<Plugin> {
+/** Throws when an edit no longer fits the source. */
+export async function substituting(edits: readonly Edit[]): Promise<Plugin> {
   const edited = new Map<string, string>();
   for (const [file, from, to] of edits) {
     const path = join(SOURCE, file);

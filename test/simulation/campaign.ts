@@ -7,7 +7,7 @@ import { shrink } from './shrink.ts';
 type Print = (line: string) => void;
 
 const PROGRESS_INTERVAL = 1_000;
-const HUNTED_MAX = 300;
+const HUNTED_MAX = 80;
 const SEEDS_SHOWN = 12;
 
 /** Plays the seeds, and prints the first `shrunkMax` failures of each kind. Returns the failing seeds by kind. */

@@ -49,7 +49,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
       ),
     ],
     fails: 'a compute counts WAL that a copy lacks',
-    needs: ['wipeAhead', 'network'],
+    needs: ['wipeAhead', 'refuseWrites'],
   },
   'No witness without its WAL': {
     edits: [['domain/replica-state.ts', "disk?.kind === 'Missing'", 'false']],
@@ -59,12 +59,12 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'Deleted means deleted': {
     edits: [stub('deletion', 'deletersOf', '[]')],
     fails: 'a deleted timeline returns',
-    needs: ['deleteSlowly', 'expireTombstones'],
+    needs: ['beginDeletion', 'expireTombstones'],
   },
   'No resurrection': {
     edits: [stub('ownership', 'controllerObjection', 'undefined')],
     fails: 'a deleted timeline returns',
-    needs: ['deleteSlowly', 'expireTombstones'],
+    needs: ['beginDeletion', 'expireTombstones'],
   },
   'Replaced safekeepers': {
     edits: [stub('replacement', 'findReturned', 'undefined')],

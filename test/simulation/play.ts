@@ -74,6 +74,7 @@ class Game {
     const random = new Random(choice);
     const pick: Target['pick'] = (items) => random.pick(items);
     const action: Action = ACTIONS[kind];
+    this.referee.noteDisturbance();
     const done = await action(world, {
       safekeeper: pick(world.inService),
       timeline: pick(world.neon.liveTimelines),

@@ -157,6 +157,7 @@ export class World {
   }
 
   deletePod(safekeeper: Safekeeper): void {
+    this.neon.emit('pod');
     safekeeper.stop();
     safekeeper.podUrl = undefined;
     this.pods.delete(safekeeper.id);

@@ -68,6 +68,7 @@ export class Knowledge {
     const { resources, neon, moves } = this.world;
     if (timeline.membership.generation > 0 || (neon.safekeepers.length === 3 && timeline.members.length === 3))
       return true;
+    if (timeline.members.length === 2 && neon.safekeepers.length > 2) return false;
     const seen = this.of(timeline).members;
     // One or two may be the survivors of three.
     const named =
@@ -103,6 +104,8 @@ export class Knowledge {
         `${name} is listed`,
         inService.some((each) => each.isReachable && each.replica(timeline)),
       ) >= SCAN_S;
+
+    if (members.every((id) => world.unlisted.has(id))) known.exists = false;
 
     const isWhole = isHealthy(world, timeline) && inService.every(({ isReachable }) => isReachable);
     const isOnAll = neon.safekeepers.length === members.length && members.length <= 3;

@@ -67,12 +67,15 @@ export class Reports {
   private *checkReassurance(timeline: Timeline): Generator<Finding> {
     const { world, knowledge } = this;
     const { resources } = world;
-    const { members } = timeline;
+    // Computes with the old list still use a replaced safekeeper that runs.
+    const members = revenantsOf(world).length > 0 ? timeline.computeList : timeline.members;
     const lacking = members.filter((id) => this.isOverdue(timeline, id));
     const stoppedS = knowledge.watched(
       `${timeline.name} has no majority`,
       !isMajority(members, world.neon.isReachable),
     );
+    // A budget counts pods, so it takes a scan to follow one that was added.
+    const sameSizeS = knowledge.watched(`${world.neon.safekeepers.length} safekeepers`, true);
     if (lacking.length === 0) return;
     const spare = members.find((id) => !lacking.includes(id));
     const hasSpare = isMajority(members, (id) => id !== spare && !lacking.includes(id));
@@ -87,7 +90,7 @@ export class Reports {
     });
     if (stoppedS > SCAN_S && resources.condition('Available') === 'True') yield found('"Available" is untrue');
     if (resources.saysSafe) yield found('"Safe" is untrue');
-    else if (resources.allowsStop && !hasSpare) yield found('"may be stopped" is untrue');
+    else if (resources.allowsStop && !hasSpare && sameSizeS > SCAN_S) yield found('"may be stopped" is untrue');
   }
 
   /** Whether the member has been of no use for longer than it may take to notice that. */

@@ -104,10 +104,17 @@ export class Safety {
     for (const timeline of world.neon.liveTimelines) {
       const isOwed = timeline.computeList.includes(id) && timeline.promiseOf(id).stored > 0;
       if (timeline.membership.generation > 0 || !isOwed || !isAbsent(world, timeline, id)) continue;
+      const looksDeleted =
+        !timeline.compute?.connections.size &&
+        world.inService.some((peer) => peer.process && peer.disk.size > 0 && !peer.replica(timeline));
       yield {
         kind: 'restore lets a safekeeper start without a timeline',
         detail: `safekeeper ${id}: ${describeReplicas(world, timeline)}`,
-        assuming: { 'A timeline was seen': world.inService.some((peer) => peer.replica(timeline)) },
+        assuming: {
+          'A timeline was seen': world.inService.some((peer) => peer.replica(timeline)),
+          'A disk is lost as a whole': !looksDeleted,
+          'Members were seen': this.knowledge.knowsMembers(timeline),
+        },
       };
     }
   }
@@ -125,9 +132,12 @@ export class Safety {
     const { world, knowledge } = this;
     const known = by === 'operator' && !world.rival.isRunning ? knowledge.of(timeline).committed : 0;
     const others = allOf(timeline.membership).filter((id) => id !== recipient.id);
+    const hasWal = others.some(
+      (id) => world.neon.isReachable(id) && world.neon.safekeeper(id).replica(timeline)?.log.end,
+    );
     const isHidden = (id: number) => {
       const end = world.neon.safekeeper(id).replica(timeline)?.log.end ?? 0;
-      return hasGoneBack(world, timeline, id) && end >= Math.max(1, known);
+      return hasGoneBack(world, timeline, id) && end >= Math.max(Number(hasWal), known);
     };
     return {
       'A rollback shows': !others.some(isHidden),

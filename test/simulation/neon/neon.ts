@@ -23,7 +23,7 @@ export interface Copy {
 }
 
 interface Events {
-  /** The pod of a safekeeper is gone, or it has a new one. */
+  /** Before and after each change of a safekeeper's pod. */
   pod: [];
   fence: [Timeline];
   copy: [Copy];

@@ -36,6 +36,7 @@ export class SafekeeperApi {
     if (safekeeper.partition !== 'None') return 'Dropped';
     if (process === undefined) return safekeeper.initContainer?.serve(request) ?? 'Reset';
     if (process !== safekeeper.process) return 'Reset';
+    if (safekeeper.refusesWrites && request.method !== 'GET') return { status: 502, text: 'Bad Gateway' };
     neon.advance();
     switch (request.path) {
       case '/v1/status':

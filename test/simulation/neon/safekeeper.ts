@@ -49,6 +49,8 @@ export class Safekeeper {
   initContainer: { readonly serve: Server; kill(): void } | undefined;
   /** Who cannot reach it. Without `Http` computes still write to it. */
   partition: 'None' | 'Http' | 'All' = 'None';
+  /** A proxy in front of it lets only reads through. */
+  refusesWrites = false;
   /** How far each replica had got at any stop, whichever disk has come since. */
   private readonly furthest: Disk = new Map();
   private lastStartS = 0;

@@ -6,6 +6,7 @@ const TEN_YEARS_S = 315_360_000;
 
 export function bringBack(world: World, safekeeper: Safekeeper): void {
   safekeeper.partition = 'None';
+  safekeeper.refusesWrites = false;
   if (!safekeeper.process && !safekeeper.initContainer) world.restart(safekeeper);
 }
 
@@ -18,6 +19,11 @@ export const OUTAGE_ACTIONS = {
   partition(_world, { safekeeper, pick }) {
     safekeeper.partition = pick(['All', 'Http']);
     return `safekeeper ${safekeeper.id} is cut off${safekeeper.partition === 'Http' ? ', but not from computes' : ''}`;
+  },
+
+  refuseWrites(_world, { safekeeper }) {
+    safekeeper.refusesWrites = !safekeeper.refusesWrites;
+    return `a proxy ${safekeeper.refusesWrites ? 'refuses' : 'forwards'} writes to safekeeper ${safekeeper.id}`;
   },
 
   bringBack(world, { pick }) {

@@ -38,12 +38,12 @@ export const WORKLOAD_ACTIONS = {
     return `${timeline.name} is deleted, but only on ${told.join()}`;
   },
 
-  deleteSlowly({ neon, time }, { timeline, pick }) {
+  /** By a control plane that crashes after the first safekeeper. */
+  beginDeletion({ neon }, { timeline, pick }) {
     const first = pick(timeline.members.filter(neon.isReachable));
     if (neon.liveTimelines.length === 1 || first === undefined) return;
     neon.deleteTimeline(timeline, [first]);
-    time.after(70_000, () => neon.deleteTimeline(timeline, [...timeline.members, ...timeline.computeList]));
-    return `${timeline.name} is deleted on ${first}, and 70 s later on the others`;
+    return `${timeline.name} is deleted, but only on ${first}`;
   },
 
   expireTombstones({ neon }) {
