@@ -54,6 +54,10 @@ test('a copy that reads back other bytes does not count', async () => {
     status: 200,
     body: { sha256: 'f'.repeat(64) },
   });
-  const { status } = await world.untilTimeline('1', 'damaged', (skt) => stateOf(skt, 3) === 'Damaged');
+  const { status } = await world.untilTimeline(
+    '1',
+    'damaged',
+    (skt) => stateOf(skt, 3) === 'Damaged' && skt.status?.history?.[0] !== undefined,
+  );
   expect(status?.history?.[0]).toMatchObject({ outcome: 'Failed' });
 });
