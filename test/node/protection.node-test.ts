@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { isReady, isTerminating, type Pod } from '../../src/controllers/protection/pods/pod.ts';
 import { placeTimeline, TENANT } from '../agent/test-agent.ts';
-import { run } from './commands.ts';
+import { follow, run } from './commands.ts';
 import { LAYOUTS } from './layouts.ts';
-import { explainFailure, removeAll } from './safekeepers.ts';
+import { explainFailure, removeAll, ROLLED_OUT, diskOf as diskOfExample } from './safekeepers.ts';
 
 const kubectl = (line: string) => run(`kubectl -n neon ${line}`);
 const status = (path: string) => kubectl(`get skc neon -o jsonpath='{.status.${path}}'`);
@@ -131,4 +131,21 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
     await run('kubectl delete namespace neon --timeout=5m');
     await expect.poll(() => run('kubectl get mutatingwebhookconfigurations -o jsonpath={..failurePolicy}')).toBe('');
   });
+});
+
+test('the example: the guide replaces a safekeeper, whose pod then waits, and a later loss heals', async () => {
+  await run(`kubectl create namespace neon; make deploy OVERLAY=restore; ${ROLLED_OUT}`);
+  for (const disk of await Promise.all([1, 2, 3].map(diskOfExample))) {
+    await placeTimeline(disk, { snapshot: 'gen0_v9', tenantId: TENANT, timelineId: 'a'.repeat(32) });
+    await run(`chown -R 1000:1000 ${disk}`);
+  }
+  await kubectl('delete pods -l app=safekeeper; kubectl apply -f deploy/samples/cluster-discovered.yaml');
+  await kubectl(`patch skc neon --type=merge --patch='{"spec": {"recovery": {"unknownTimeout": "30s"}}}'`);
+  await untilOpen();
+  await follow('docs/replacing.md', 'In one StatefulSet');
+  await expect.poll(() => kubectl('logs safekeeper-3 -c restore')).toContain('must not run again');
+  await expect.poll(() => status('replacements[0].copied')).toBe('1');
+  await untilOpen();
+  await kubectl('delete pvc/data-safekeeper-1 pod/safekeeper-1');
+  await expect.poll(() => status('protection.restores[*].pod')).toBe('safekeeper-1');
 });

@@ -60,7 +60,7 @@ describe('a rollout', () => {
   const down = (id: number, spec = {}) => pod(id, { labels: GUARDED, spec, status: { conditions: [] } });
   const step = (pods: Pod[], { current = [] as Pod[], status = viewOf().status } = {}) => {
     const fates = new Map(pods.map((each): [Pod, PodFate] => [each, current.includes(each) ? 'Current' : 'Outdated']));
-    const planned = planRollout({ ...viewOf(), pods, status }, fates, new Set([first, second, third]));
+    const planned = planRollout({ ...viewOf(), pods, status }, fates, new Set([first, second, third]), 0);
     return planned === undefined ? 'waits' : `${planned.kind} ${planned.pod.metadata.name}`;
   };
 
@@ -74,6 +74,8 @@ describe('a rollout', () => {
 
   test('replaces a broken pod first, unless the update is broken, too, or needed WAL would go with it', () => {
     expect(step([down(1), second, third], { status: HELD })).toBe('Delete sk-0');
+    const starting = pod(1, { labels: GUARDED, metadata: { creationTimestamp: new Date(0).toISOString() } });
+    expect(step([starting, second, third])).toBe('waits');
     const updated = down(3);
     expect(step([down(1), second, updated], { current: [updated] })).toBe('waits');
     expect(step([down(1, { volumes: [{ name: 'data', emptyDir: {} }] }), second])).toBe('waits');

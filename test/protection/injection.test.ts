@@ -70,6 +70,11 @@ test('identities outlive a status without safekeepers, and a list that has becom
   expect(learnIdentities(identities, { safekeepers }, [], () => undefined)).toEqual(identities);
 });
 
+test('a safekeeper is remembered while its pod waits, so that a replaced one never passes for new', () => {
+  const status = { conditions: [{ type: 'Ready', status: 'True' as const, reason: '', message: '', lastTransitionTime: '' }] };
+  expect(learnIdentities(viewOf().identities, status, [pod(3)], () => undefined)).toMatchObject([{ id: 3 }]);
+});
+
 test('the roster follows scaling and replacements, and keeps a member whose pod is gone', () => {
   const { roster: fourth } = create(viewOf(), pod(4));
   expect([fourth?.id, fourth?.isComplete]).toEqual([undefined, true]);

@@ -2,11 +2,14 @@ import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Roster } from '../../src/api/roster.ts';
+import { createLogger } from '../../src/base/log.ts';
 import { type EmptyDisk, planEmptyDisk } from '../../src/cli/restore/empty-disk.ts';
+import { openIncoming } from '../../src/cli/options/agent-credentials.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { ended, startBuilt } from '../cli/run-built.ts';
 import { directoryOf, place, startPeer, temporaryData, TIMELINES, walOf } from '../restore/harness.ts';
 import { eventually } from '../support/eventually.ts';
+import { tokenIssuer } from '../support/tokens.ts';
 
 const ROSTER: Roster = { peers: [], replaced: [], memberSets: [], isNew: false, isComplete: true };
 const NEW = { ...ROSTER, isNew: true };
@@ -72,6 +75,22 @@ test.runIf(process.getuid?.() === 0)("root restores a volume that everybody may 
   pod.annotate({ id: 3, peers });
   expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
   expect(statSync(directoryOf(pod.data, TIMELINE)).uid).toBe(1000);
+});
+
+test('peers with tokens and TLS are reached by names that no DNS knows', async () => {
+  using secrets = temporaryData();
+  const [pod, issuer, tls] = [openPod(), tokenIssuer(), join(import.meta.dirname, '../fixtures/tls')];
+  writeFileSync(`${secrets.path}/key`, issuer.publicKey);
+  writeFileSync(`${secrets.path}/token`, await issuer.issue({ scope: 'safekeeperdata' }));
+  const flags = { httpAuthPublicKeyPath: `${secrets.path}/key`, tlsCert: `${tls}/safekeeper.crt`, tlsKey: `${tls}/safekeeper.key` };
+  const secured = await openIncoming(flags, createLogger('silent'));
+  await using first = await startPeer(1, [TIMELINE], undefined, secured);
+  await using second = await startPeer(2, [TIMELINE], undefined, secured);
+  const peers = [first, second].map(({ url }, index) => ({ id: index + 1, url: `https://sk.invalid:${new URL(url).port}`, ip: '127.0.0.1' }));
+  pod.annotate({ id: 3, peers, serverName: 'localhost' });
+  const ran = await pod.restore(pod.roster, `--auth-token-path=${secrets.path}/token`, `--ssl-ca-file=${tls}/authority.crt`);
+  expect(ran.code, ran.errors).toBe(0);
+  expect(walOf(pod.data, TIMELINE)).toEqual(walOf(first.dataDirectory, TIMELINE));
 });
 
 test('a fourth safekeeper starts empty, by the roster and by flags', async () => {

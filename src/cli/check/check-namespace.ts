@@ -109,7 +109,7 @@ async function propose(
   }
   const findings = await examine(
     client,
-    { name, namespace, spec: parsed.value, status: {}, identities: [], pods },
+    { name, namespace, spec: { ...parsed.value, protection: undefined }, status: {}, identities: [], pods },
     signal,
   );
   if (installation.guard === 'Unsupported') findings.push(guardUnavailable('Unsupported'));

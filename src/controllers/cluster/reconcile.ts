@@ -214,7 +214,8 @@ export class ClusterReconciler {
       const { namespace } = object.metadata;
       cluster.podSearch = new PodSearch(source.pods, before, { namespace, client, http, addresses, clock, log });
     }
-    const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id);
+    // A StatefulSet keeps the pod of a replaced safekeeper, which must not pass for a new one.
+    const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id) && !cluster.spec.replace.has(id);
     const found = await cluster.podSearch.look(object, mayForget, signal);
     if (found.kind === 'Problem') {
       await this.refuse(object, 'InvalidSpec', `${found.message}.`, signal);

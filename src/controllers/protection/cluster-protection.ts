@@ -109,7 +109,7 @@ export class ClusterProtection {
     const acting = cluster?.isPaused === false && budget !== undefined ? cluster : undefined;
     const repair = await this.repair(round, view, injects && budget?.own !== undefined ? acting : undefined);
     const mayRoll = acting !== undefined && podToRepair(view) === undefined;
-    const step = mayRoll ? planRollout(read, fates, verifiedIn(read)) : undefined;
+    const step = mayRoll ? planRollout(read, fates, verifiedIn(read), this.options.clock.wallTimeMs()) : undefined;
     if (step !== undefined)
       await attempt(round, 'replace an outdated pod', () => replacePod(this.options, round, step));
     await this.check(round, read, fates, cluster?.conflicts ?? []);

@@ -11,6 +11,9 @@ export interface RolloutStep {
   readonly pod: Pod;
 }
 
+/** A younger pod is starting, not broken. */
+const STARTING_MS = 60_000;
+
 /** When the guard is turned off it stays on outdated pods, whose controllers would otherwise delete them together. */
 export function needsGuard(view: ClusterView, pod: Pod, fate: PodFate | undefined): boolean {
   if (fate === undefined) return isLabelled(view, pod, 'guarded');
@@ -23,6 +26,7 @@ export function planRollout(
   view: ClusterView,
   fates: ReadonlyMap<Pod, PodFate>,
   verified: ReadonlySet<Pod>,
+  nowMs: number,
 ): RolloutStep | undefined {
   const pods = view.pods.filter((pod) => isReady(pod) || !isReplaced(view, idOf(view, pod)));
   if (pods.some(isTerminating)) return undefined;
@@ -39,6 +43,7 @@ export function planRollout(
     );
   // The update may be its repair, and its controller does not get to it while others are refused.
   const isBroken = (pod: Pod) => {
+    if (Math.abs(nowMs - Date.parse(pod.metadata.creationTimestamp ?? '')) < STARTING_MS) return false;
     const keepsDisk = isPersistent(layoutOf(pod, view.identities));
     if (isReady(pod))
       return keepsDisk && !verified.has(pod) && !isLabelled(view, pod, 'verified') && areOthersHealthy(pod);

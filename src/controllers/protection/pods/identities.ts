@@ -5,7 +5,7 @@ import { findCondition } from '../../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf } from './pod.ts';
 
-/** Adds what running safekeepers show. One that had timelines is forgotten only when no timeline lacks a replica. */
+/** Adds what running safekeepers show. One is forgotten only when it has no pod, and no timeline lacks a replica. */
 export function learnIdentities(
   before: readonly Identity[],
   { safekeepers = [], conditions }: SafekeeperClusterStatus,
@@ -30,7 +30,7 @@ export function learnIdentities(
     return learned;
   });
   const isHealthy = findCondition(conditions, 'Ready')?.status === 'True';
-  const gone = before.filter(({ id }) => !isHealthy && safekeepers.every((each) => each.id !== id));
+  const gone = before.filter(({ id, slot }) => (!isHealthy || pods.some((pod) => slotOf(pod) === slot)) && safekeepers.every((each) => each.id !== id));
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
     // Safekeepers that always shared a Deployment or a claim must stay ambiguous.
