@@ -25,6 +25,8 @@ export interface KnownTimeline extends TenantTimelineId {
   readonly isReported: boolean;
   /** It has a membership generation, so a replica that a compute creates again where it is missing does not vote. */
   readonly hasGeneration: boolean;
+  /** No holder can be an outdated leftover: all have the same WAL, or all have a compute. */
+  readonly isInStep?: boolean;
 }
 
 /** Source of the timelines that belong here. */
@@ -186,7 +188,16 @@ export class Inventory {
       this.handedOut.add(key);
       const isReported = isReportedByAll && activities.length > 0;
       const isNamed = source.kind === 'List';
-      const known = { tenantId, timelineId, listedBy, isNamed, isReported, hasGeneration, ...furthest(activities) };
+      const known = {
+        tenantId,
+        timelineId,
+        listedBy,
+        isInStep: areInStep(activities),
+        isNamed,
+        isReported,
+        hasGeneration,
+        ...furthest(activities),
+      };
       found.push({ known, rank: recency(activities) });
     }
     this.othersCount = others.size;
@@ -243,6 +254,12 @@ async function readActivity(
     signal.throwIfAborted();
     return new Map();
   }
+}
+
+function areInStep(activities: readonly Activity[]): boolean {
+  return (
+    new Set(activities.map(({ flushLsn }) => flushLsn)).size === 1 || activities.every(({ computes }) => computes > 0)
+  );
 }
 
 function furthest(activities: readonly Activity[]): Pick<KnownTimeline, 'flushLsn' | 'peerHorizonLsn' | 'walBytes'> {

@@ -8,13 +8,19 @@ type Ids = readonly SafekeeperId[];
  * operator has seen; `everybody` is the whole cluster, if all of it has responded.
  */
 export function knownMembers(
-  { listedBy, isReported, hasGeneration }: Pick<KnownTimeline, 'listedBy' | 'isReported' | 'hasGeneration'>,
+  {
+    listedBy,
+    isReported,
+    hasGeneration,
+    isInStep,
+  }: Pick<KnownTimeline, 'listedBy' | 'isReported' | 'hasGeneration' | 'isInStep'>,
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {
   if (!isReported || hasGeneration) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;
-  // Members are an odd number, so the fourth safekeeper is none when the three others have the timeline.
-  return everybody?.length === 4 && listedBy.length === 3 ? listedBy : undefined;
+  // Members are an odd number, so the fourth safekeeper is none when the three others have the timeline. One that
+  // lags may be left over from a move by hand, and then the fourth has acknowledged what it lacks.
+  return everybody?.length === 4 && listedBy.length === 3 && isInStep === true ? listedBy : undefined;
 }

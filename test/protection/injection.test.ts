@@ -71,7 +71,9 @@ test('identities outlive a status without safekeepers, and a list that has becom
 });
 
 test('a safekeeper is remembered while its pod waits, so that a replaced one never passes for new', () => {
-  const status = { conditions: [{ type: 'Ready', status: 'True' as const, reason: '', message: '', lastTransitionTime: '' }] };
+  const status = {
+    conditions: [{ type: 'Ready', status: 'True' as const, reason: '', message: '', lastTransitionTime: '' }],
+  };
   expect(learnIdentities(viewOf().identities, status, [pod(3)], () => undefined)).toMatchObject([{ id: 3 }]);
 });
 

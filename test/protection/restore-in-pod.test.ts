@@ -82,13 +82,25 @@ test('peers with tokens and TLS are reached by names that no DNS knows', async (
   const [pod, issuer, tls] = [openPod(), tokenIssuer(), join(import.meta.dirname, '../fixtures/tls')];
   writeFileSync(`${secrets.path}/key`, issuer.publicKey);
   writeFileSync(`${secrets.path}/token`, await issuer.issue({ scope: 'safekeeperdata' }));
-  const flags = { httpAuthPublicKeyPath: `${secrets.path}/key`, tlsCert: `${tls}/safekeeper.crt`, tlsKey: `${tls}/safekeeper.key` };
+  const flags = {
+    httpAuthPublicKeyPath: `${secrets.path}/key`,
+    tlsCert: `${tls}/safekeeper.crt`,
+    tlsKey: `${tls}/safekeeper.key`,
+  };
   const secured = await openIncoming(flags, createLogger('silent'));
   await using first = await startPeer(1, [TIMELINE], undefined, secured);
   await using second = await startPeer(2, [TIMELINE], undefined, secured);
-  const peers = [first, second].map(({ url }, index) => ({ id: index + 1, url: `https://sk.invalid:${new URL(url).port}`, ip: '127.0.0.1' }));
+  const peers = [first, second].map(({ url }, index) => ({
+    id: index + 1,
+    url: `https://sk.invalid:${new URL(url).port}`,
+    ip: '127.0.0.1',
+  }));
   pod.annotate({ id: 3, peers, serverName: 'localhost' });
-  const ran = await pod.restore(pod.roster, `--auth-token-path=${secrets.path}/token`, `--ssl-ca-file=${tls}/authority.crt`);
+  const ran = await pod.restore(
+    pod.roster,
+    `--auth-token-path=${secrets.path}/token`,
+    `--ssl-ca-file=${tls}/authority.crt`,
+  );
   expect(ran.code, ran.errors).toBe(0);
   expect(walOf(pod.data, TIMELINE)).toEqual(walOf(first.dataDirectory, TIMELINE));
 });

@@ -30,7 +30,10 @@ export function learnIdentities(
     return learned;
   });
   const isHealthy = findCondition(conditions, 'Ready')?.status === 'True';
-  const gone = before.filter(({ id, slot }) => (!isHealthy || pods.some((pod) => slotOf(pod) === slot)) && safekeepers.every((each) => each.id !== id));
+  const gone = before.filter(
+    ({ id, slot }) =>
+      (!isHealthy || pods.some((pod) => slotOf(pod) === slot)) && safekeepers.every((each) => each.id !== id),
+  );
   const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
     !running.has(identity) &&
     // Safekeepers that always shared a Deployment or a claim must stay ambiguous.
