@@ -106,6 +106,7 @@ test.each([
         await world.within(200, () => isAllWell(world) && world.resources.allowsStop),
         world.resources.describe(),
       ).toBe(true);
+      await world.pass(15);
       expect(kept).toEqual([2]);
       expect(world.resources.status.protection?.repair).toMatchObject({ safekeeper: 2, timelines: [], restarts: 1 });
     });
