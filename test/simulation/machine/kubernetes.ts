@@ -24,7 +24,7 @@ const PATH = /^\/(?:api|apis\/[^/]+)\/[^/]+(?:\/namespaces\/[^/]+)?\/([^/]+)(?:\
 const WATCH_DELAY_MS = 4;
 const BOOKMARK_INTERVAL_MS = 60_000;
 const SCHEMAS = new Map<string, Schema>(
-  customResourceDefinitions().map(({ spec }) => [spec.names.plural, spec.versions[0]!.schema.openAPIV3Schema]),
+  customResourceDefinitions().map(({ spec }) => [spec.names.plural, spec.versions[0].schema.openAPIV3Schema]),
 );
 
 /**
