@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { Semaphore } from '../../src/base/concurrency.ts';
 import { Failure } from '../../src/base/failure.ts';
-import { parseTenantId, parseTimelineId, type SafekeeperId } from '../../src/domain/ids.ts';
+import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import { INVALID_LSN } from '../../src/domain/lsn.ts';
 import { HttpClient } from '../../src/http/client.ts';
 import { Peers } from '../../src/recovery/peers.ts';
@@ -123,7 +123,7 @@ test('room that was returned during a decision is measured again', async () => {
     measure: { value: () => context.room.measure().finally(() => (isMeasured = true)) },
   }) as Room;
   // Keeps the other timeline from deciding after it has measured.
-  const { disk } = context.peers.get(1n as SafekeeperId)!;
+  const { disk } = context.peers.get(1n)!;
   const ask = disk.ask.bind(disk);
   let answer = () => undefined as void;
   const isAnswered = new Promise<void>((resolve) => (answer = resolve));
