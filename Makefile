@@ -56,7 +56,7 @@ test-real: test-tools build envtest
 envtest: node_modules/.installed
 	@npx tsx test/envtest/build.ts
 
-## test-node: install, break things and heal on a real Kubernetes node (root on Debian; docs/contributing.md)
+## test-node: install, break things and heal on a real Kubernetes node (root on Debian; docs/internals/contributing.md)
 test-node: test-tools build
 	@test/node/machine during npx vitest run --config test/vitest.node.config.ts $(VITEST_ARGS)
 
@@ -64,7 +64,7 @@ test-node: test-tools build
 model: node_modules/.installed
 	@npx tsx test/model/deep.ts $(if $(ARGS),"$(ARGS)")
 
-## simulate: play random histories of failures against the real controllers, in virtual time (COUNT=10000; docs/simulation.md)
+## simulate: play random histories of failures against the real controllers, in virtual time (COUNT=10000; docs/internals/simulation.md)
 simulate: node_modules/.installed
 	@node --max-semi-space-size=64 --import tsx test/simulation/simulate.ts
 
@@ -109,7 +109,7 @@ release:
 docs: node_modules/.installed
 	@npx tsx test/docs/write.ts
 
-## picture: render docs/status-page.webp, the README's picture (needs chromium)
+## picture: render docs/guides/status-page.webp, the README's picture (needs chromium)
 picture: node_modules/.installed
 	@npx tsx test/docs/picture.ts
 

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 const EMBEDDED_API = 'cli/demo/dev-cluster';
 
 // The layers: which folders and packages each folder may import. Change this table only together with
-// docs/architecture.md. `src/cli` wires everything, so it may import anything.
+// docs/internals/architecture.md. `src/cli` wires everything, so it may import anything.
 const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   base: { folders: [], packages: ['pino', 'fastest-levenshtein'] },
   observability: { folders: ['base'], packages: ['prom-client'] },

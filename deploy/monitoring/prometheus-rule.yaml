@@ -1,4 +1,4 @@
-# docs/alerts.md has a runbook for each alert.
+# docs/runbooks/alerts.md has a runbook for each alert.
 #
 # exported_namespace is the namespace of a cluster where Prometheus does not honour labels of metrics, as on OpenShift.
 apiVersion: monitoring.coreos.com/v1
@@ -20,7 +20,7 @@ spec:
           annotations:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have lost their quorum"
             description: Acknowledged commits may be lost. Nothing is restored until a person decides.
-            runbook: docs/alerts.md#safekeeperquorumlost
+            runbook: docs/runbooks/alerts.md#safekeeperquorumlost
         - alert: SafekeeperNextFailureMayLoseCommits
           # While nothing is known of a cluster, after a missed scrape or a change of the leader, its last state counts.
           expr: >-
@@ -33,7 +33,7 @@ spec:
           annotations:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have been down to a bare quorum for 15 minutes"
             description: The next lost disk may lose acknowledged commits, and the operator has not healed them.
-            runbook: docs/alerts.md#safekeepernextfailuremaylosecommits
+            runbook: docs/runbooks/alerts.md#safekeepernextfailuremaylosecommits
         - alert: SafekeeperCommitsStopped
           expr: >-
             max by (namespace, exported_namespace, cluster) (safekeeper_operator_timelines_unavailable) > 0
@@ -44,7 +44,7 @@ spec:
           annotations:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have no reachable majority"
             description: Their commits have probably stopped. Bring the safekeepers back.
-            runbook: docs/alerts.md#safekeepercommitsstopped
+            runbook: docs/runbooks/alerts.md#safekeepercommitsstopped
         - alert: SafekeeperDoesNotAnswer
           expr: >-
             max by (namespace, exported_namespace, cluster) (safekeeper_operator_clusters{reason="ReplicaUnreachable"}) > 0
@@ -57,7 +57,7 @@ spec:
           annotations:
             summary: "A safekeeper of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has not answered for 15 minutes"
             description: Its timelines have a replica less, and nothing is restored in its place.
-            runbook: docs/alerts.md#safekeeperdoesnotanswer
+            runbook: docs/runbooks/alerts.md#safekeeperdoesnotanswer
         - alert: SafekeeperClusterUnwatched
           expr: time() - max by (namespace, exported_namespace, cluster) (safekeeper_operator_last_scan_timestamp_seconds) > 300
           for: 5m
@@ -66,7 +66,7 @@ spec:
           annotations:
             summary: "Nobody has looked at the safekeepers of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} for {{ $value | humanizeDuration }}"
             description: Lost replicas are neither noticed nor restored.
-            runbook: docs/alerts.md#safekeeperclusterunwatched
+            runbook: docs/runbooks/alerts.md#safekeeperclusterunwatched
         # Only an operator that works has this cache: no standby, and no leader that cannot read the clusters. One of several
         # is missed for a day.
         - alert: SafekeeperOperatorDown
@@ -80,7 +80,7 @@ spec:
           annotations:
             summary: "No safekeeper-operator is at work{{ with $labels.job }} for {{ $labels.namespace }}, {{ . }}{{ end }}"
             description: Lost replicas are neither noticed nor restored.
-            runbook: docs/alerts.md#safekeeperoperatordown
+            runbook: docs/runbooks/alerts.md#safekeeperoperatordown
         # While no operator ran, so that there are no timelines to count above.
         - alert: SafekeeperAllReplicasLost
           expr: >-
@@ -92,7 +92,7 @@ spec:
           annotations:
             summary: "All safekeepers of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} came back empty"
             description: Acknowledged commits may be lost. Nothing is restored until a person decides.
-            runbook: docs/alerts.md#safekeeperallreplicaslost
+            runbook: docs/runbooks/alerts.md#safekeeperallreplicaslost
         - alert: SafekeeperClusterNeedsAPerson
           expr: >-
             max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_clusters_stalled{reason!="AllReplicasLost"}) > 0
@@ -103,7 +103,7 @@ spec:
           annotations:
             summary: "{{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} waits for a person: {{ $labels.reason }}"
             description: Until then lost replicas may be neither noticed nor restored.
-            runbook: docs/alerts.md#safekeeperclusterneedsaperson
+            runbook: docs/runbooks/alerts.md#safekeeperclusterneedsaperson
         - alert: SafekeeperTimelinesNeedAPerson
           expr: max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_timelines_stalled) > 0
           for: 10m
@@ -112,7 +112,7 @@ spec:
           annotations:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} wait for a person: {{ $labels.reason }}"
             description: The operator does not go on by itself.
-            runbook: docs/alerts.md#safekeepertimelinesneedaperson
+            runbook: docs/runbooks/alerts.md#safekeepertimelinesneedaperson
         - alert: SafekeeperReplicaLostForLong
           expr: time() - min by (namespace, exported_namespace, cluster) (safekeeper_operator_oldest_loss_timestamp_seconds) > 3600
           for: 5m
@@ -121,7 +121,7 @@ spec:
           annotations:
             summary: "A replica of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has been lost for {{ $value | humanizeDuration }}"
             description: Recovery has not begun, keeps failing or takes very long.
-            runbook: docs/alerts.md#safekeeperreplicalostforlong
+            runbook: docs/runbooks/alerts.md#safekeeperreplicalostforlong
         - alert: SafekeeperClusterUnprotected
           expr: max by (namespace, exported_namespace, cluster, reason) (safekeeper_operator_protection_findings{reason!="Undetermined"}) > 0
           for: 1h
@@ -130,4 +130,4 @@ spec:
           annotations:
             summary: "{{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} is not protected: {{ $labels.reason }}"
             description: A lost disk or node might not be healed, or might lose commits.
-            runbook: docs/alerts.md#safekeeperclusterunprotected
+            runbook: docs/runbooks/alerts.md#safekeeperclusterunprotected

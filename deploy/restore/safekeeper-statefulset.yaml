@@ -1,4 +1,4 @@
-# Three safekeepers whose pods refill an empty disk from the others before they start; see docs/restore.md.
+# Three safekeepers whose pods refill an empty disk from the others before they start; see docs/guides/restore.md.
 # Their ids are 1, 2 and 3, because computes read id 0 as "no safekeeper". Never change the id of a safekeeper: for a cluster
 # that already has an id 0, remove `ordinals`, and let the list of peers begin with safekeeper-0.
 apiVersion: v1

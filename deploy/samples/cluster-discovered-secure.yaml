@@ -20,7 +20,7 @@ spec:
     tokenSecretRef:
       name: safekeeper-token
       key: token
-  # Needs the permissions of deploy/protection; see docs/protection.md.
+  # Needs the permissions of deploy/protection; see docs/guides/protection.md.
   protection:
     injectRestore: true
     guardRollouts: true

@@ -15,7 +15,7 @@ spec:
       port: 7676
       # The name stays when a pod is replaced, its address does not.
       host: "{pod}.safekeepers.{namespace}.svc"
-  # Needs the permissions of deploy/protection; see docs/protection.md.
+  # Needs the permissions of deploy/protection; see docs/guides/protection.md.
   protection:
     injectRestore: true
     guardRollouts: true

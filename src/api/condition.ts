@@ -31,7 +31,7 @@ const conditionSchema = z.object({
     .min(1)
     .max(1024)
     .meta({ pattern: '^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$' })
-    .describe('The reason as one CamelCase word; docs/troubleshooting.md lists all of them.'),
+    .describe('The reason as one CamelCase word; docs/runbooks/troubleshooting.md lists all of them.'),
   message: z.string().max(32_768).describe('The reason in one sentence for people.'),
 });
 

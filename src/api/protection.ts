@@ -85,7 +85,7 @@ const repairSchema = z.object({
 });
 
 const findingSchema = z.object({
-  reason: z.string().max(64).describe('One CamelCase word; docs/protection.md lists all of them.'),
+  reason: z.string().max(64).describe('One CamelCase word; docs/guides/protection.md lists all of them.'),
   message: message().describe('What is wrong, or what cannot be determined.'),
   fix: message().describe('What to do about it.'),
 });

@@ -1,4 +1,7 @@
-/** Sizes are in bytes, times in milliseconds. `make docs` turns the entries and their comments into docs/limits.md. */
+/**
+ * Sizes are in bytes, times in milliseconds. `make docs` turns the entries and their comments into
+ * docs/reference/limits.md.
+ */
 export const limits = {
   // HTTP and JSON
 

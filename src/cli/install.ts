@@ -282,7 +282,7 @@ function report(
   const warning =
     key === undefined
       ? undefined
-      : `the WAL was not in the archive: the timeline is offloaded, and the end of its WAL is only in remote storage. Before the safekeeper is started, check that ${key} is still there, which --remote-storage would have done. If it is gone, move the timeline's directory away and install an archive of snapshot --from with the URL of the remote storage (docs/snapshot-files.md)`;
+      : `the WAL was not in the archive: the timeline is offloaded, and the end of its WAL is only in remote storage. Before the safekeeper is started, check that ${key} is still there, which --remote-storage would have done. If it is gone, move the timeline's directory away and install an archive of snapshot --from with the URL of the remote storage (docs/guides/snapshot-files.md)`;
   view.done(
     `${formatTenantTimelineId(id)} is installed: WAL up to ${flush}, term ${controlFile.term}; ${warning ?? 'the safekeeper may be started'}`,
     'timeline installed',

@@ -239,7 +239,7 @@ function summarize(id: TenantTimelineId, { controlFile, segments, flushLsn, left
   const warning =
     key === undefined
       ? undefined
-      : `the WAL is not in the file: the timeline is offloaded, and the end of its WAL is only in remote storage, in ${key}, which its safekeeper deletes after the next upload. For a file with the WAL use --from with the URL of the remote storage (docs/snapshot-files.md)`;
+      : `the WAL is not in the file: the timeline is offloaded, and the end of its WAL is only in remote storage, in ${key}, which its safekeeper deletes after the next upload. For a file with the WAL use --from with the URL of the remote storage (docs/guides/snapshot-files.md)`;
   return {
     sentence: `${formatTenantTimelineId(id)} is in ${where}: ${count} segments, WAL up to ${flush}${left === undefined ? '' : `, from ${formatLsn(left.fromLsn)}`}, term ${controlFile.term}${[...(left?.missing ?? []), ...(warning === undefined ? [] : [warning])].map((what) => `; ${what}`).join('')}`,
     fields: {

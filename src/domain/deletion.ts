@@ -5,7 +5,7 @@ import { type Answer, answersOf, type Observation, type Reading } from './observ
 import { blocked, type Plan, type PlanInput } from './plan.ts';
 import type { Replica } from './replica-state.ts';
 
-// "Deleted means deleted" in docs/safety.md.
+// "Deleted means deleted" in docs/internals/safety.md.
 
 /**
  * Safekeepers whose "deleted" counts, whether they say it now or said it before. That of a safekeeper which the timeline
@@ -40,7 +40,7 @@ export function planDeletion(
   if (left.length === 0) return blocked('TimelineDeleted', `${what} You can delete this object.`, 'DeleteObject');
   return blocked(
     'TimelineDeleted',
-    `${what} If that was meant, delete the timeline on safekeeper ${left.join(' and ')}, too. Otherwise see docs/troubleshooting.md#timelinedeleted.`,
+    `${what} If that was meant, delete the timeline on safekeeper ${left.join(' and ')}, too. Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.`,
   );
 }
 

@@ -3,8 +3,8 @@ import { mostAdvanced } from './log-position.ts';
 import type { ProcessStart, ReplicaStatus } from './observation.ts';
 import { INITIAL_TERM, maxTerm, type Term, term, termAbove } from './term.ts';
 
-// "The fence" in docs/safety.md: a proposer counts the acknowledgements of a lost replica until it is elected again.
-// Raising the witnesses' terms forces that election.
+// "The fence" in docs/internals/safety.md: a proposer counts the acknowledgements of a lost replica until it is elected
+// again. Raising the witnesses' terms forces that election.
 
 /** A term that witnesses are raised to, and the losses that it covers. */
 export interface Fence {

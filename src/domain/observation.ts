@@ -77,7 +77,10 @@ export interface RecordedReplica {
   readonly isHollow?: boolean;
 }
 
-/** Whether a safekeeper's disk has the files that a snapshot needs ("No witness without its WAL" in docs/safety.md). */
+/**
+ * Whether a safekeeper's disk has the files that a snapshot needs ("No witness without its WAL" in
+ * docs/internals/safety.md).
+ */
 export type DiskEvidence =
   | { readonly kind: 'Complete' }
   /**
@@ -96,7 +99,7 @@ export type DiskEvidence =
   /** The safekeeper has no such API, or the timeline is offloaded or uninitialized. */
   | { readonly kind: 'NotApplicable' };
 
-/** Space on a recipient's file system in bytes ("Room first" in docs/safety.md). */
+/** Space on a recipient's file system in bytes ("Room first" in docs/internals/safety.md). */
 export type RoomEvidence = MeasuredRoom | { readonly kind: 'NotOffered' };
 
 export interface MeasuredRoom {
@@ -120,7 +123,7 @@ export interface Placement {
 
 /**
  * What the storage controller says of a timeline on a safekeeper, read after the loss was seen ("No resurrection" in
- * docs/safety.md). `Deleted`: its tenant does not have it any more.
+ * docs/internals/safety.md). `Deleted`: its tenant does not have it any more.
  */
 export type OwnershipEvidence = 'Named' | 'NotNamed' | 'NoAnswer' | 'Deleted' | Placement;
 

@@ -7,7 +7,8 @@ import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
 import { RECHECK_MS } from './recovery-rules.ts';
 import type { Replica } from './replica-state.ts';
 
-// "No resurrection" in docs/safety.md: a storage controller, where there is one, decides whether a replica is missing.
+// "No resurrection" in docs/internals/safety.md: a storage controller, where there is one, decides whether a replica is
+// missing.
 
 /** The storage controller is asked last, because every question costs it a look into its database. */
 export function askController({ evidence: { ownership } }: PlanInput, lost: Replica): Plan | undefined {
@@ -58,7 +59,7 @@ export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: Saf
 
 /**
  * Whether a timeline has moved to other safekeepers since the replica with the generation `own` was written ("Old disks"
- * in docs/safety.md). With `own` undefined: whether it may have.
+ * in docs/internals/safety.md). With `own` undefined: whether it may have.
  */
 export function hasDeparted(own: Generation | undefined, newest: Placement, id: SafekeeperId): boolean {
   return newest.generation > (own ?? INVALID_GENERATION) && !safekeepersOf(newest).includes(id);

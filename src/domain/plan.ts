@@ -51,7 +51,7 @@ export interface PlanInput {
   readonly ownRecipient: SafekeeperId | undefined;
   /** Result of `donorTurn`. */
   readonly donorTurn: number;
-  /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/safety.md). */
+  /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/safety.md). */
   readonly brake: string | undefined;
   /** Monotonic time in ms, of the same clock as `memory`. */
   readonly nowMs: number;
@@ -159,7 +159,7 @@ export type Plan =
       readonly stuck?: SafekeeperId;
       readonly reason: BlockedReason;
       readonly message: string;
-      /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/safety.md). */
+      /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/internals/safety.md). */
       readonly proposal: Proposal | undefined;
       readonly remedy?: Remedy | undefined;
     };

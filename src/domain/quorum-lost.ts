@@ -25,7 +25,7 @@ export function planWithoutDonor(
     if (baseline !== undefined && older.every(({ status }) => isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
-        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/lost-timelines.md); if there is none, delete this object, and what there is now counts.`,
+        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/runbooks/lost-timelines.md); if there is none, delete this object, and what there is now counts.`,
       );
     }
     return lost(

@@ -2,7 +2,7 @@ import type { Reason } from './reasons.ts';
 
 /**
  * What a person should do about a reason. Together with the meanings in `reasons.ts` it becomes
- * docs/troubleshooting.md.
+ * docs/runbooks/troubleshooting.md.
  */
 export interface ReasonGuide {
   /** Undefined when there is nothing to do. */
@@ -88,15 +88,15 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl delete skt NAME'],
   },
   ReplicaHollow: {
-    todo: 'While the message says that a compute refills it, wait. Otherwise [repair it](restore.md#repairs) soon: it may vote without its WAL, which endangers commits, and the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
+    todo: 'While the message says that a compute refills it, wait. Otherwise [repair it](../guides/restore.md#repairs) soon: it may vote without its WAL, which endangers commits, and the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
     commands: ['kubectl safekeepers repair ID'],
   },
   ReplicaDamaged: {
-    todo: '[Repair it](restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a sound member’s file or an earlier version.',
+    todo: '[Repair it](../guides/restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a sound member’s file or an earlier version.',
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   ReplicaCorrupt: {
-    todo: '[Repair it](restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If only a copy was broken off, any restart of the safekeeper loads it.',
+    todo: '[Repair it](../guides/restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If only a copy was broken off, any restart of the safekeeper loads it.',
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   GenerationConflict: {
@@ -135,7 +135,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl delete skt NAME'],
   },
   SafekeeperNotFound: {
-    todo: 'Add the safekeeper that the message names to the cluster. If it is gone for good, [replace it](replacing.md) then. Name other members in `spec.members` only if the compute uses them already: a safekeeper that is still in use would have commits that they lack.',
+    todo: 'Add the safekeeper that the message names to the cluster. If it is gone for good, [replace it](../guides/replacing.md) then. Name other members in `spec.members` only if the compute uses them already: a safekeeper that is still in use would have commits that they lack.',
     commands: ['kubectl edit skc CLUSTER', 'kubectl patch skt NAME --type=merge -p \'{"spec":{"members":[1,2,3]}}\''],
   },
   SafekeeperIdConflict: {

@@ -30,7 +30,7 @@ export interface RecoveryIntent {
   /** End of the planned donor's log. The donor itself is chosen again behind the fence. */
   readonly planned: LogEnd;
   readonly snapshotSizeBytes: number;
-  /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/safety.md). */
+  /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/safety.md). */
   readonly forced: boolean;
 }
 
@@ -50,8 +50,8 @@ export interface Proposal {
 }
 
 /**
- * Checks "The witness bound" in docs/safety.md for every member set. A new member that is still without data need not
- * answer: it cannot be the only one that knows of a commit.
+ * Checks "The witness bound" in docs/internals/safety.md for every member set. A new member that is still without data
+ * need not answer: it cannot be the only one that knows of a commit.
  */
 export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: readonly Replica[]): boolean {
   return sets.every((set) => {

@@ -48,8 +48,8 @@ export interface Planned {
 }
 
 /**
- * Applies all of docs/safety.md to one timeline. A pure function: it neither reads nor waits, and equal input gives
- * equal plans.
+ * Applies all of docs/internals/safety.md to one timeline. A pure function: it neither reads nor waits, and equal input
+ * gives equal plans.
  */
 export function planRecovery(input: PlanInput): Planned {
   const resolution = resolveMembers(input.observation, input.sources);
@@ -167,7 +167,7 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
   );
 }
 
-/** "A lost quorum" in docs/safety.md: never without a person, and every other rule still applies. */
+/** "A lost quorum" in docs/internals/safety.md: never without a person, and every other rule still applies. */
 function planQuorumLost(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan {
   if (replicas.every(({ state }) => state === 'Lost')) {
     return blocked(

@@ -7,7 +7,7 @@ export interface LostReplica extends TenantTimelineId {
   readonly sinceMs: number;
 }
 
-/** The cluster at the last inventory ("The storm brake" in docs/safety.md). */
+/** The cluster at the last inventory ("The storm brake" in docs/internals/safety.md). */
 export interface StormInput {
   readonly safekeeperCount: number;
   readonly unreachableCount: number;

@@ -21,9 +21,9 @@ export interface DownloadOptions {
 
 /**
  * GETs an `http:` URL on its own connection, without a copy or an allocation for each chunk, which saves CPU time
- * (docs/benchmarks.md). Resolves with the headers; the caller must read or destroy the body. `headersSignal` aborts it
- * until the headers have arrived, `signal` after that. Throws the signal's reason, a Failure `InvalidResponse`, or the
- * system's error.
+ * (docs/internals/benchmarks.md). Resolves with the headers; the caller must read or destroy the body. `headersSignal`
+ * aborts it until the headers have arrived, `signal` after that. Throws the signal's reason, a Failure
+ * `InvalidResponse`, or the system's error.
  */
 export async function download(
   { url, headers, sockets }: DownloadOptions,

@@ -25,7 +25,7 @@ export interface RecoveryQuestion {
 
 export interface ReplicaJudgement {
   readonly id: SafekeeperId;
-  /** Only `Present` replicas have their own history; docs/safety.md explains the other states. */
+  /** Only `Present` replicas have their own history; docs/internals/safety.md explains the other states. */
   readonly state: ReplicaStateKind;
   /** Why it is not `Present`, for people; empty when it is. */
   readonly message: string;
@@ -37,7 +37,10 @@ export interface RecoveryAdvice {
    * `Refill`: a compute has created `recipient` anew and must refill it. `Blocked`: a person must decide.
    */
   readonly decision: 'Settled' | 'Wait' | 'Restore' | 'Refill' | 'Blocked';
-  /** The reason of `Wait` and `Blocked` in one word, as in the operator's conditions; see docs/troubleshooting.md. */
+  /**
+   * The reason of `Wait` and `Blocked` in one word, as in the operator's conditions; see
+   * docs/runbooks/troubleshooting.md.
+   */
   readonly reason: string | undefined;
   /** One sentence for people. */
   readonly message: string;

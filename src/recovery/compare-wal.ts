@@ -7,7 +7,8 @@ import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { WalRange } from '../safekeeper/http-api/wal-digest.ts';
 import { segmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 
-// "Equal bytes" in docs/safety.md. Committed WAL is the same on all members, so different digests prove damage.
+// "Equal bytes" in docs/internals/safety.md. Committed WAL is the same on all members, so different digests prove
+// damage.
 
 /** What record checksums say. `Odd`: only a byte without a checksum is unusual. */
 export type RecordVerdict = 'Sound' | 'Odd' | 'Damaged' | 'Unknown';

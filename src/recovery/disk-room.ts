@@ -18,8 +18,8 @@ interface DatedReading {
 }
 
 /**
- * Free space on one recipient's disk ("Room first" in docs/safety.md), shared by all copies to it. Each copy reserves
- * its size until it has ended. Otherwise several copies together could fill the disk.
+ * Free space on one recipient's disk ("Room first" in docs/internals/safety.md), shared by all copies to it. Each copy
+ * reserves its size until it has ended. Otherwise several copies together could fill the disk.
  */
 export class DiskRoom {
   private readonly reading: SharedReading<DatedReading>;

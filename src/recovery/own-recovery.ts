@@ -38,9 +38,9 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly ownTerm: Term;
   /** Raised by an earlier attempt. The data directory must have been locked since then. */
   readonly fence?: Fence | undefined;
-  /** Free space on our own disk; see "Room first" in docs/safety.md. */
+  /** Free space on our own disk; see "Room first" in docs/internals/safety.md. */
   readonly measureRoom: () => Promise<RoomEvidence>;
-  /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/safety.md). */
+  /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/safety.md). */
   readonly readOwnership: (signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
 }
 

@@ -2,7 +2,8 @@ import type { SafekeeperId } from '../domain/ids.ts';
 import type { Observation } from '../domain/observation.ts';
 
 /**
- * Whether a timeline that cannot be restored is the leftover of a deletion ("Deleted timelines" in docs/restore.md).
+ * Whether a timeline that cannot be restored is the leftover of a deletion ("Deleted timelines" in
+ * docs/guides/restore.md).
  *
  * - `Certain`: the storage controller says so, or a peer does and only a minority still has it. A safekeeper from which
  *   the timeline was moved by hand also says so.

@@ -51,8 +51,8 @@ interface Departure {
 
 /**
  * Moves replicas to quarantine whose timelines have moved to other safekeepers while this disk was away ("Old disks" in
- * docs/safety.md), and returns their number. The caller holds the pid lock. Without an answer a replica stays. Throws the
- * signal's reason, or a Failure of the file system when a replica that must go cannot be moved.
+ * docs/internals/safety.md), and returns their number. The caller holds the pid lock. Without an answer a replica
+ * stays. Throws the signal's reason, or a Failure of the file system when a replica that must go cannot be moved.
  */
 export async function setDepartedAside(options: DepartedOptions, signal: AbortSignal): Promise<number> {
   const { files, dataDirectory, safekeeperId, clock, log } = options;

@@ -18,7 +18,7 @@ type Options = Pick<RestoreOptions, 'files' | 'dataDirectory' | 'checkTimeoutMs'
 const YIELD_INTERVAL_MS = 50;
 
 /**
- * Finds bad replicas on our own disk ("Repairs" in docs/restore.md). Control files and last segments, which the
+ * Finds bad replicas on our own disk ("Repairs" in docs/guides/restore.md). Control files and last segments, which the
  * safekeeper reads at its start anyway, are always checked. All segments and then all records follow while there is
  * time. Throws only the signal's reason.
  */

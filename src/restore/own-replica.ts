@@ -25,8 +25,8 @@ export function ownStatus(timeline: Timeline): ReplicaStatus {
 }
 
 /**
- * Whether our replica may be hollow according to the peers' lists ("Hollow replicas" in docs/safety.md). The rules then
- * decide by their statuses.
+ * Whether our replica may be hollow according to the peers' lists ("Hollow replicas" in docs/internals/safety.md). The
+ * rules then decide by their statuses.
  */
 export function mayBeHollow({ flushLsn }: Timeline, known: KnownTimeline): boolean {
   return !known.isReported || looksHollow(flushLsn, known);

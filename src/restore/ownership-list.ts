@@ -6,8 +6,8 @@ import { ANSWER_AGE_MAX_MS, ControllerAnswers, PAUSE_AFTER_FAILURE_MS } from '..
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 
 /**
- * The storage controller's list for one safekeeper ("No resurrection" in docs/safety.md), read again when it is too old.
- * A storage controller without lists is asked about each timeline.
+ * The storage controller's list for one safekeeper ("No resurrection" in docs/internals/safety.md), read again when it
+ * is too old. A storage controller without lists is asked about each timeline.
  */
 export class OwnershipList {
   private readonly client: StorageControllerClient;

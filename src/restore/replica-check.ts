@@ -31,7 +31,7 @@ export interface ReplicaCheckOptions {
 
 const CHUNK_BYTES = limits.walSegmentSizeMin / 8;
 
-/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/safety.md). */
+/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/internals/safety.md). */
 export function looksHollow(flushLsn: Lsn, peers: PeerPositions): boolean {
   return peers.peerHorizonLsn > flushLsn || (flushLsn === INVALID_LSN && peers.flushLsn !== INVALID_LSN);
 }

@@ -32,14 +32,14 @@ export interface RestoreOptions {
   readonly waitsForStart?: boolean;
   /** Command by which a person starts the safekeeper without waiting any longer. */
   readonly startCommand?: string;
-  /** Restricts the restore to the timelines that it names ("No resurrection" in docs/safety.md). */
+  /** Restricts the restore to the timelines that it names ("No resurrection" in docs/internals/safety.md). */
   readonly storageController: StorageControllerClient | undefined;
   /**
    * Reads a person's list, which replaces the peers' and the storage controller's. Called only when there is something
    * to do.
    */
   readonly readList: ((signal: AbortSignal) => Promise<readonly TenantTimelineId[]>) | undefined;
-  /** Members of timelines without a membership configuration ("Generations" in docs/safety.md). */
+  /** Members of timelines without a membership configuration ("Generations" in docs/internals/safety.md). */
   readonly declared: readonly SafekeeperId[] | undefined;
   /** Without `declared`: the sets of members that the operator has seen. */
   readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;

@@ -7,7 +7,9 @@ export interface UnreservedRoom extends MeasuredRoom {
   readonly reservedBytes: number;
 }
 
-/** Free space on our own disk ("Room first" in docs/safety.md), minus what running restores will still need. */
+/**
+ * Free space on our own disk ("Room first" in docs/internals/safety.md), minus what running restores will still need.
+ */
 export class Room {
   private readonly probe: DiskUsageProbe;
   private readonly dataDirectory: string;

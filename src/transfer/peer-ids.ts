@@ -13,8 +13,8 @@ interface KnownPeer {
 }
 
 /**
- * Reads which safekeeper answers at an address ("Who answers" in docs/safety.md), once for all pulls that begin
- * together.
+ * Reads which safekeeper answers at an address ("Who answers" in docs/internals/safety.md), once for all pulls that
+ * begin together.
  */
 export class PeerIds {
   private readonly clock: Pick<Clock, 'monotonicMs'>;

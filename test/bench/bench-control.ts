@@ -12,8 +12,8 @@ import { timelineIdAt } from './control/timeline-ids.ts';
 import { readScale } from './scale.ts';
 
 /**
- * Measures the operator on a real kube-apiserver, see docs/benchmarks.md. The last line is the result. Arguments choose
- * parts.
+ * Measures the operator on a real kube-apiserver, see docs/internals/benchmarks.md. The last line is the result.
+ * Arguments choose parts.
  */
 async function main(): Promise<void> {
   const scale = readScale();

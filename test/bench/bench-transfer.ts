@@ -33,8 +33,8 @@ interface Bench {
 }
 
 /**
- * Compares pulls and snapshots with curl, tar and a plain file server, see docs/benchmarks.md. Everything is sent over
- * plain HTTP. The last line is the result.
+ * Compares pulls and snapshots with curl, tar and a plain file server, see docs/internals/benchmarks.md. Everything is
+ * sent over plain HTTP. The last line is the result.
  */
 async function main(): Promise<void> {
   const scale = readScale();

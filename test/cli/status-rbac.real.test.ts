@@ -35,7 +35,7 @@ async function post(path: string, body: unknown): Promise<void> {
 
 /** A user with the documented roles in the test's namespace. */
 async function person(...roles: string[]) {
-  const text = await readFile(resolve(import.meta.dirname, '../../docs/status.md'), 'utf8');
+  const text = await readFile(resolve(import.meta.dirname, '../../docs/guides/status.md'), 'utf8');
   const [, yaml = ''] = /```yaml\n([^`]*)```/.exec(text) ?? [];
   const name = `person-${roles.length}`;
   for (const document of parseAllDocuments(yaml)) {

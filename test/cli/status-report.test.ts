@@ -82,8 +82,8 @@ describe('the report', () => {
     ]);
   });
 
-  test('equals the example in docs/status.md, for objects written by an operator', async () => {
-    const docs = await readFile(resolve(import.meta.dirname, '../../docs/status.md'), 'utf8');
+  test('equals the example in docs/guides/status.md, for objects written by an operator', async () => {
+    const docs = await readFile(resolve(import.meta.dirname, '../../docs/guides/status.md'), 'utf8');
     const [, picture] = /```\n\$ kubectl safekeepers --limit 4\n([^`]*)\n```/.exec(docs) ?? [];
     const objects = readJsonFixture('status-demo.json') as Array<SafekeeperCluster | SafekeeperTimeline>;
     const clusters = objects.filter((object) => object.kind === 'SafekeeperCluster');

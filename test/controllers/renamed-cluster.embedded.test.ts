@@ -10,14 +10,14 @@ import { eventually, PATIENCE_MS } from '../support/eventually.ts';
 import { conditionOf, isReady, place, reasonsOf, stateOf, TestWorld } from './test-operator.ts';
 
 const never = new AbortController().signal;
-const PAGE = readFileSync(resolve(import.meta.dirname, '../../docs/cluster.md'), 'utf8');
+const PAGE = readFileSync(resolve(import.meta.dirname, '../../docs/guides/cluster.md'), 'utf8');
 
 const tools = [spawnSync('kubectl', ['version', '--client']), spawnSync('jq', ['--version'])];
 const hasTools = tools.every(({ status }) => status === 0);
 if (!hasTools)
-  console.warn('SKIPPED: kubectl or jq is not on the PATH, so the commands of docs/cluster.md were not tried');
+  console.warn('SKIPPED: kubectl or jq is not on the PATH, so the commands of docs/guides/cluster.md were not tried');
 
-/** The commands of docs/cluster.md that begin with `start`. */
+/** The commands of docs/guides/cluster.md that begin with `start`. */
 function documented(start: string, names: Readonly<Record<string, string>>): string {
   const block = PAGE.split('```sh\n').find((text) => text.startsWith(start));
   const [commands = ''] = (block ?? '').split('```');

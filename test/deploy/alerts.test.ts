@@ -29,12 +29,12 @@ const metricsOf = (expr: string) =>
   );
 
 test('every alert uses existing metrics and has a runbook', () => {
-  const page = read('docs/alerts.md');
+  const page = read('docs/runbooks/alerts.md');
   expect(alerts.length).toBeGreaterThan(4);
   for (const { alert, expr, annotations } of alerts) {
     expect(names, alert).toEqual(expect.arrayContaining(metricsOf(expr)));
     expect(page).toContain(`\n## ${alert}\n`);
-    expect(annotations.runbook).toBe(`docs/alerts.md#${alert.toLowerCase()}`);
+    expect(annotations.runbook).toBe(`docs/runbooks/alerts.md#${alert.toLowerCase()}`);
   }
 });
 
@@ -247,7 +247,7 @@ describe.skipIf(!hasPromtool)('with promtool (of the package prometheus)', () =>
               exp_annotations: {
                 summary: `2 timelines of ${name} have lost their quorum`,
                 description: 'Acknowledged commits may be lost. Nothing is restored until a person decides.',
-                runbook: 'docs/alerts.md#safekeeperquorumlost',
+                runbook: 'docs/runbooks/alerts.md#safekeeperquorumlost',
               },
             },
           ],

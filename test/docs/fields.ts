@@ -9,7 +9,7 @@ export function fieldsPage(): string {
     '# Fields of the custom resources',
     '',
     'Group `safekeeper.dev`, version `v1alpha1`. `kubectl explain skc.spec --recursive` prints the same. What the operator',
-    'does with them is explained in [clusters](cluster.md).',
+    'does with them is explained in [clusters](../guides/cluster.md).',
     '',
     ...customResourceDefinitions().flatMap(({ spec }) => {
       const { properties = {} } = spec.versions[0].schema.openAPIV3Schema;

@@ -40,7 +40,7 @@ export async function metricsPage(): Promise<string> {
     '',
     '## Operator',
     '',
-    '`GET /metrics` at `--health-listen`. Reasons are those of [troubleshooting](troubleshooting.md).',
+    '`GET /metrics` at `--health-listen`. Reasons are those of [troubleshooting](../runbooks/troubleshooting.md).',
     '',
     ...(await table(operator)),
     '',

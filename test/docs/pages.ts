@@ -7,10 +7,10 @@ import { troubleshootingPage } from './troubleshooting.ts';
 /** Pages of docs/ that are generated from the code. `make docs` writes them, and a test compares them. */
 export async function pages(): Promise<Readonly<Record<string, string>>> {
   return {
-    'commands.md': await commandsPage(),
-    'custom-resources.md': fieldsPage(),
-    'limits.md': limitsPage(),
-    'metrics.md': await metricsPage(),
-    'troubleshooting.md': troubleshootingPage(),
+    'reference/commands.md': await commandsPage(),
+    'reference/custom-resources.md': fieldsPage(),
+    'reference/limits.md': limitsPage(),
+    'reference/metrics.md': await metricsPage(),
+    'runbooks/troubleshooting.md': troubleshootingPage(),
   };
 }

@@ -6,6 +6,6 @@ import { dataOf, lostDisk } from '../cli/status-scenes.ts';
 import { runChromium } from '../support/chromium.ts';
 
 const { overview, nowMs } = dataOf(lostDisk(240));
-const path = resolve(import.meta.dirname, '../../docs/status-page.webp');
+const path = resolve(import.meta.dirname, '../../docs/guides/status-page.webp');
 const size = ['--window-size=1200,660', '--force-device-scale-factor=1.5'];
 await runChromium(statusPage(overview, pageContext(nowMs)), ...size, `--screenshot=${path}`);

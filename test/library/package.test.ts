@@ -9,7 +9,7 @@ import { placeTimeline, startTestAgent, TENANT } from '../agent/test-agent.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const TIMELINE = '2'.repeat(32);
-const [, EXAMPLE = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/library.md'), 'utf8')) ?? [];
+const [, EXAMPLE = ''] = /```ts\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/reference/library.md'), 'utf8')) ?? [];
 
 /** A project outside of the checkout, with the package installed from its tarball. */
 let project: string;
@@ -24,7 +24,7 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => rmSync(project, { recursive: true, force: true }));
 
-test('the example of docs/library.md has the types that it needs', () => {
+test('the example of docs/reference/library.md has the types that it needs', () => {
   for (const name of ['@types/node', 'undici-types'])
     cpSync(join(ROOT, 'node_modules', name), join(project, 'node_modules', name), { recursive: true });
   writeFileSync(join(project, 'example.ts'), EXAMPLE);

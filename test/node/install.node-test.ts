@@ -13,7 +13,7 @@ test('each shell block of the README and the install guide has a test', () => {
     .filter((name) => name.endsWith('.node-test.ts'))
     .map((name) => readFileSync(join(import.meta.dirname, name), 'utf8'))
     .join('');
-  const calls = ['README.md', 'docs/install.md'].flatMap((page) =>
+  const calls = ['README.md', 'docs/start/install.md'].flatMap((page) =>
     // .ci/run runs the commands of "Try it".
     shellBlocks(page).flatMap(({ heading }) => (heading === 'Try it' ? [] : `follow('${page}', '${heading}'`)),
   );
@@ -33,7 +33,7 @@ test('the README shows a lost disk heal', async () => {
 });
 
 test('the commands work on the machine and in the image', async () => {
-  const inspected = await follow('docs/install.md', 'The commands on your machine', { DIR: await diskOf(2) });
+  const inspected = await follow('docs/start/install.md', 'The commands on your machine', { DIR: await diskOf(2) });
   expect(inspected).toContain('5 timelines');
   const pod = 'kubectl exec -n safekeeper-operator deployment/safekeeper-operator --';
   expect(await run(`${pod} safekeeper-operator --version`)).toBe(await run('safekeeper-operator --version'));
@@ -46,7 +46,7 @@ test('`make example` can be repeated, and leaves other safekeepers alone', async
 });
 
 test('`make deploy` and `status` say that nobody has pushed the image', async () => {
-  await follow('docs/install.md', 'Uninstalling');
+  await follow('docs/start/install.md', 'Uninstalling');
   await expect(run('make deploy IMG=safekeeper-operator:0.1.0 WAIT=5s')).rejects.toThrow('is not ready after 5s');
   await expect
     .poll(() => run('kubectl safekeepers -n neon 2>&1 || true'))
@@ -55,10 +55,10 @@ test('`make deploy` and `status` say that nobody has pushed the image', async ()
 
 test('Helm installs and uninstalls', async () => {
   await run('make undeploy; kubectl delete -k crds/');
-  await follow('docs/install.md', 'With Helm');
+  await follow('docs/start/install.md', 'With Helm');
   await run('kubectl apply -f deploy/samples/cluster-discovered.yaml');
   await run('kubectl wait skc/neon -n neon --for=condition=Ready --timeout=120s');
-  await follow('docs/install.md', 'A Helm release');
+  await follow('docs/start/install.md', 'A Helm release');
   expect(await run('kubectl get pdb -A -o name; kubectl get skc -A -o name')).toBe(
     'safekeepercluster.safekeeper.dev/neon',
   );

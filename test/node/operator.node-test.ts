@@ -22,8 +22,8 @@ beforeAll(removeAll);
 beforeEach(explainFailure);
 
 test('the docs start an operator, three new safekeepers and their cluster', async () => {
-  await follow('docs/install.md', 'The operator');
-  await follow('docs/install.md', 'Safekeepers');
+  await follow('docs/start/install.md', 'The operator');
+  await follow('docs/start/install.md', 'Safekeepers');
   await run(ROLLED_OUT);
   await run('kubectl wait skc/neon -n neon --for=condition=Ready --timeout=60s');
 });
@@ -81,7 +81,7 @@ test('a drain takes one safekeeper at a time', async () => {
 });
 
 test('installed again, the operator heals what was lost meanwhile', async () => {
-  await follow('docs/install.md', 'Uninstalling');
+  await follow('docs/start/install.md', 'Uninstalling');
   await loseDisk(2);
   await run('make deploy');
   await healed(2);

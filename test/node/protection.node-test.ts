@@ -142,7 +142,7 @@ test('the example: the guide replaces a safekeeper, whose pod then waits, and a 
   await kubectl('delete pods -l app=safekeeper; kubectl apply -f deploy/samples/cluster-discovered.yaml');
   await kubectl(`patch skc neon --type=merge --patch='{"spec": {"recovery": {"unknownTimeout": "30s"}}}'`);
   await untilOpen();
-  await follow('docs/replacing.md', 'In one StatefulSet');
+  await follow('docs/guides/replacing.md', 'In one StatefulSet');
   await expect.poll(() => kubectl('logs safekeeper-3 -c restore')).toContain('must not run again');
   await expect.poll(() => status('replacements[0].copied')).toBe('1');
   await untilOpen();

@@ -4,9 +4,13 @@ import { follow, paste, type Placeholders, run } from './commands.ts';
 import { type ShellBlock, shellBlocks } from './markdown.ts';
 import { diskOf, fillDisks, removeAll, ROLLED_OUT, TIMELINES } from './safekeepers.ts';
 
-const RUNBOOKS = ['alerts', 'operations', 'troubleshooting', 'replacing', 'lost-timelines'].map(
-  (name) => `docs/${name}.md`,
-);
+const RUNBOOKS = [
+  'runbooks/alerts',
+  'guides/operations',
+  'runbooks/troubleshooting',
+  'guides/replacing',
+  'runbooks/lost-timelines',
+].map((name) => `docs/${name}.md`);
 const TIMELINE = TIMELINES[2]!;
 
 /** Commands that cannot run on the node, and why. */
@@ -36,11 +40,11 @@ afterAll(() => run('kubectl config set-context --current --namespace=default'));
 
 test('a healthy cluster, an old disk, a new one and remote storage', async () => {
   await removeAll();
-  await follow('docs/install.md', 'The operator');
-  await follow('docs/install.md', 'Safekeepers');
+  await follow('docs/start/install.md', 'The operator');
+  await follow('docs/start/install.md', 'Safekeepers');
   await run(ROLLED_OUT);
   await fillDisks();
-  await follow('docs/install.md', 'The commands on your machine', { DIR: await diskOf(3) });
+  await follow('docs/start/install.md', 'The commands on your machine', { DIR: await diskOf(3) });
   name = await run(`kubectl get skt -n neon -o name | grep ${TIMELINE} | cut -d/ -f2`);
   await run(`rm -rf old-disk new-disk bucket; cp -a ${await diskOf(3)} old-disk; mkdir -p new-disk bucket/${TENANT}
     cp old-disk/safekeeper.id new-disk; cp -a old-disk/${TENANT}/${TIMELINE} bucket/${TENANT}

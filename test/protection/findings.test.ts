@@ -43,7 +43,7 @@ test.each<[string, Partial<Evidence>]>([
 });
 
 test('the guide explains every finding', () => {
-  expect(FINDING_REASONS.filter((reason) => !read('docs/protection.md').includes(`\`${reason}\``))).toEqual([]);
+  expect(FINDING_REASONS.filter((reason) => !read('docs/guides/protection.md').includes(`\`${reason}\``))).toEqual([]);
 });
 
 test('a proposed selector survives upgrades and selects nothing else', () => {

@@ -1,7 +1,7 @@
 import type { Edit } from './bundle.ts';
 import type { Kind } from './history.ts';
 
-/** A rule of docs/safety.md, switched off. */
+/** A rule of docs/internals/safety.md, switched off. */
 export interface Mutant {
   readonly edits: readonly Edit[];
   /** The check that has to notice. */

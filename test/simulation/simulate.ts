@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { loadSimulator } from './bundle.ts';
 import { MUTANTS } from './mutants.ts';
 
-// `make simulate`; docs/simulation.md has its settings.
+// `make simulate`; docs/internals/simulation.md has its settings.
 const { COUNT = '500', SEEDS, SHRINK = '1', REPLAY, WITHOUT } = process.env;
 
 process.exitCode = (await main()) ? 0 : 1;

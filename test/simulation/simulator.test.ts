@@ -26,7 +26,7 @@ test('a history shrinks to what its failure needs', async () => {
 });
 
 test('every excuse is an assumption on the safety page', () => {
-  const page = readFileSync(new URL('../../docs/safety.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/internals/safety.md', import.meta.url), 'utf8');
   expect(ASSUMPTIONS.filter((name) => !page.includes(`| **${name}**:`))).toEqual([]);
 });
 

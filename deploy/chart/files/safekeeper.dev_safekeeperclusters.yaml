@@ -689,7 +689,7 @@ spec:
                         minimum: 0
                         type: integer
                       reason:
-                        description: The reason as one CamelCase word; docs/troubleshooting.md lists all of them.
+                        description: The reason as one CamelCase word; docs/runbooks/troubleshooting.md lists all of them.
                         maxLength: 1024
                         minLength: 1
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
@@ -816,7 +816,7 @@ spec:
                             maxLength: 2048
                             type: string
                           reason:
-                            description: One CamelCase word; docs/protection.md lists all of them.
+                            description: One CamelCase word; docs/guides/protection.md lists all of them.
                             maxLength: 64
                             type: string
                         required:

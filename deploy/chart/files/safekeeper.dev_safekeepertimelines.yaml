@@ -260,7 +260,7 @@ spec:
                         minimum: 0
                         type: integer
                       reason:
-                        description: The reason as one CamelCase word; docs/troubleshooting.md lists all of them.
+                        description: The reason as one CamelCase word; docs/runbooks/troubleshooting.md lists all of them.
                         maxLength: 1024
                         minLength: 1
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$

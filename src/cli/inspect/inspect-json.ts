@@ -7,7 +7,7 @@ import { type DirectoryReport, isSound, type TimelineReport } from '../../inspec
 import { controlFileToJson } from '../../safekeeper/control-file/control-file-json.ts';
 import type { InspectTotals, InspectView } from './inspect-view.ts';
 
-/** Writes one JSON document, timeline by timeline; see docs/inspect.md. */
+/** Writes one JSON document, timeline by timeline; see docs/guides/inspect.md. */
 export class InspectJson implements InspectView {
   private readonly write: (text: string) => Promise<void>;
   private count = 0;

@@ -19,7 +19,10 @@ export type EmptyDiskPlan = { readonly kind: 'Restore' } | { readonly kind: 'Sta
 /** Pods that start together on old disks, under a new SafekeeperCluster, need this long to respond. */
 const NEW_CLUSTER_GRACE_MS = 5_000;
 
-/** What a pod does whose disk has no timelines ("Empty disks in pods" in docs/safety.md). An id is never guessed. */
+/**
+ * What a pod does whose disk has no timelines ("Empty disks in pods" in docs/internals/safety.md). An id is never
+ * guessed.
+ */
 export function planEmptyDisk({ roster, peers, id, podIp, waitedMs }: EmptyDisk): EmptyDiskPlan {
   if (isOutdated(roster, podIp))
     return wait('the pod has a new address, and the operator has not confirmed those of its peers');

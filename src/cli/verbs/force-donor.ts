@@ -86,7 +86,7 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
     `Safekeeper ${recipient} is restored from safekeeper ${donor}. That gives up the WAL that the donor lacks:`,
     `  ${describeLoss(walLostBytes)}.`,
     'It may include acknowledged commits. If possible, bring a lost disk back instead.',
-    'Check these first (docs/lost-timelines.md):',
+    'Check these first (docs/runbooks/lost-timelines.md):',
     '  A running compute may have that WAL, and sends it to the donor by itself. Do not stop it.',
     '  Remote storage may have that WAL:',
     `    safekeeper-operator inspect --remote-storage URL --tenant ${tenantId} --timeline ${timelineId}`,

@@ -109,7 +109,8 @@ async function requireOthers(
   const { timelines } = status;
   if (timelines === undefined || timelines.redundant + timelines.degraded < timelines.total)
     throw refused('the operator has not read all timelines yet: try again in a moment');
-  if ((timelines.unavailable ?? 0) > 0) throw refused('timelines have no majority: see docs/lost-timelines.md');
+  if ((timelines.unavailable ?? 0) > 0)
+    throw refused('timelines have no majority: see docs/runbooks/lost-timelines.md');
   const explained = new Set<string>();
   for await (const timeline of listObjects<SafekeeperTimeline>(client, TIMELINE_RESOURCE, { namespace }, signal, () =>
     explained.clear(),

@@ -104,7 +104,7 @@ export class ClusterRuntime {
     return [...this.inventory.views.values()].filter((view) => !isGoneForGood(this.spec, view));
   }
 
-  /** Why no recovery may start, if so ("The storm brake" in docs/safety.md). */
+  /** Why no recovery may start, if so ("The storm brake" in docs/internals/safety.md). */
   get brake(): string | undefined {
     return this.lastBrake;
   }

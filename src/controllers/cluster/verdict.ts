@@ -88,7 +88,7 @@ export function describeUnavailable(count: number): string {
 function describeEmptied(count: number): string {
   return (
     `all safekeepers were empty when the operator came back, and had ${count} timelines or more before: keep their old ` +
-    'disks and volumes, and bring them back (docs/lost-timelines.md); if the timelines were deleted on purpose, delete ' +
+    'disks and volumes, and bring them back (docs/runbooks/lost-timelines.md); if the timelines were deleted on purpose, delete ' +
     'this SafekeeperCluster and create it again.'
   );
 }

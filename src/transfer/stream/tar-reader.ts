@@ -31,7 +31,7 @@ export interface ArchiveReader {
  * Reads the plain form of tar that safekeepers send: regular files with names of at most 100 bytes. Damage and
  * everything else (links, directories, extended headers, prefixes) are refused with a Failure `InvalidSnapshot`.
  * Content is returned in pieces as they arrive, each valid only until the next one. tar-stream needs a copy of each
- * (docs/benchmarks.md).
+ * (docs/internals/benchmarks.md).
  */
 export class TarReader implements ArchiveReader {
   private readonly source: AsyncIterator<Uint8Array>;

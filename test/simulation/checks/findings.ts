@@ -1,4 +1,4 @@
-/** The only excuses for a failed check. docs/safety.md states each under this name. */
+/** The only excuses for a failed check. docs/internals/safety.md states each under this name. */
 export const ASSUMPTIONS = [
   'No vote without history',
   'A rollback shows',

@@ -43,7 +43,7 @@ export const MEMBER_ACTIONS = {
     return `safekeeper ${move.from}, which was replaced, runs again`;
   },
 
-  /** The last step of docs/replacing.md. */
+  /** The last step of docs/guides/replacing.md. */
   finishReplacement(world) {
     const { neon, resources } = world;
     const old = (resources.spec.replace ?? []).map(({ safekeeper }) => neon.safekeeper(safekeeper));

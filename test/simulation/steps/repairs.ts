@@ -16,7 +16,9 @@ export function endOutages(world: World): void {
   if (!operator.isRunning) operator.start();
 }
 
-/** Does what docs/troubleshooting.md leaves to a person, short of accepting a loss. Yields what it has done. */
+/**
+ * Does what docs/runbooks/troubleshooting.md leaves to a person, short of accepting a loss. Yields what it has done.
+ */
 export function* followAdvice(world: World): Generator<string> {
   const { neon, resources, retired, unlisted } = world;
   if (resources.status.state === 'StormBrake') {

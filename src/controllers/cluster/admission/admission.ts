@@ -65,8 +65,8 @@ const RECOVERIES: Ahead = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
 const LAST_LOOKS: Ahead = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
 
 /**
- * Bounded places for recoveries ("One pull at a time" in docs/safety.md), the most exposed timelines first. It never
- * waits: `onFree` reports when a timeline without a place should ask again.
+ * Bounded places for recoveries ("One pull at a time" in docs/internals/safety.md), the most exposed timelines first.
+ * It never waits: `onFree` reports when a timeline without a place should ask again.
  */
 export class Admission {
   private limits: AdmissionLimits;

@@ -21,7 +21,7 @@ export interface SafekeeperHandle {
   readonly client: WalClient;
   /** Client for `peerUrl`, if that is another address. It may only be reachable for safekeepers. */
   readonly peerClient: SafekeeperClient | undefined;
-  /** The safekeeper that answers at `url` now ("Who answers" in docs/safety.md). */
+  /** The safekeeper that answers at `url` now ("Who answers" in docs/internals/safety.md). */
   readonly identity: SharedReading<NodeStatus>;
   /** Whether anything answers at `url`; decided quickly, for safekeepers that should be silent. */
   readonly presence: SharedReading<Presence>;

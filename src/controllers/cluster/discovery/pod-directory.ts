@@ -22,7 +22,7 @@ export interface FoundSafekeeper extends Place {
 /** Result of a search for pods. */
 export interface Discovery {
   readonly safekeepers: readonly FoundSafekeeper[];
-  /** Ids that must not be used, and why ("Who answers" in docs/safety.md). */
+  /** Ids that must not be used, and why ("Who answers" in docs/internals/safety.md). */
   readonly conflicts: ReadonlyMap<SafekeeperId, string>;
   /** Pods that have not reported an id, and why, unless they belong to a known safekeeper. */
   readonly unidentified: readonly { readonly pod: string; readonly problem: string }[];

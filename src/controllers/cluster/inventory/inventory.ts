@@ -15,7 +15,7 @@ export interface SafekeeperView {
     | { readonly kind: 'Unreachable'; readonly problem: string; readonly isSilent: boolean }
     /**
      * It answers with a wrong id, or another address claims its id. Its answers are not used ("Who answers" in
-     * docs/safety.md).
+     * docs/internals/safety.md).
      */
     | { readonly kind: 'IdConflict'; readonly problem: string }
     | { readonly kind: 'Refused'; readonly problem: string };

@@ -40,9 +40,9 @@ export interface OwnershipOptions {
 }
 
 /**
- * What the storage controller says of timelines ("No resurrection" in docs/safety.md): its list for each safekeeper, or
- * its answer about a single timeline when it has no such lists. When a list fails, the previous one stays, which is soon
- * too old to permit anything. A missing answer never counts as "no".
+ * What the storage controller says of timelines ("No resurrection" in docs/internals/safety.md): its list for each
+ * safekeeper, or its answer about a single timeline when it has no such lists. When a list fails, the previous one
+ * stays, which is soon too old to permit anything. A missing answer never counts as "no".
  */
 export class Ownership {
   /** Problem of the last reading, if there was one. */

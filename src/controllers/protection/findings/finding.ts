@@ -2,7 +2,7 @@ import { type Finding, PROTECTED } from '../../../api/protection.ts';
 import type { ConditionClaim } from '../../../kube/reporting/conditions.ts';
 import { cut } from '../../text.ts';
 
-/** Causes come before what follows from them. docs/protection.md explains each. */
+/** Causes come before what follows from them. docs/guides/protection.md explains each. */
 export const FINDING_REASONS = [
   'NoPods',
   'EqualIds',
