@@ -5,8 +5,8 @@ import { describe, expect, test } from 'vitest';
 
 const EMBEDDED_API = 'cli/demo/dev-cluster';
 
-// The layers: which folders and packages each folder may import. Change this table only together with
-// docs/internals/architecture.md. `src/cli` wires everything, so it may import anything.
+// The layers: which folders and packages each folder may import. docs/internals/architecture.md has the overview.
+// `src/cli` wires everything, so it may import anything.
 const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   base: { folders: [], packages: ['pino', 'fastest-levenshtein'] },
   observability: { folders: ['base'], packages: ['prom-client'] },

@@ -123,7 +123,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl explain skt.spec', 'kubectl explain skc.spec'],
   },
   ClusterNotFound: {
-    todo: 'Create the SafekeeperCluster, in the same namespace, or correct `spec.clusterRef.name`.',
+    todo: 'Create the SafekeeperCluster, in the same namespace. `spec.clusterRef` is immutable: if it is wrong, delete this object and create it again.',
     commands: ['kubectl get skc'],
   },
   MembersUnknown: {
@@ -192,6 +192,6 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator'],
   },
   SafekeeperIdZero: {
-    todo: 'Nothing now: the timelines are protected. Computes that use membership generations do not count a safekeeper 0, so give it another id before you turn them on.',
+    todo: 'Nothing now: the timelines are protected. Computes that use membership generations do not count a safekeeper 0, so [replace it](../guides/replacing.md) by one with another id before you turn them on. Never change the id of a safekeeper.',
   },
 };

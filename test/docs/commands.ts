@@ -9,6 +9,7 @@ const GUIDES: Readonly<Record<string, string>> = {
   agent: 'agent.md',
   status: '../guides/status.md',
   restore: '../guides/restore.md',
+  check: '../guides/protection.md',
   inspect: '../guides/inspect.md',
   snapshot: '../guides/snapshot-files.md',
   install: '../guides/snapshot-files.md',
@@ -23,6 +24,19 @@ const GUIDES: Readonly<Record<string, string>> = {
   demo: '../start/demo.md',
 };
 
+const EXIT_CODES = [
+  '## Exit codes',
+  '',
+  '| code | meaning |',
+  '|---|---|',
+  '| 0 | Done. After `restore --on-partial continue` or `wait`: the safekeeper may start |',
+  '| 1 | Failed; `--debug` adds details. `status`: something is not redundant or unreadable, or no operator runs. `inspect`: a problem, or no WAL in remote storage. Decisions: one of the objects failed |',
+  '| 2 | Bad usage: an option, a file or a value is wrong |',
+  '| 3 | Refused for safety, as with too few witnesses, a data directory in use or a changed proposal |',
+  '| 4 | `restore` did only a part, or a peer did not list its timelines. Run it again to continue |',
+  '| 130 | Interrupted |',
+];
+
 /** All commands with their options and examples, as `--help` shows them. */
 export async function commandsPage(): Promise<string> {
   const program = await loadProgram(undefined);
@@ -34,7 +48,7 @@ export async function commandsPage(): Promise<string> {
     '# Commands',
     '',
     'One program, `safekeeper-operator`, has all of them; [installing](../start/install.md#the-commands-on-your-machine) says how to get it.',
-    'Every command also has `--help` and `--debug`; [troubleshooting](../runbooks/troubleshooting.md#exit-codes) lists the exit codes.',
+    'Every command also has `--help` and `--debug`, and the [exit codes](#exit-codes) below.',
     '',
     `\`kubectl safekeepers\` has ${ofPlugin.join(', ')}.`,
     '',
@@ -43,6 +57,8 @@ export async function commandsPage(): Promise<string> {
     ...commands.map((command) => `| [\`${command.name()}\`](#${command.name()}) | ${cell(command.description())} |`),
     '',
     ...commands.flatMap(section),
+    ...EXIT_CODES,
+    '',
   ].join('\n');
 }
 

@@ -22,8 +22,6 @@ export function troubleshootingPage(): string {
     ...quiet.map((reason) => `| \`${reason}\` | ${REASONS[reason]} |`),
     '',
     ...rest.flatMap(reasonSection),
-    ...EXIT_CODES,
-    '',
   ].join('\n');
 }
 
@@ -32,16 +30,3 @@ function reasonSection(reason: Reason): string[] {
   const block = commands.length === 0 ? [] : ['```sh', ...commands, '```', ''];
   return [`## ${reason}`, '', REASONS[reason], '', todo ?? '', '', ...block];
 }
-
-const EXIT_CODES = [
-  '## Exit codes',
-  '',
-  '| code | meaning | what to do |',
-  '|---|---|---|',
-  '| 0 | Done. | |',
-  '| 1 | It failed; of `status`: not everything is redundant. | The last line says why; `--debug` adds details. |',
-  '| 2 | Bad usage: an option, a file or a value is wrong. | The message names it and the accepted form. |',
-  '| 3 | Refused for safety: going on could lose commits. | Read the message before you repeat it in another way. |',
-  '| 4 | Only a part was done. | Run it again: it continues where it stopped. |',
-  '| 130 | Interrupted by Ctrl-C. | |',
-];

@@ -8,14 +8,16 @@ import { diskOf, explainFailure, removeAll, withNewDisk } from './safekeepers.ts
 beforeAll(removeAll);
 beforeEach(explainFailure);
 
-test('each shell block of the README and the install guide has a test', () => {
+/** By .ci/run, and for each layout by protection.node-test.ts. */
+const RUN_ELSEWHERE = new Set(['Try it', 'Protect them']);
+
+test('each shell block of the README and the install guides has a test', () => {
   const tests = readdirSync(import.meta.dirname)
     .filter((name) => name.endsWith('.node-test.ts'))
     .map((name) => readFileSync(join(import.meta.dirname, name), 'utf8'))
     .join('');
-  const calls = ['README.md', 'docs/start/install.md'].flatMap((page) =>
-    // .ci/run runs the commands of "Try it".
-    shellBlocks(page).flatMap(({ heading }) => (heading === 'Try it' ? [] : `follow('${page}', '${heading}'`)),
+  const calls = ['README.md', 'docs/start/install.md', 'docs/guides/deployment.md'].flatMap((page) =>
+    shellBlocks(page).flatMap(({ heading }) => (RUN_ELSEWHERE.has(heading) ? [] : `follow('${page}', '${heading}'`)),
   );
   expect(calls.filter((call) => !tests.includes(call))).toEqual([]);
 });
@@ -46,7 +48,7 @@ test('`make example` can be repeated, and leaves other safekeepers alone', async
 });
 
 test('`make deploy` and `status` say that nobody has pushed the image', async () => {
-  await follow('docs/start/install.md', 'Uninstalling');
+  await follow('docs/guides/deployment.md', 'Uninstalling');
   await expect(run('make deploy IMG=safekeeper-operator:0.1.0 WAIT=5s')).rejects.toThrow('is not ready after 5s');
   await expect
     .poll(() => run('kubectl safekeepers -n neon 2>&1 || true'))
@@ -55,10 +57,10 @@ test('`make deploy` and `status` say that nobody has pushed the image', async ()
 
 test('Helm installs and uninstalls', async () => {
   await run('make undeploy; kubectl delete -k crds/');
-  await follow('docs/start/install.md', 'With Helm');
+  await follow('docs/guides/deployment.md', 'With Helm');
   await run('kubectl apply -f deploy/samples/cluster-discovered.yaml');
   await run('kubectl wait skc/neon -n neon --for=condition=Ready --timeout=120s');
-  await follow('docs/start/install.md', 'A Helm release');
+  await follow('docs/guides/deployment.md', 'A Helm release');
   expect(await run('kubectl get pdb -A -o name; kubectl get skc -A -o name')).toBe(
     'safekeepercluster.safekeeper.dev/neon',
   );

@@ -81,7 +81,7 @@ test('a drain takes one safekeeper at a time', async () => {
 });
 
 test('installed again, the operator heals what was lost meanwhile', async () => {
-  await follow('docs/start/install.md', 'Uninstalling');
+  await follow('docs/guides/deployment.md', 'Uninstalling');
   await loseDisk(2);
   await run('make deploy');
   await healed(2);

@@ -22,7 +22,7 @@ beforeEach(async () => {
 });
 
 test('with tokens lost disks are refilled, and a refused or missing one is called so', async () => {
-  await follow('docs/start/install.md', 'With tokens');
+  await follow('docs/guides/deployment.md', 'With tokens');
   await run(ROLLED_OUT);
   await fillDisks();
   await loseDisk(2);

@@ -64,8 +64,8 @@ const EXAMPLES: readonly Example[] = [
   ],
   [
     'safekeeper-operator restore --data-dir /data --id $INDEX --on-partial wait --own-url http://sk-$INDEX.sk:7676 ' +
-      '--peer http://sk-0.sk:7676 --peer http://sk-1.sk:7676 --peer http://sk-2.sk:7676',
-    'in every pod of a StatefulSet: all have the same peers, and each leaves itself out',
+      '--peer http://sk-1.sk:7676 --peer http://sk-2.sk:7676 --peer http://sk-3.sk:7676',
+    'in every pod of a StatefulSet that counts from 1: all have the same peers, and each leaves itself out',
   ],
   [
     `safekeeper-operator restore --data-dir /data --missing --replace-hollow ${PEERS}`,

@@ -93,7 +93,7 @@ export function buildProblemStatus(
 
 /** Whether the status has news. Changes of `lastSeen` alone, and of most messages, are not written. */
 export function isClusterNews(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
-  const essence = (status: SafekeeperClusterStatus) => {
+  const significantFields = (status: SafekeeperClusterStatus) => {
     const { observedGeneration, state, timelines, safekeepers, missing, maintenance, replacements } = status;
     return JSON.stringify([
       // Without the positions, which always change.
@@ -132,7 +132,7 @@ export function isClusterNews(before: SafekeeperClusterStatus, after: Safekeeper
     Math.max(0, ...safekeepers.map(({ lastSeen = '' }) => Date.parse(lastSeen) || 0));
   const arePositionsOld = Math.abs(seenAtMs(after) - seenAtMs(before)) >= POSITIONS_AGE_MS_MAX;
   return (
-    essence(before) !== essence(after) ||
+    significantFields(before) !== significantFields(after) ||
     !semanticEqual(before.lease, after.lease) ||
     !semanticEqual(before.records?.groups, after.records?.groups) ||
     (arePositionsOld && !semanticEqual(before.records, after.records))
