@@ -48,6 +48,7 @@ export interface OutcomeEvent {
 export interface OutcomeContext {
   readonly members: Members | undefined;
   readonly replicas: readonly Replica[];
+  readonly commitsWait?: boolean;
   /** Why recovery is paused, if it is. */
   readonly paused: string | undefined;
 }

@@ -1,5 +1,7 @@
 import type { SafekeeperId } from './ids.ts';
 import { mostAdvanced } from './log-position.ts';
+import type { Members } from './members.ts';
+import { areMajority } from './membership.ts';
 import type { ProcessStart, ReplicaStatus } from './observation.ts';
 import { INITIAL_TERM, maxTerm, type Term, term, termAbove } from './term.ts';
 
@@ -67,16 +69,18 @@ export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
 /**
  * Whether a copy may begin. A snapshot breaks when the donor's term changes, so it waits for the compute's election,
  * which is no question of safety. A compute that has no majority without the copy is elected only after it. `sinceMs`
- * is the time since the witnesses were raised; `wasConnected` says whether a compute was connected just before.
+ * is the time since the witnesses were raised; `interrupts` says whether that has restarted a compute.
  */
 export function isSettled(
   replicas: readonly Answered[],
-  fence: Pick<Fence, 'term'>,
-  { sinceMs, wasConnected }: { readonly sinceMs: number; readonly wasConnected: boolean },
+  { fence, members }: { readonly fence: Pick<Fence, 'term'>; readonly members: Pick<Members, 'sets'> },
+  { sinceMs, interrupts }: { readonly sinceMs: number; readonly interrupts: boolean },
 ): boolean {
   if (sinceMs >= SETTLE_MAX_MS) return true;
-  if (!replicas.some(isConnected)) return !wasConnected || sinceMs >= COMPUTE_RESTART_MS;
-  return leadersOf(replicas).some(({ status }) => status.lastLogTerm === status.term && status.term >= fence.term);
+  if (leadersOf(replicas).some(({ status }) => status.lastLogTerm === status.term && status.term >= fence.term))
+    return true;
+  const voters = replicas.filter(isConnected).map(({ id }) => id);
+  return !areMajority(voters, members.sets) && (!interrupts || sinceMs >= COMPUTE_RESTART_MS);
 }
 
 export function isConnected({ status }: Answered): boolean {

@@ -1,4 +1,6 @@
+import { commitsWait } from './commits-wait.ts';
 import { isElectionUnderWay } from './fence.ts';
+import type { Members } from './members.ts';
 import { type Plan, type PlanInput, wait } from './plan.ts';
 import { chooseDonor, chooseFence, interruptedComputes, witnessesOf } from './recovery-intent.ts';
 import { gracePeriodOf, lostForMs, RECHECK_MS, toMiB } from './recovery-rules.ts';
@@ -16,10 +18,18 @@ const PAUSE_SECONDS_MAX = 5;
 const LAG_BYTES_MAX = 16n * 1024n * 1024n;
 
 /** Why terms must not be raised now; undefined when they may. */
-export function interruption(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
+export function interruption(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  lost: Replica,
+): Plan | undefined {
   const witnesses = witnessesOf(replicas);
   const count = interruptedComputes(chooseFence(input, replicas, lost.id), witnesses);
   if (count === 0) return undefined;
+  // Waiting for a better moment spares commits nothing then.
+  if (input.policy.fencing !== 'Never' && commitsWait(members, replicas, input.memory.committedBefore))
+    return election(input, witnesses);
   return idleness(input, lost) ?? election(input, witnesses) ?? laggard(input, witnesses, lost);
 }
 

@@ -10,6 +10,7 @@ import { mayServe, type Replica } from './replica-state.ts';
 interface Judged {
   readonly members: Members | undefined;
   readonly replicas: readonly Replica[];
+  readonly commitsWait?: boolean;
 }
 
 export const QUORUM_PRESENT: Condition = { type: 'QuorumIntact', status: 'True', reason: 'QuorumPresent', message: '' };
@@ -32,6 +33,12 @@ export const UNAVAILABLE: Condition = {
   reason: 'NoMajorityReachable',
   message: REASONS.NoMajorityReachable,
 };
+export const COMMITS_WAITING: Condition = {
+  type: 'Available',
+  status: 'False',
+  reason: 'CommitsWaiting',
+  message: REASONS.CommitsWaiting,
+};
 
 /** Judged by the replicas, because a forced recovery continues while the quorum is lost. Deleted replicas are no loss. */
 export function quorumIntact({ members, replicas }: Judged): Condition {
@@ -48,13 +55,13 @@ export function quorumIntact({ members, replicas }: Judged): Condition {
     : QUORUM_UNKNOWN;
 }
 
-export function available({ members, replicas }: Judged): Condition {
+export function available({ members, replicas, commitsWait }: Judged): Condition {
   if (members === undefined) return AVAILABILITY_UNKNOWN;
   const holds = (fits: (replica: Replica) => boolean) =>
     areMajority(
       replicas.filter(fits).map(({ id }) => id),
       members.sets,
     );
-  if (holds(({ status }) => status !== undefined)) return AVAILABLE;
+  if (holds(({ status }) => status !== undefined)) return commitsWait === true ? COMMITS_WAITING : AVAILABLE;
   return holds(mayServe) ? AVAILABILITY_UNKNOWN : UNAVAILABLE;
 }

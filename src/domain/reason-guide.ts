@@ -57,6 +57,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   Pulling: { todo: undefined, commands: WATCH },
   Verifying: { todo: undefined },
   RetryBackoff: { todo: 'Nothing yet; the message has the error of the last attempt.', commands: DETAILS },
+  CommitsWaiting: {
+    todo: 'Nothing, if Stalled is False: after the grace period this timeline is restored before all others, whatever `spec.recovery.maxRate` says. Otherwise remove what stalls it. Then find out why the other member lags: its disk, or its connection to the compute.',
+    commands: DETAILS,
+  },
   RecoveryStarted: { todo: undefined },
   RecoveryFailed: {
     todo: 'Read the message. The operator tries again, and waits longer each time.',

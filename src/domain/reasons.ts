@@ -24,6 +24,7 @@ export const REASONS = {
   Pulling: 'A replica is being copied from the donor.',
   Verifying: 'The copy is being compared with the donor.',
   RetryBackoff: 'The last attempt failed; the next one waits.',
+  CommitsWaiting: 'A replica is lost and another one does not keep up with the compute, so commits wait.',
   RecoveryStarted: 'A recovery has started.',
   RecoveryFailed: 'An attempt to restore a replica failed.',
   // A person is needed.

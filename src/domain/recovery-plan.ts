@@ -1,4 +1,5 @@
 import { judgeByBaseline } from './baseline.ts';
+import { commitsWait } from './commits-wait.ts';
 import { planDeletion } from './deletion.ts';
 import type { SafekeeperId } from './ids.ts';
 import { interruption } from './interruption.ts';
@@ -45,6 +46,8 @@ export interface Planned {
   readonly donor: SafekeeperId | undefined;
   /** A configuration to deliver now, whatever the plan is. */
   readonly missed?: MissedMembership | undefined;
+  /** Result of `commitsWait`. */
+  readonly commitsWait?: boolean;
 }
 
 /**
@@ -72,7 +75,12 @@ export function planRecovery(input: PlanInput): Planned {
         : planFor({ ...input, donorTurn }, members, replicas);
   const isAnyLost = replicas.some(({ state }) => state === 'Lost');
   const donor = isAnyLost ? chooseDonor(witnessesOf(replicas), donorTurn)?.id : undefined;
-  return { plan, members, replicas, donor, missed: dueDelivery(input, members, replicas) };
+  const missed = dueDelivery(input, members, replicas);
+  return { plan, members, replicas, donor, missed, commitsWait: isUrgent(input, members, replicas) };
+}
+
+function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Replica[]): boolean {
+  return commitsWait(members, replicas, memory.committedBefore);
 }
 
 /** A replica that once went back counts again when it has caught up, but not while another replica has to be copied. */
@@ -136,7 +144,7 @@ function planLost(input: PlanInput, members: Members, replicas: readonly Replica
   const intent = makeIntent(input, members, replicas, lost.id, false);
   if (intent === undefined) return blocked('QuorumLost', 'No member is left to copy from.');
   const pull = (approvedBy: string | undefined): Plan =>
-    interruption(input, replicas, lost) ?? { kind: 'Pull', intent, approvedBy };
+    interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy };
   if (input.policy.mode === 'Automatic') return pull(undefined);
   const proposal = makeProposal(intent, replicas, input.committedLsn);
   if (input.decisions.approved === proposal.id) return pull(proposal.id);
@@ -156,10 +164,10 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
     silence(input, members, lost) ??
     refusal(input, lost) ??
     controllerObjection(input, members, replicas, lost) ??
-    backoff(input) ??
+    backoff(input, isUrgent(input, members, replicas)) ??
     inspectRecipient(input, replicas, lost) ??
     // Avoids reading disks for a recovery that waits for hours.
-    (input.policy.mode === 'Automatic' ? interruption(input, replicas, lost) : undefined) ??
+    (input.policy.mode === 'Automatic' ? interruption(input, members, replicas, lost) : undefined) ??
     inspectDisks(input, replicas, lost) ??
     noRoom(input, witnessesOf(replicas), lost) ??
     withoutWal(input, witnessesOf(replicas)) ??
@@ -198,7 +206,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     return (
       stillRunning(input, replicas) ??
       obstacleTo(input, members, replicas, lost) ??
-      interruption(input, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: proposal.id }
+      interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: proposal.id }
     );
   }
   const silent = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown').map(({ id }) => id);

@@ -19,8 +19,15 @@ export interface RecoveryPolicy {
 export const ATTEMPTS_BEFORE_STALLED = 5;
 const BACKOFF_FIRST_MS = 5_000;
 const BACKOFF_MAX_MS = 5 * 60_000;
+/** While commits wait, a retry does no harm that is worse than waiting. */
+const URGENT_BACKOFF_SHARE = 0.01;
 
 /** Wait after this number of failed attempts: 5 s, doubling up to 5 min. */
 export function retryDelayMs(failedAttempts: number): number {
   return Math.min(BACKOFF_FIRST_MS * 2 ** Math.max(0, failedAttempts - 1), BACKOFF_MAX_MS);
+}
+
+/** What is left of a wait before a retry while commits wait: 50 ms of 5 s, 3 s of 5 min. */
+export function urgentDelayMs(delayMs: number): number {
+  return delayMs * URGENT_BACKOFF_SHARE;
 }

@@ -6,7 +6,7 @@ import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
 import { REASONS } from './reasons.ts';
 import { chooseDonor, hasWitnessBound, highestTerm, possibleDonors, sendsWal, witnessesOf } from './recovery-intent.ts';
 import { GRACE_PERIOD_MIN_MS, sameAnswerForMs } from './recovery-memory.ts';
-import { ATTEMPTS_BEFORE_STALLED } from './recovery-policy.ts';
+import { ATTEMPTS_BEFORE_STALLED, retryDelayMs, urgentDelayMs } from './recovery-policy.ts';
 import { mayServe, NOT_ARRIVED, type Replica, type Witness } from './replica-state.ts';
 import { maxTerm } from './term.ts';
 
@@ -174,8 +174,11 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
 }
 
 /** Waits after a failed attempt. */
-export function backoff({ failed, nowMs }: PlanInput): Plan | undefined {
-  if (failed === undefined || failed.nextAttemptAtMs <= nowMs) return undefined;
+export function backoff({ failed, nowMs }: PlanInput, commitsWait: boolean): Plan | undefined {
+  if (failed === undefined) return undefined;
+  const delayMs = retryDelayMs(failed.count);
+  const untilMs = failed.nextAttemptAtMs - (commitsWait ? delayMs - urgentDelayMs(delayMs) : 0);
+  if (untilMs <= nowMs) return undefined;
   const message = `Attempt ${failed.count} failed: ${failed.message}`;
   const stalled =
     failed.reason === 'DonorAtSegmentBoundary'
@@ -188,7 +191,7 @@ export function backoff({ failed, nowMs }: PlanInput): Plan | undefined {
     reason: 'RetryBackoff',
     ready: 'ReplicaLost',
     stalled,
-    untilMs: failed.nextAttemptAtMs,
+    untilMs,
     message,
   };
 }

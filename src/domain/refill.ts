@@ -71,7 +71,7 @@ export function planRefill(
   // The hollow replica may vote for the next leader, so every other voter must have all committed WAL.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
-  if (!areLevel || interruption(input, replicas, hollow) !== undefined) return alarm;
+  if (!areLevel || interruption(input, members, replicas, hollow) !== undefined) return alarm;
   return { kind: 'Fence', refill };
 }
 

@@ -30,6 +30,8 @@ export interface ObservedTimeline extends ObservedResource {
   readonly redundancy: Redundancy;
   /** Whether no majority is reachable. */
   readonly isUnavailable?: boolean;
+  /** Whether commits wait for its recovery. */
+  readonly commitsWait?: boolean;
   /** Wall time of the oldest loss; undefined while no replica is lost. */
   readonly lostSinceMs: number | undefined;
 }
@@ -214,14 +216,21 @@ function registerRedundancy(
         return { labels: { namespace, cluster, redundancy }, value: count };
       }),
   );
+  const countOf = (fits: (timeline: ObservedTimeline) => boolean | undefined) => () =>
+    [...countByLabels(timelines(), (timeline) => (fits(timeline) === true ? '' : undefined))].map(
+      ({ labels: { namespace, cluster }, count }) => ({ labels: { namespace, cluster }, value: count }),
+    );
   gauge(
     'timelines_unavailable',
     'Timelines without a reachable majority, whose commits have probably stopped; absent while there are none.',
     clusterLabels,
-    () =>
-      [...countByLabels(timelines(), ({ isUnavailable }) => (isUnavailable === true ? '' : undefined))].map(
-        ({ labels: { namespace, cluster }, count }) => ({ labels: { namespace, cluster }, value: count }),
-      ),
+    countOf(({ isUnavailable }) => isUnavailable),
+  );
+  gauge(
+    'timelines_commits_waiting',
+    'Timelines whose commits wait for a recovery, because a remaining replica lags; absent while there are none.',
+    clusterLabels,
+    countOf(({ commitsWait }) => commitsWait),
   );
   gauge(
     'cluster_asleep',

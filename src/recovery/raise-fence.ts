@@ -26,7 +26,7 @@ export type RaisedFence =
 
 type Raising = Pick<RecoveryIntent, 'fence' | 'raised' | 'duringElection'> & { readonly donor?: SafekeeperId };
 
-const SETTLE_INTERVAL_MS = 250;
+const SETTLE_INTERVAL_MS = 100;
 
 /**
  * Raises all members at once to the fence's term. Members that have it are left alone, so repeating this interrupts
@@ -58,15 +58,15 @@ export async function raiseFence(
 
 /** Resolves when a copy may begin, after at most 10 seconds. Idle timelines are not read. */
 export async function letSettle(
-  { fence, raised }: Pick<RecoveryIntent, 'fence' | 'raised'>,
-  { atMs, wasConnected }: Extract<RaisedFence, { kind: 'Raised' }>,
+  intent: Pick<RecoveryIntent, 'fence' | 'raised' | 'members'>,
+  { atMs, wasConnected, interrupts }: Extract<RaisedFence, { kind: 'Raised' }>,
   { source }: Pick<FenceTarget, 'source'>,
   signal: AbortSignal,
 ): Promise<void> {
   if (!wasConnected) return;
   for (;;) {
-    const now = answeredOf(await readReplicas(source, raised, signal));
-    if (isSettled(now, fence, { sinceMs: source.clock.monotonicMs() - atMs, wasConnected })) return;
+    const now = answeredOf(await readReplicas(source, intent.raised, signal));
+    if (isSettled(now, intent, { sinceMs: source.clock.monotonicMs() - atMs, interrupts })) return;
     await source.clock.sleep(SETTLE_INTERVAL_MS, signal);
   }
 }

@@ -59,6 +59,12 @@ describe('can the databases commit', () => {
     ]);
   });
 
+  test('commits that wait for a recovery are red, but ask nothing of a person', () => {
+    const scene = claiming({ Available: ['False', 'CommitsWaiting'] }, { Available: 'Commits wait.' });
+    expect(ask('commits', scene)).toBe('red Not all: Commits wait.');
+    expect(ask('todo', scene)).toBe('green Nothing:');
+  });
+
   test('what is not known is no yes', () => {
     expect(ask('commits', withoutObjects(lostDisk(14)))).toMatch(/^dim Unknown/);
     expect(ask('commits', claiming({ Available: ['Unknown', 'Observing'] }))).toMatch(/^dim Unknown/);

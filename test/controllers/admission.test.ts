@@ -5,8 +5,9 @@ import { safekeeperId } from '../agent/test-agent.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 const LIMITS: AdmissionSettings = { maxConcurrent: 2, maxPerRecipient: 2, maxPerDonor: 2, maxRate: undefined };
-const EXPOSED = { presentReplicas: 1, computeConnected: false };
-const SAFE = { presentReplicas: 2, computeConnected: false };
+const EXPOSED = { presentReplicas: 1, computeConnected: false, commitsWait: false };
+const SAFE = { presentReplicas: 2, computeConnected: false, commitsWait: false };
+const URGENT = { presentReplicas: 2, computeConnected: true, commitsWait: true };
 
 function admission(limits: Partial<AdmissionSettings> = LIMITS) {
   const admitted: string[] = [];
@@ -60,6 +61,22 @@ test('prefers the most exposed timeline, then one with a compute, then the first
     enter(next, next === 'exposed' ? EXPOSED : { ...SAFE, computeConnected: next === 'compute' })?.[Symbol.dispose]();
   }
   expect(order).toEqual(['exposed', 'compute', 'early', 'late']);
+});
+
+test('a timeline whose commits wait goes before the most exposed one', () => {
+  const { enter, admitted } = admission({ maxConcurrent: 1 });
+  const running = enter('running');
+  enter('exposed', EXPOSED);
+  enter('urgent', URGENT);
+  running?.[Symbol.dispose]();
+  expect(admitted).toEqual(['urgent']);
+});
+
+test('a timeline whose commits wait is not held up by the rate, but uses it up', () => {
+  const { enter } = admission({ maxConcurrent: 8, maxPerRecipient: 8, maxPerDonor: 8, maxRate: 100 });
+  expect(enter('first', URGENT, 1, 2, 1_000)).toBeDefined();
+  expect(enter('idle')).toBeUndefined();
+  expect(enter('second', URGENT)).toBeDefined();
 });
 
 test('does not let many timelines at one recipient or donor hold up others', () => {

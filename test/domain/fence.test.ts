@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { type Fence, fenceTerm, isElectionUnderWay, isSettled, servesFence } from '../../src/domain/fence.ts';
 import type { ProcessStart } from '../../src/domain/observation.ts';
 import { term } from '../../src/domain/term.ts';
-import { FENCE_TERM, id, PROCESS, type StatusValues, statusOf, WALL_MS } from './support.ts';
+import { FENCE_TERM, id, ids, PROCESS, type StatusValues, statusOf, WALL_MS } from './support.ts';
 
 const HOUR_MS = 3_600_000;
 const replicas = (...all: StatusValues[]) => all.map((values, at) => ({ id: id(at + 1), status: statusOf(values) }));
@@ -44,16 +44,17 @@ describe('an election is under way', () => {
 
 describe('a copy may begin', () => {
   const fence = { term: term(100n) };
-  const settled = (all: StatusValues[], sinceMs: number, wasConnected = true) =>
-    isSettled(replicas(...all), fence, { sinceMs, wasConnected });
+  const settled = (all: StatusValues[], sinceMs: number, interrupts = true) =>
+    isSettled(replicas(...all), { fence, members: { sets: [ids(1, 2, 3)] } }, { sinceMs, interrupts });
+  const VOTING: StatusValues = { compute: 'Connected' };
   const LED: StatusValues = { compute: 'Streaming', term: 101, lastLogTerm: 101 };
 
   test('when the most advanced replica is led in a term behind the fence', () => {
     expect(settled([LED, { term: 101 }], 0)).toBe(true);
     expect(settled([{ compute: 'Streaming', term: 100, lastLogTerm: 100 }, {}], 0)).toBe(true);
-    expect(settled([{ compute: 'Streaming', term: 100 }, {}], 5_000)).toBe(false);
-    expect(settled([{ compute: 'Streaming', term: 99, lastLogTerm: 99 }, {}], 5_000)).toBe(false);
-    expect(settled([{ compute: 'Connected', term: 101, lastLogTerm: 101 }, {}], 5_000)).toBe(false);
+    expect(settled([{ compute: 'Streaming', term: 100 }, VOTING], 5_000)).toBe(false);
+    expect(settled([{ compute: 'Streaming', term: 99, lastLogTerm: 99 }, VOTING], 5_000)).toBe(false);
+    expect(settled([{ compute: 'Connected', term: 101, lastLogTerm: 101 }, VOTING], 5_000)).toBe(false);
   });
 
   test('at once without a compute, and after 2 s if one was connected', () => {
@@ -62,8 +63,14 @@ describe('a copy may begin', () => {
     expect(settled([{}, {}], 2_000)).toBe(true);
   });
 
+  test('likewise when the compute reaches no majority without the copy', () => {
+    expect(settled([VOTING, {}], 0, false)).toBe(true);
+    expect(settled([VOTING, {}], 1_999)).toBe(false);
+    expect(settled([VOTING, {}], 2_000)).toBe(true);
+  });
+
   test('after 10 s, whatever the compute does', () => {
-    expect(settled([{ compute: 'Connected' }, {}], 9_999)).toBe(false);
-    expect(settled([{ compute: 'Connected' }, {}], 10_000)).toBe(true);
+    expect(settled([VOTING, VOTING], 9_999)).toBe(false);
+    expect(settled([VOTING, VOTING], 10_000)).toBe(true);
   });
 });

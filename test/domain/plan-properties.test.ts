@@ -185,10 +185,11 @@ describe('for any observation, a pull implies', () => {
   });
 
   test('that no brake, no setting and no backoff prevents it', () => {
-    everyPull((_, { brake, policy, failed }) => {
+    everyPull((_, input) => {
+      const { brake, policy, failed } = input;
       expect(brake).toBeUndefined();
       expect(policy.mode).not.toBe('Disabled');
-      expect(failed?.nextAttemptAtMs ?? 0).toBeLessThanOrEqual(NOW_MS);
+      if (planRecovery(input).commitsWait !== true) expect(failed?.nextAttemptAtMs ?? 0).toBeLessThanOrEqual(NOW_MS);
     });
   });
 

@@ -25,10 +25,10 @@ export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Seve
   return worst !== 'Redundant' && isUnavailable(object) ? 'Unavailable' : worst;
 }
 
-/** Whether commits have probably stopped. Earlier operators write no such condition: then only plain cases count. */
+/** Whether no majority is reachable. Earlier operators write no such condition: then only plain cases count. */
 export function isUnavailable(object: SafekeeperTimeline | SafekeeperCluster): boolean {
   const available = findCondition(object.status?.conditions, 'Available');
-  if (available !== undefined) return available.status === 'False';
+  if (available !== undefined) return available.status === 'False' && available.reason !== 'CommitsWaiting';
   if (findCondition(object.status?.conditions, 'Ready')?.status !== 'False') return false;
   if (object.kind === 'SafekeeperCluster') {
     const { safekeepers = [] } = object.status ?? {};

@@ -15,6 +15,7 @@ export interface Census {
   /** Those of degraded timelines, each once. */
   readonly troubles: readonly Assessment[];
   readonly quorumLostCount: number;
+  readonly commitsWaitingCount: number;
   readonly lostOn: ReadonlyMap<SafekeeperId, number>;
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
@@ -68,6 +69,7 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
     },
     troubles: [...tally.keys()].filter(({ state }) => state === 'Degraded'),
     quorumLostCount: count(({ redundancy }) => redundancy === 'below') + unnamedCount,
+    commitsWaitingCount: count(({ commitsWait }) => commitsWait),
     lostOn,
     maintenance: {
       allowed: holding.length + outsideCount === 0,

@@ -14,6 +14,7 @@ import {
 import {
   AVAILABILITY_UNKNOWN,
   AVAILABLE,
+  COMMITS_WAITING,
   QUORUM_PRESENT,
   QUORUM_UNKNOWN,
   UNAVAILABLE,
@@ -182,6 +183,7 @@ function majorityConditions(census: Census | undefined): Condition[] {
     return [{ ...QUORUM_UNKNOWN, message: 'The cluster is not being observed.' }, AVAILABILITY_UNKNOWN];
   const {
     quorumLostCount,
+    commitsWaitingCount,
     counts: { unavailable },
   } = census;
   const message = `Timelines that have lost their quorum: ${quorumLostCount}.`;
@@ -192,6 +194,11 @@ function majorityConditions(census: Census | undefined): Condition[] {
   );
   if (unavailable === undefined && isInDoubt)
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];
-  if (unavailable === undefined) return [quorumLostCount > 0 ? lost : QUORUM_PRESENT, AVAILABLE];
+  const waiting = {
+    ...COMMITS_WAITING,
+    message: `Timelines whose commits wait for a recovery: ${commitsWaitingCount}.`,
+  };
+  if (unavailable === undefined)
+    return [quorumLostCount > 0 ? lost : QUORUM_PRESENT, commitsWaitingCount > 0 ? waiting : AVAILABLE];
   return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, { ...UNAVAILABLE, message: describeUnavailable(unavailable) }];
 }

@@ -16,6 +16,7 @@ export interface Assessment {
   readonly stalled: Reason | undefined;
   readonly redundancy: Redundancy;
   readonly isUnavailable: boolean;
+  readonly commitsWait: boolean;
   /** Whether it has no replica to spare, or may have none. */
   readonly holdsMaintenance: boolean;
 }
@@ -27,6 +28,7 @@ const UNREAD: Assessment = {
   stalled: undefined,
   redundancy: 'unknown',
   isUnavailable: false,
+  commitsWait: false,
   holdsMaintenance: true,
 };
 
@@ -69,6 +71,7 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
         ? 'below'
         : 'unknown',
     isUnavailable: isLostEverywhere || (isJudged && !areMajority(serving, sets)),
+    commitsWait: find('Available')?.reason === 'CommitsWaiting',
     holdsMaintenance: !isObsolete && presentCount < memberCount && presentCount <= quorumSize(memberCount),
   };
 }

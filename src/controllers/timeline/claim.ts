@@ -88,7 +88,11 @@ function withRoom(slot: Slot, room: Disposable): Slot {
 }
 
 /** Undefined when there is no donor. */
-function candidateFor({ key }: Observed, { replicas, donor }: Planned, recipient: SafekeeperId): Candidate | undefined {
+function candidateFor(
+  { key }: Observed,
+  { replicas, donor, commitsWait = false }: Planned,
+  recipient: SafekeeperId,
+): Candidate | undefined {
   const witnesses = witnessesOf(replicas);
   if (donor === undefined) return undefined;
   return {
@@ -96,6 +100,7 @@ function candidateFor({ key }: Observed, { replicas, donor }: Planned, recipient
     recipient,
     donor,
     sizeBytes: witnesses.find(({ id }) => id === donor)?.status.snapshotSizeBytes ?? 0,
+    commitsWait,
     presentReplicas: witnesses.length,
     computeConnected: witnesses.some(({ status }) => status.compute !== 'None'),
   };

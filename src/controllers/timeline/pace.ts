@@ -58,7 +58,11 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
     case 'Settled':
       return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
     case 'Wait': {
-      const waitMs = Math.max(outcome.untilMs - clock.monotonicMs(), AGAIN_MS_MIN);
+      // A backoff is shorter only while commits wait.
+      const waitMs = Math.max(
+        outcome.untilMs - clock.monotonicMs(),
+        outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
+      );
       if (outcome.reason === 'Migrating') return waitMs;
       // Skips a read shortly before the decisive one, because many timelines may wait for the same time.
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;

@@ -25,6 +25,7 @@ export function answerCommits({ cluster, groups }: ClusterFacts): Answer {
   if (isQuorumLost) return answer('red', 'In doubt', loss, cause);
   if (timelines === undefined) return answer('dim', 'Unknown', 'The timelines have not been read.');
   const available = findCondition(conditions, 'Available');
+  if (available?.reason === 'CommitsWaiting') return answer('red', 'Not all', available.message);
   const isKnown =
     available === undefined
       ? timelines.redundant + sizeOf(groups.filter(hasMajorityLeft)) >= total && (total > 0 || away.length === 0)

@@ -7,9 +7,12 @@ import { type Running, Turns } from './turns.ts';
 import { RecoveryQueue } from './recovery-queue.ts';
 
 /**
- * Order of recoveries: first by the fewest `presentReplicas`, then those with a compute, then first come, first served.
+ * Order of recoveries: first those that commits wait for, then by the fewest `presentReplicas`, then those with a compute,
+ * then first come, first served.
  */
 export interface Exposure {
+  /** Its copy also does not wait for `maxRate`, but counts against it. */
+  readonly commitsWait: boolean;
   readonly presentReplicas: number;
   readonly computeConnected: boolean;
 }
@@ -192,8 +195,8 @@ export class Admission {
     this.announce();
   }
 
-  private room(): Room {
-    const isFree = (recipient: SafekeeperId) => this.rates.isFree(recipient);
+  private room(): Room<Ticket> {
+    const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
     return new Room(this.limitsFor(RECOVERIES), this.running.values(), isFree);
   }
 
@@ -213,6 +216,7 @@ export class Admission {
 
 function byExposure(a: Ticket, b: Ticket): number {
   return (
+    Number(b.commitsWait) - Number(a.commitsWait) ||
     a.presentReplicas - b.presentReplicas ||
     Number(b.computeConnected) - Number(a.computeConnected) ||
     a.arrival - b.arrival

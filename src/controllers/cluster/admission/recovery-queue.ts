@@ -29,7 +29,7 @@ export class RecoveryQueue<Item extends Pair> {
    * Takes room for items in their order, if there is some for them and `mayEnter` allows it. Other items do not hold up
    * those behind them. All items stay queued.
    */
-  takeRoom(room: Room, mayEnter: (item: Item) => boolean = () => true): Item[] {
+  takeRoom(room: Room<Item>, mayEnter: (item: Item) => boolean = () => true): Item[] {
     const entering: Item[] = [];
     const parts = [...this.byPair.values()].map((items) => new Part(items));
     for (;;) {

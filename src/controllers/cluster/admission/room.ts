@@ -26,29 +26,26 @@ export interface Pair {
 }
 
 /** The unused part of the limits. */
-export class Room {
+export class Room<Item extends Pair = Pair> {
   private readonly limits: AdmissionLimits;
   private readonly recipients = new Map<SafekeeperId, number>();
   private readonly donors = new Map<SafekeeperId, number>();
-  private readonly isFree: (recipient: SafekeeperId) => boolean;
+  private readonly isFree: (item: Item) => boolean;
   private total = 0;
 
-  /** A recipient that is not free has no room, whatever the limits are. */
-  constructor(
-    limits: AdmissionLimits,
-    taken: Iterable<Pair>,
-    isFree: (recipient: SafekeeperId) => boolean = () => true,
-  ) {
+  /** An item that is not free has no room, whatever the limits are. */
+  constructor(limits: AdmissionLimits, taken: Iterable<Pair>, isFree: (item: Item) => boolean = () => true) {
     this.limits = limits;
     this.isFree = isFree;
     for (const pair of taken) this.take(pair);
   }
 
-  has({ recipient, donor }: Pair): boolean {
+  has(item: Item): boolean {
+    const { recipient, donor } = item;
     const { maxConcurrent, maxPerRecipient, maxPerDonor } = this.limits;
     return (
       this.total < maxConcurrent &&
-      this.isFree(recipient) &&
+      this.isFree(item) &&
       (this.recipients.get(recipient) ?? 0) < maxPerRecipient &&
       (this.donors.get(donor) ?? 0) < maxPerDonor
     );

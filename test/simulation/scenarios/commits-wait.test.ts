@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { findCondition } from '../../../src/kube/reporting/conditions.ts';
+import { scenario } from '../play.ts';
+import type { World } from '../world.ts';
+
+const BUSY = { busy: 1, generations: 'Everywhere', fencing: 'Always' } as const;
+const COPY_S = 2;
+
+/** The compute commits with safekeepers 1 and 3 alone, and 3 loses its disk. */
+async function loseTheSecondVoice(world: World): Promise<void> {
+  world.neon.timelines[0].compute!.cutOffFrom = [2];
+  await world.pass(5);
+  world.wipe(world.neon.safekeeper(3));
+}
+
+test('statuses and a metric say that commits wait, until they go on', () =>
+  scenario({ ...BUSY, inventory: 'All' }, async (world) => {
+    const { neon, resources, operator } = world;
+    const said = async () => [
+      findCondition(resources.objectOf(neon.timelines[0])?.status?.conditions, 'Available')?.reason,
+      findCondition(resources.status.conditions, 'Available')?.reason,
+      await operator.metric('timelines_commits_waiting'),
+    ];
+    await loseTheSecondVoice(world);
+    await world.pass(25);
+    expect(await said()).toEqual(['CommitsWaiting', 'CommitsWaiting', 1]);
+    await world.pass(60);
+    expect(await said()).toEqual(['MajorityReachable', 'MajorityReachable', 0]);
+  }));
+
+test('commits wait for little more than the copies, also when three of them break', () =>
+  scenario({ ...BUSY, timelines: 4 }, async (world) => {
+    const { neon, time } = world;
+    const [timeline] = neon.timelines;
+    world.resources.edit({ recovery: { maxRate: '100Ki' } });
+    let copies = 0;
+    neon.transfer = async (copy) => {
+      await world.pass(COPY_S);
+      return copy.timeline !== timeline || ++copies > 3;
+    };
+    let fencedAtMs: number | undefined;
+    neon.on('fence', (fenced) => (fencedAtMs ??= fenced === timeline ? time.nowMs : undefined));
+    await loseTheSecondVoice(world);
+    expect(await world.within(60, () => fencedAtMs !== undefined)).toBe(true);
+    const stoppedAt = timeline.acknowledged.end;
+    expect(await world.within(60, () => world.isIntact(timeline, 3))).toBe(true);
+    expect(copies).toBe(4);
+    // Two seconds for an election that does not come, and one for the steps of `within`.
+    expect((time.nowMs - fencedAtMs!) / 1_000).toBeLessThan(4 * COPY_S + 4);
+    expect(await world.within(15, () => timeline.acknowledged.end > stoppedAt)).toBe(true);
+  }));
