@@ -5,7 +5,7 @@ import { INVALID_LSN, type Lsn, lsn, parseLsn } from '../domain/lsn.ts';
 import { partialSegmentFileName, segmentFileName, segmentNumber } from '../safekeeper/wal/wal-segment.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import type { TransferMemory } from '../transfer/transfer-memory.ts';
-import { jsonAnswer } from './answer.ts';
+import { jsonReply } from './reply.ts';
 import type { AgentContext } from './context.ts';
 import { pathTimeline } from './path-ids.ts';
 import type { Handler } from './request-listener.ts';
@@ -26,7 +26,7 @@ export function digestRoute({ timelines, files }: AgentContext): Handler {
     const range = parseRange(call.query);
     const timeline = timelines.get(id);
     const directory = openInDirectory(files, timeline.directory);
-    return jsonAnswer({ sha256: await digest(timeline, directory, range, timelines.memory, call.signal) });
+    return jsonReply({ sha256: await digest(timeline, directory, range, timelines.memory, call.signal) });
   };
 }
 

@@ -7,8 +7,8 @@ import { readRequestBody } from '../http/server.ts';
 import type { TokenVerifier } from '../http/token-verifier.ts';
 import type { AgentMetrics } from '../observability/agent-metrics.ts';
 import { type Access, type Caller, identifyCaller, requireAccess } from './access.ts';
-import { type Answer, NOT_FOUND, sendAnswer } from './answer.ts';
-import { answerFailure } from './failure-answer.ts';
+import { type Reply, NOT_FOUND, sendReply } from './reply.ts';
+import { answerFailure } from './failure-reply.ts';
 
 /** A request as handlers see it. */
 export interface Call {
@@ -22,7 +22,7 @@ export interface Call {
   readonly signal: AbortSignal;
 }
 
-export type Handler = (call: Call) => Promise<Answer>;
+export type Handler = (call: Call) => Promise<Reply>;
 
 export interface Route {
   readonly access: Access;
@@ -107,7 +107,7 @@ async function serve(options: DispatcherOptions, exchange: Exchange): Promise<vo
   try {
     const answer = await answerRequest(options, exchange, gone.signal);
     if (answer.kind !== 'stream' && answer.status >= 500) log.warn({ answer }, 'request failed');
-    await sendAnswer(request, response, answer, options.stallTimeoutMs, gone.signal);
+    await sendReply(request, response, answer, options.stallTimeoutMs, gone.signal);
   } catch (error) {
     if (error instanceof Failure) log.warn({ reason: error.reason, error: describeError(error) }, 'answer cut short');
     else log.error({ error: describeError(error) }, 'answer cut short');
@@ -115,7 +115,7 @@ async function serve(options: DispatcherOptions, exchange: Exchange): Promise<vo
   }
 }
 
-async function answerRequest(options: DispatcherOptions, exchange: Exchange, signal: AbortSignal): Promise<Answer> {
+async function answerRequest(options: DispatcherOptions, exchange: Exchange, signal: AbortSignal): Promise<Reply> {
   const { request, response, match, search, log } = exchange;
   try {
     const caller = await admit(options.tokens, request, match, log);

@@ -12,7 +12,7 @@ import {
 import type { DeleteOutcome } from '../transfer/timelines/delete-timeline.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import { requireTenant } from './access.ts';
-import { jsonAnswer } from './answer.ts';
+import { jsonReply } from './reply.ts';
 import type { AgentContext } from './context.ts';
 import { parseFlag } from './debug-dump-query.ts';
 import { pathTenantId, pathTimeline } from './path-ids.ts';
@@ -26,7 +26,7 @@ const SYSTEM_ID_DEFAULT = 0n;
 /** `GET /v1/tenant/timeline`: the loaded timelines, in no particular order. */
 export function listTimelines(context: AgentContext): Handler {
   return async () =>
-    jsonAnswer(context.timelines.list().map(({ id }) => ({ tenant_id: id.tenantId, timeline_id: id.timelineId })));
+    jsonReply(context.timelines.list().map(({ id }) => ({ tenant_id: id.tenantId, timeline_id: id.timelineId })));
 }
 
 /** `POST /v1/tenant/timeline`: answers null, also when the timeline exists. */
@@ -39,13 +39,13 @@ export function createRoute(context: AgentContext): Handler {
       systemId: body.systemId ?? SYSTEM_ID_DEFAULT,
       walSegmentSize: body.walSegmentSize ?? WAL_SEGMENT_SIZE_DEFAULT,
     });
-    return jsonAnswer(null);
+    return jsonReply(null);
   };
 }
 
 /** `GET /v1/tenant/T/timeline/L`. */
 export function timelineStatus(context: AgentContext): Handler {
-  return async (call) => jsonAnswer(timelineStatusToJson(statusOf(context.timelines.get(pathTimeline(call)))));
+  return async (call) => jsonReply(timelineStatusToJson(statusOf(context.timelines.get(pathTimeline(call)))));
 }
 
 /** `DELETE /v1/tenant/T/timeline/L`: deletes only the local copy, with or without `only_local`. */
@@ -53,7 +53,7 @@ export function deleteRoute(context: AgentContext): Handler {
   return async (call) => {
     const id = pathTimeline(call);
     await checkDeletion(call);
-    return jsonAnswer(deleteOutcomeToJson(await deleteTimeline(context.timelines, id, call.signal)));
+    return jsonReply(deleteOutcomeToJson(await deleteTimeline(context.timelines, id, call.signal)));
   };
 }
 
@@ -64,7 +64,7 @@ export function deleteTenantRoute(context: AgentContext): Handler {
     await checkDeletion(call);
     const outcomes = await deleteTenant(context.timelines, tenantId, call.signal);
     const entries = [...outcomes].map(([timelineId, outcome]) => [timelineId, deleteOutcomeToJson(outcome)]);
-    return jsonAnswer(Object.fromEntries(entries));
+    return jsonReply(Object.fromEntries(entries));
   };
 }
 
@@ -73,7 +73,7 @@ export function excludeRoute(context: AgentContext): Handler {
   return async (call) => {
     const id = pathTimeline(call);
     const membership = parseMembershipBody(await call.readBody());
-    return jsonAnswer(deleteOutcomeToJson(await excludeTimeline(context.timelines, id, membership, call.signal)));
+    return jsonReply(deleteOutcomeToJson(await excludeTimeline(context.timelines, id, membership, call.signal)));
   };
 }
 
@@ -85,7 +85,7 @@ export function switchMembershipRoute(context: AgentContext): Handler {
     const timeline = context.timelines.get(id);
     requireMembership(context.timelines, membership);
     const { previous, current } = await timeline.switchMembership(membership, call.signal);
-    return jsonAnswer({
+    return jsonReply({
       previous_conf: membershipToJson(previous),
       current_conf: membershipToJson(current),
       last_log_term: timeline.lastLogTerm,
@@ -100,7 +100,7 @@ export function termBumpRoute(context: AgentContext): Handler {
     const id = pathTimeline(call);
     const target = parseTermBumpBody(await call.readBody());
     const { previous, current } = await context.timelines.get(id).bumpTerm(target, call.signal);
-    return jsonAnswer({ previous_term: previous, current_term: current });
+    return jsonReply({ previous_term: previous, current_term: current });
   };
 }
 
@@ -108,7 +108,7 @@ export function termBumpRoute(context: AgentContext): Handler {
 export function checkpointRoute(context: AgentContext): Handler {
   return async (call) => {
     await context.timelines.get(pathTimeline(call)).checkpoint(call.signal);
-    return jsonAnswer(null);
+    return jsonReply(null);
   };
 }
 

@@ -1,5 +1,5 @@
 import type { TransferProgress, TransferTotals } from '../transfer/transfer-progress.ts';
-import { jsonAnswer } from './answer.ts';
+import { jsonReply } from './reply.ts';
 import type { AgentContext } from './context.ts';
 import { bytesPerSecond } from './observed-agent.ts';
 import type { Handler } from './request-listener.ts';
@@ -13,7 +13,7 @@ import type { Handler } from './request-listener.ts';
 export function transferProgress(context: AgentContext): Handler {
   return async () => {
     const { transfers } = context;
-    return jsonAnswer({
+    return jsonReply({
       running: transfers.list().map(progressToJson),
       totals: { pull: totalsToJson(transfers.totals('Pull')), snapshot: totalsToJson(transfers.totals('Snapshot')) },
     });

@@ -6,7 +6,7 @@ import { handlePullRequest } from '../transfer/recipient/pull.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import type { TransferKind } from '../transfer/transfer-progress.ts';
 import { encodeZeroRuns, ZERO_RUNS } from '../transfer/stream/zero-runs.ts';
-import { jsonAnswer } from './answer.ts';
+import { jsonReply } from './reply.ts';
 import type { AgentContext } from './context.ts';
 import { pathDestinationId, pathTimeline } from './path-ids.ts';
 import { parsePullBody } from './request-bodies.ts';
@@ -46,7 +46,7 @@ export function pullRoute(context: AgentContext): Handler {
         const elapsedMs = Math.round(clock.monotonicMs() - startedMs);
         timelines.log.info({ tenant, timeline, donor: safekeeperHost, elapsedMs }, 'timeline pulled');
       }
-      return jsonAnswer({ safekeeper_host: safekeeperHost });
+      return jsonReply({ safekeeper_host: safekeeperHost });
     } catch (error) {
       countFailure(context, 'Pull', error);
       throw error;

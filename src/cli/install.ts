@@ -11,12 +11,12 @@ import { nodeFileSystem, openDataFileSystem } from '../disk/node-file-system.ts'
 import { acquirePidLock } from '../disk/pid-lock.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
-import type { RoomEvidence } from '../domain/observation.ts';
+import type { SpaceEvidence } from '../domain/observation.ts';
 import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
 import { INITIAL_TERM, type Term } from '../domain/term.ts';
 import { HttpClient } from '../http/client.ts';
 import { OwnRecovery } from '../recovery/own-recovery.ts';
-import { describeSilence, type Peer, Peers } from '../recovery/peers.ts';
+import { describeUnreachablePeer, type Peer, Peers } from '../recovery/peers.ts';
 import type { RemoteStorageLocation } from '../remote-storage/location.ts';
 import { openRemoteStorage } from '../remote-storage/open-remote-storage.ts';
 import { installArchive, type InstallOutcome } from '../restore/install-archive.ts';
@@ -221,7 +221,7 @@ async function openRecovery(
 ): Promise<OwnRecovery> {
   // Checked before anything is unpacked.
   const { capacityBytes, usedBytes } = await nodeDiskUsage(own.dataDirectory);
-  const room: RoomEvidence = {
+  const space: SpaceEvidence = {
     kind: 'Measured',
     capacityBytes: Number(capacityBytes),
     usedBytes: Number(usedBytes),
@@ -234,7 +234,7 @@ async function openRecovery(
     archived: [...membership.members, ...(membership.newMembers ?? [])].map(({ id }) => id),
     unknownTimeoutMs: unknownTimeout,
     fencing,
-    measureRoom: () => Promise.resolve(room),
+    measureSpace: () => Promise.resolve(space),
     readOwnership: () => Promise.resolve('NotConfigured'),
     clock: systemClock,
   });
@@ -273,7 +273,7 @@ function report(
 ): void {
   if (outcome.kind === 'Refused') {
     const { silent } = peers;
-    const unanswered = silent.length === 0 ? '' : ` No answer: ${silent.map(describeSilence).join('; ')}.`;
+    const unanswered = silent.length === 0 ? '' : ` No answer: ${silent.map(describeUnreachablePeer).join('; ')}.`;
     throw new Failure('Refused', `refused: ${outcome.message}${unanswered}`, { retry: 'after-change' });
   }
   const { id, flushLsn, controlFile } = outcome.timeline;

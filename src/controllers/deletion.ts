@@ -3,7 +3,7 @@ import { type Clock, formatTimestamp } from '../base/clock.ts';
 import type { KubeObject } from '../kube/object.ts';
 
 /** Time for Kubernetes to remove an object whose deletion has begun. */
-const PATIENCE_MS = 60_000;
+const DELETION_TIMEOUT_MS = 60_000;
 
 export type Deletion =
   /** `afterMs`: when to look again. */
@@ -14,9 +14,9 @@ export function judgeDeletion({ kind, metadata }: KubeObject, clock: Pick<Clock,
   const { deletionTimestamp, finalizers = [] } = metadata;
   if (deletionTimestamp === undefined) return undefined;
   const sinceMs = Date.parse(deletionTimestamp);
-  const afterMs = sinceMs + PATIENCE_MS - clock.wallTimeMs();
+  const afterMs = sinceMs + DELETION_TIMEOUT_MS - clock.wallTimeMs();
   // A clock that is far behind must not postpone this for long.
-  if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, PATIENCE_MS) };
+  if (afterMs > 0) return { kind: 'Expected', afterMs: Math.min(afterMs, DELETION_TIMEOUT_MS) };
   const holder = finalizers.length === 0 ? '' : `, and the finalizer ${finalizers.join(', ')} holds it up`;
   const result =
     kind === TIMELINE_NAMES.kind ? 'the operator no longer uses this object' : 'nothing is restored any more';

@@ -7,7 +7,7 @@ import type { KubeClient } from '../kube/kube-client.ts';
 import { keyOf, nameOf } from '../kube/object.ts';
 import { Controller } from '../kube/queue/controller.ts';
 import { intentChanged, type Source, watches } from '../kube/queue/source.ts';
-import { DefinitionGaps } from '../kube/reporting/definition-gaps.ts';
+import { CrdGaps } from '../kube/reporting/crd-gaps.ts';
 import type { EventRecorder } from '../kube/reporting/events.ts';
 import { StatusWriter } from '../kube/reporting/status-writer.ts';
 import type { Runtime } from '../kube/runtime.ts';
@@ -91,8 +91,8 @@ export async function runControllers(
   const shared = { events, clock: runtime.clock, log: runtime.log };
 
   const gaps = {
-    clusters: new DefinitionGaps(CLUSTER_RESOURCE, runtime.clock, runtime.log),
-    timelines: new DefinitionGaps(TIMELINE_RESOURCE, runtime.clock, runtime.log),
+    clusters: new CrdGaps(CLUSTER_RESOURCE, runtime.clock, runtime.log),
+    timelines: new CrdGaps(TIMELINE_RESOURCE, runtime.clock, runtime.log),
   };
 
   const timelineReconciler: TimelineReconciler = new TimelineReconciler({

@@ -5,7 +5,7 @@ import type { Generation } from './membership.ts';
 import type { TermHistory } from './term.ts';
 
 // Decides whether an archive, of any age and of any member, may become the lost replica in place of a copy from the
-// donor. It may when its log does not end before the donor's at the last look: then it holds everything that the copy
+// donor. It may when its log does not end before the donor's at the final read: then it holds everything that the copy
 // would have held. Each rule returns what prevents it, or undefined.
 
 /** Facts that the archive's own content proves. */
@@ -14,7 +14,7 @@ export interface ArchivedReplica extends LogEnd {
   readonly generation: Generation;
 }
 
-/** The most advanced witness at the last look. */
+/** The most advanced witness at the final read. */
 export interface ComparedDonor extends LogEnd {
   readonly id: SafekeeperId;
   readonly termHistory: TermHistory;

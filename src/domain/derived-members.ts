@@ -67,9 +67,10 @@ function contradiction(
       remedy: 'CorrectMembers',
     };
   }
-  const isSilent = ({ id, answer }: Reading) => cluster.includes(id) && listedBy.includes(id) && !hasAnswered(answer);
+  const isUnreachable = ({ id, answer }: Reading) =>
+    cluster.includes(id) && listedBy.includes(id) && !hasAnswered(answer);
   const unread = [
-    ...[...observation.values()].filter(isSilent).map(({ id }) => id),
+    ...[...observation.values()].filter(isUnreachable).map(({ id }) => id),
     ...inside.flatMap(({ status }) => status.peers ?? []).filter((id) => cluster.length > 0 && !cluster.includes(id)),
   ].find((id) => !declared.includes(id));
   if (unread === undefined) return undefined;
@@ -112,9 +113,10 @@ function fromMemory(
     const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before: ${NAME_MEMBERS}`;
     return { kind: 'MembersUnknown', message };
   }
-  const silent = unlisted.filter((id) => !lastWhole.includes(id));
-  if (cluster !== undefined && silent.length === 0) return { kind: 'Members', members };
-  const who = silent.length === 0 ? 'a pod that has not reported its id' : `safekeeper ${silent.join(' and ')}`;
+  const unreachable = unlisted.filter((id) => !lastWhole.includes(id));
+  if (cluster !== undefined && unreachable.length === 0) return { kind: 'Members', members };
+  const who =
+    unreachable.length === 0 ? 'a pod that has not reported its id' : `safekeeper ${unreachable.join(' and ')}`;
   return {
     kind: 'MembersUnsure',
     members,

@@ -99,10 +99,10 @@ export type DiskEvidence =
   /** The safekeeper has no such API, or the timeline is offloaded or uninitialized. */
   | { readonly kind: 'NotApplicable' };
 
-/** Space on a recipient's file system in bytes ("Room first" in docs/internals/safety.md). */
-export type RoomEvidence = MeasuredRoom | { readonly kind: 'NotOffered' };
+/** Space on a recipient's file system in bytes ("Free space first" in docs/internals/safety.md). */
+export type SpaceEvidence = MeasuredSpace | { readonly kind: 'NotOffered' };
 
-export interface MeasuredRoom {
+export interface MeasuredSpace {
   readonly kind: 'Measured';
   readonly capacityBytes: number;
   readonly usedBytes: number;
@@ -130,7 +130,7 @@ export type OwnershipEvidence = 'Named' | 'NotNamed' | 'NoAnswer' | 'Deleted' | 
 /** Facts that statuses do not show. Absent entries were not requested yet. */
 export interface Evidence {
   readonly disks: ReadonlyMap<SafekeeperId, DiskEvidence>;
-  readonly rooms: ReadonlyMap<SafekeeperId, RoomEvidence>;
+  readonly spaces: ReadonlyMap<SafekeeperId, SpaceEvidence>;
   /** `NotOffered` when a safekeeper answers without its start time. */
   readonly processes: ReadonlyMap<SafekeeperId, ProcessStart | 'NotOffered'>;
   /** Absent safekeepers were not asked about yet. */
@@ -139,7 +139,7 @@ export interface Evidence {
 
 export const NO_EVIDENCE: Evidence = {
   disks: new Map(),
-  rooms: new Map(),
+  spaces: new Map(),
   processes: new Map(),
   ownership: 'NotConfigured',
 };

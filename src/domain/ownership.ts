@@ -13,7 +13,7 @@ import type { Replica } from './replica-state.ts';
 /** The storage controller is asked last, because every question costs it a look into its database. */
 export function askController({ evidence: { ownership } }: PlanInput, lost: Replica): Plan | undefined {
   if (ownership === 'NotConfigured' || ownership.has(lost.id)) return undefined;
-  return { kind: 'Inspect', disks: [], processes: [], room: lost.id, ownership: true };
+  return { kind: 'Inspect', disks: [], processes: [], space: lost.id, ownership: true };
 }
 
 /** Why the storage controller's answer about a lost replica forbids to restore it, if it does. */

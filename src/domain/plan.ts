@@ -135,7 +135,7 @@ export type Plan =
       readonly message: string;
     }
   /**
-   * The statuses are not enough: read the disks of these donors, these processes and the recipient's room, and ask the
+   * The statuses are not enough: read the disks of these donors, these processes and the recipient's space, and ask the
    * storage controller whether the timeline belongs there, then plan again.
    */
   | {
@@ -143,7 +143,7 @@ export type Plan =
       readonly disks: readonly SafekeeperId[];
       readonly processes: readonly SafekeeperId[];
       /** The recipient. */
-      readonly room: SafekeeperId;
+      readonly space: SafekeeperId;
       readonly ownership?: true;
     }
   | { readonly kind: 'Propose'; readonly proposal: Proposal; readonly message: string }

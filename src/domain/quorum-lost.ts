@@ -33,11 +33,11 @@ export function planWithoutDonor(
       `The replicas agree with each other, but are older than they were (${summary(replicas)}): if the disks were taken back on purpose, delete this object, and what there is now counts; otherwise bring the newer disks back.`,
     );
   }
-  const silent = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
-  if (silent.length > 0 && usable.length === 0) {
+  const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
+  if (unreachable.length > 0 && usable.length === 0) {
     return lost(
       'BringBack',
-      `Too few members have their own history (${summary(replicas)}): bring ${nameAll(silent)} back first, because the whole timeline may be there.`,
+      `Too few members have their own history (${summary(replicas)}): bring ${nameAll(unreachable)} back first, because the whole timeline may be there.`,
     );
   }
   const problem = `Too few members have their own history (${summary(replicas)}): bring a lost disk back, or restore from a backup.`;
@@ -65,11 +65,11 @@ export function describeUploaded(replicas: readonly Replica[], { planned }: Reco
   return uploaded > planned.flushLsn ? ` There was WAL up to ${formatLsn(uploaded)} in remote storage.` : '';
 }
 
-/** A fence does not reach silent safekeepers, and only a person can know that they are stopped. */
-export function describeSilent(silent: readonly SafekeeperId[]): string {
-  if (silent.length === 0) return '';
-  const [who, they] = silent.length === 1 ? ['Safekeeper', 'it'] : ['Safekeepers', 'they'];
-  return ` ${who} ${silent.join(' and ')} may still run, and a compute may go on with ${they === 'it' ? 'it' : 'them'}: stop ${they === 'it' ? 'it' : 'them'} first; with the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
+/** A fence does not reach unreachable safekeepers, and only a person can know that they are stopped. */
+export function describeUnreachable(unreachable: readonly SafekeeperId[]): string {
+  if (unreachable.length === 0) return '';
+  const [who, they] = unreachable.length === 1 ? ['Safekeeper', 'it'] : ['Safekeepers', 'they'];
+  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may go on with ${they === 'it' ? 'it' : 'them'}: stop ${they === 'it' ? 'it' : 'them'} first; with the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
 }
 
 export function summary(replicas: readonly Replica[]): string {

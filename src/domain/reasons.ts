@@ -41,7 +41,7 @@ export const REASONS = {
   ReplicaStuck: 'A replica takes no WAL, although its safekeeper answers.',
   GenerationConflict: 'Replicas or the spec disagree on the membership.',
   ReplacedSafekeeperRuns: 'A safekeeper that was replaced still answers.',
-  RecipientDiskFull: "The recipient's disk has no room for the replica.",
+  RecipientDiskFull: "The recipient's disk has no space for the replica.",
   DonorAtSegmentBoundary: "The donor's WAL ends exactly on a segment boundary, which a safekeeper cannot snapshot.",
   Duplicate: 'Another, older object names the same timeline, or the same safekeepers.',
   InvalidSpec: 'The spec asks for something that is not accepted.',

@@ -9,7 +9,7 @@ import { resolveMembers, setKey } from './recovery-members.ts';
 import { judgeReplicas, type Witness } from './replica-state.ts';
 import type { Term } from './term.ts';
 
-/** The last look: every member, read behind the fence, and the recipient last. */
+/** The final read: every member, read behind the fence, and the recipient last. */
 export interface Recheck {
   readonly reads: Observation;
   /** The recipient's process, read after its answer. */

@@ -61,7 +61,7 @@ export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: rea
 }
 
 /**
- * Whether the witness bound could not hold even if every silent member answered. A lost majority is the simplest case.
+ * Whether the witness bound could not hold even if every unreachable member answered. A lost majority is the simplest case.
  * Only the first member set counts, because a pending change cannot have commits that the old members lack.
  */
 export function isQuorumLost(members: Members, replicas: readonly Replica[]): boolean {

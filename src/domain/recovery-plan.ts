@@ -15,7 +15,7 @@ import {
 import { askController, controllerObjection } from './ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
 import { describeInterruption, makeProposal } from './proposal.ts';
-import { describeSilent, describeUploaded, planWithoutDonor, summary } from './quorum-lost.ts';
+import { describeUnreachable, describeUploaded, planWithoutDonor, summary } from './quorum-lost.ts';
 import { chooseDonor, hasWitnessBound, isQuorumLost, makeIntent, witnessesOf } from './recovery-intent.ts';
 import { resolveMembers } from './recovery-members.ts';
 import {
@@ -24,7 +24,7 @@ import {
   hasCaughtUp,
   inspectDisks,
   inspectRecipient,
-  noRoom,
+  lacksSpace,
   RECHECK_MS,
   refusal,
   silence,
@@ -127,8 +127,8 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
     plans.find(({ kind }) => kind === 'Pull') ?? plans.find(({ kind }) => kind === 'Inspect' || kind === 'Propose');
   const obstacle = act ?? plans[0] ?? planUnusable(input, members, replicas);
   if (obstacle !== undefined) return obstacle;
-  const isAnySilent = replicas.some((replica) => !isWitness(replica) && replica.state !== 'Deleted');
-  if (isAnySilent) return planUnreachable(input, members, replicas);
+  const isAnyUnreachable = replicas.some((replica) => !isWitness(replica) && replica.state !== 'Deleted');
+  if (isAnyUnreachable) return planUnreachable(input, members, replicas);
   const message = `A membership change is pending: safekeeper ${members.unseeded?.join(' and ')} does not have the timeline yet.`;
   return planPendingMembership(input, members, replicas, message);
 }
@@ -169,7 +169,7 @@ function obstacleTo(input: PlanInput, members: Members, replicas: readonly Repli
     // Avoids reading disks for a recovery that waits for hours.
     (input.policy.mode === 'Automatic' ? interruption(input, members, replicas, lost) : undefined) ??
     inspectDisks(input, replicas, lost) ??
-    noRoom(input, witnessesOf(replicas), lost) ??
+    lacksSpace(input, witnessesOf(replicas), lost) ??
     withoutWal(input, witnessesOf(replicas)) ??
     askController(input, lost)
   );
@@ -209,7 +209,9 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
       interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: proposal.id }
     );
   }
-  const silent = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown').map(({ id }) => id);
+  const unreachable = replicas
+    .filter(({ state }) => state === 'Unreachable' || state === 'Unknown')
+    .map(({ id }) => id);
   const loss =
     proposal.walLostBytes > 0n ? `at least ${proposal.walLostBytes} bytes of WAL` : 'an unknown part of the WAL';
   return {
@@ -220,7 +222,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
       `Too few members have their own history (${summary(replicas)}), so acknowledged commits may be missing from all of them: bring a lost disk back; ` +
       `or accept the loss of ${loss} with the annotation safekeeper.dev/force-donor: "${proposal.id}".` +
       describeUploaded(replicas, intent) +
-      describeSilent(silent) +
+      describeUnreachable(unreachable) +
       describeInterruption(proposal),
   };
 }
@@ -246,7 +248,7 @@ function planUnreachable(input: PlanInput, members: Members, replicas: readonly 
   if (waiting !== undefined) return waiting;
   const halfway = planHalfway(input, replicas);
   if (halfway !== undefined) return halfway;
-  const silent = replicas
+  const unreachable = replicas
     .filter(({ state }) => state !== 'Present')
     .map(({ id, message }) => `safekeeper ${id} (${message})`);
   return {
@@ -255,7 +257,7 @@ function planUnreachable(input: PlanInput, members: Members, replicas: readonly 
     ready: 'ReplicaUnreachable',
     stalled: undefined,
     untilMs: input.nowMs + RECHECK_MS,
-    message: `Nothing is known to be lost, but redundancy is unknown without an answer of ${silent.join(' and ')}.`,
+    message: `Nothing is known to be lost, but redundancy is unknown without an answer of ${unreachable.join(' and ')}.`,
   };
 }
 

@@ -1,7 +1,7 @@
 import { compareLogEnds } from './log-position.ts';
 import type { Members } from './members.ts';
 import { areMajority } from './membership.ts';
-import type { MeasuredRoom } from './observation.ts';
+import type { MeasuredSpace } from './observation.ts';
 import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
 import { REASONS } from './reasons.ts';
 import { chooseDonor, hasWitnessBound, highestTerm, possibleDonors, sendsWal, witnessesOf } from './recovery-intent.ts';
@@ -27,13 +27,13 @@ export function waitForWitnesses(
   replicas: readonly Replica[],
   ready: 'ReplicaLost' | 'ReplicaUnreachable',
 ): Plan | undefined {
-  const silent = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
+  const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
   const bound = hasWitnessBound(members, witnessesOf(replicas));
-  const timedOut = silent.every(
+  const timedOut = unreachable.every(
     ({ id }) => sameAnswerForMs(input.memory, input.observation, id, input.nowMs) >= input.policy.unknownTimeoutMs,
   );
   if (bound && (timedOut || input.policy.witnesses === 'Quorum')) return undefined;
-  const who = silent
+  const who = unreachable
     .map(({ id, state, message }) => {
       const does = state === 'Unreachable' ? 'does not answer' : 'gives no answer that can be used';
       return `safekeeper ${id} ${does} (${message})`;
@@ -71,7 +71,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
 }
 
 /**
- * The successor of a replaced safekeeper gets its copy only when that one has been silent for `unknownTimeout`: a restart
+ * The successor of a replaced safekeeper gets its copy only when that one has been unreachable for `unknownTimeout`: a restart
  * must not look like an end.
  */
 export function silence(input: PlanInput, { former = [] }: Members, lost: Replica): Plan | undefined {
@@ -83,7 +83,7 @@ export function silence(input: PlanInput, { former = [] }: Members, lost: Replic
   return wait(
     'GracePeriod',
     nowMs + Math.min(remainingMs, policy.unknownTimeoutMs),
-    `Safekeeper ${lost.id} replaces ${replaced}: it gets its copy when that one has been silent for unknownTimeout.`,
+    `Safekeeper ${lost.id} replaces ${replaced}: it gets its copy when that one has been unreachable for unknownTimeout.`,
   );
 }
 
@@ -126,13 +126,13 @@ export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
   return input.brake === undefined ? undefined : blocked('StormBrake', input.brake);
 }
 
-/** A fence covers one process of the lost member, and a pull needs room. Both are quick to read, so they come first. */
+/** A fence covers one process of the lost member, and a pull needs space. Both are quick to read, so they come first. */
 export function inspectRecipient(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
-  const { processes, rooms } = input.evidence;
-  if (processes.has(lost.id) && rooms.has(lost.id)) return undefined;
+  const { processes, spaces } = input.evidence;
+  if (processes.has(lost.id) && spaces.has(lost.id)) return undefined;
   // One fence covers all members that are lost at that time.
   const unknown = replicas.filter(({ id, state }) => (state === 'Lost' || id === lost.id) && !processes.has(id));
-  return { kind: 'Inspect', disks: [], processes: unknown.map(({ id }) => id), room: lost.id };
+  return { kind: 'Inspect', disks: [], processes: unknown.map(({ id }) => id), space: lost.id };
 }
 
 /** The donor, and every witness that reports all of its WAL as committed, must show that WAL on its disk. */
@@ -141,15 +141,15 @@ export function inspectDisks(input: PlanInput, replicas: readonly Replica[], los
   const donor = chooseDonor(witnesses, input.donorTurn);
   const suspects = witnesses.filter(({ id, status }) => id === donor?.id || status.flushLsn === status.commitLsn);
   const disks = suspects.map(({ id }) => id).filter((id) => !input.evidence.disks.has(id));
-  return disks.length > 0 ? { kind: 'Inspect', disks, processes: [], room: lost.id } : undefined;
+  return disks.length > 0 ? { kind: 'Inspect', disks, processes: [], space: lost.id } : undefined;
 }
 
 /** A pull that fills the disk would stop the healthy timelines there. */
-export function noRoom(input: PlanInput, witnesses: readonly Witness[], lost: Replica): Plan | undefined {
-  const room = input.evidence.rooms.get(lost.id);
+export function lacksSpace(input: PlanInput, witnesses: readonly Witness[], lost: Replica): Plan | undefined {
+  const space = input.evidence.spaces.get(lost.id);
   const donor = chooseDonor(witnesses, input.donorTurn);
-  if (room?.kind !== 'Measured' || donor === undefined) return undefined;
-  const { free, needed } = roomFor(room, donor.status.snapshotSizeBytes);
+  if (space?.kind !== 'Measured' || donor === undefined) return undefined;
+  const { free, needed } = spaceFor(space, donor.status.snapshotSizeBytes);
   if (free >= needed) return undefined;
   return blocked(
     'RecipientDiskFull',
@@ -158,7 +158,7 @@ export function noRoom(input: PlanInput, witnesses: readonly Witness[], lost: Re
 }
 
 /** Free bytes, and the bytes that a snapshot of this size needs. */
-export function roomFor({ capacityBytes, usedBytes }: MeasuredRoom, sizeBytes: number) {
+export function spaceFor({ capacityBytes, usedBytes }: MeasuredSpace, sizeBytes: number) {
   return { free: capacityBytes - usedBytes, needed: sizeBytes + capacityBytes * DISK_RESERVE_FRACTION };
 }
 

@@ -52,7 +52,7 @@ export function planRefill(
   const alarm = blocked('ReplicaHollow', message, 'WaitForRefill');
   if (unchangedForMs(input, hollow) < gracePeriodOf(input)) return alarm;
   const process = evidence.processes.get(hollow.id);
-  if (process === undefined) return { kind: 'Inspect', disks: [], processes: [hollow.id], room: hollow.id };
+  if (process === undefined) return { kind: 'Inspect', disks: [], processes: [hollow.id], space: hollow.id };
   if (process === 'NotOffered' || policy.mode !== 'Automatic' || input.brake !== undefined) return undefined;
   const fence = chooseFence(input, replicas, hollow.id);
   const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);

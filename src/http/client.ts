@@ -9,7 +9,7 @@ import { redactResponse, redactStream, rememberCredentials } from './quoted-toke
 import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
 import { SocketReaders } from './socket-reader.ts';
 import { type ByteConnection, startTls, type TlsPrelude } from './start-tls.ts';
-import { requestWhole } from './whole-answer.ts';
+import { requestBuffered } from './buffered-response.ts';
 
 /**
  * A bearer token that may change while the program runs. `refresh` is called once after a 401, or after a 403, with
@@ -108,7 +108,7 @@ export class HttpClient implements AsyncDisposable {
           .send(
             request.method,
             (dispatcher) =>
-              requestWhole(dispatcher, optionsOf(request, token), bodyBytesMax, this.collecting, deadline.signal),
+              requestBuffered(dispatcher, optionsOf(request, token), bodyBytesMax, this.collecting, deadline.signal),
             deadline.signal,
           )
           .then((response) => redactResponse(response, token));

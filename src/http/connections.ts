@@ -7,7 +7,7 @@ import { normalizePem } from './pem.ts';
 import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
 import type { Reloaded } from './reloaded.ts';
 import { isStaleConnection } from './stale-connection.ts';
-import { defaultSecureContext, trustedAuthorities } from './system-authorities.ts';
+import { defaultSecureContext, trustedCas } from './system-cas.ts';
 import type { ClientTls } from './tls.ts';
 
 export interface ConnectionOptions {
@@ -144,7 +144,7 @@ function connectWith(options: ConnectionOptions, tls: ClientTls): buildConnector
 function secureContextOf({ ca, clientCertificate }: ClientTls): SecureContext {
   if (ca === undefined && clientCertificate === undefined) return defaultSecureContext();
   return createSecureContext({
-    ca: ca === undefined ? [...trustedAuthorities()] : normalizePem(ca),
+    ca: ca === undefined ? [...trustedCas()] : normalizePem(ca),
     ...(clientCertificate === undefined
       ? {}
       : { cert: normalizePem(clientCertificate.cert), key: normalizePem(clientCertificate.key) }),

@@ -27,7 +27,7 @@ export function openServerTls(paths: ServerTls, source: CredentialSource): Promi
   const { cert, key, clientCa } = paths;
   const parse = (texts: Readonly<Record<'cert' | 'key' | 'clientCa', readonly string[]>>): ServerTls => ({
     ...parseKeyPair(texts),
-    ...(clientCa === undefined ? {} : { clientCa: parseAuthorities(texts.clientCa) }),
+    ...(clientCa === undefined ? {} : { clientCa: parseCaBundle(texts.clientCa) }),
   });
   return openReloaded({ paths: { cert, key, clientCa }, parse }, source);
 }
@@ -36,7 +36,7 @@ export function openServerTls(paths: ServerTls, source: CredentialSource): Promi
 export function openClientTls(paths: ClientTls, source: CredentialSource): Promise<Reloaded<ClientTls>> {
   const { ca, clientCertificate } = paths;
   const parse = (texts: Readonly<Record<'ca' | 'cert' | 'key', readonly string[]>>): ClientTls => ({
-    ...(ca === undefined ? {} : { ca: parseAuthorities(texts.ca) }),
+    ...(ca === undefined ? {} : { ca: parseCaBundle(texts.ca) }),
     ...(clientCertificate === undefined ? {} : { clientCertificate: parseKeyPair(texts) }),
   });
   return openReloaded({ paths: { ca, cert: clientCertificate?.cert, key: clientCertificate?.key }, parse }, source);
@@ -60,7 +60,7 @@ export function parseKeyPair(texts: Readonly<Record<keyof KeyPair, readonly stri
  * Throws when a text is not a certificate, or one of several is damaged, because connections would silently trust only
  * those before it. An empty list would mean Node's default authorities.
  */
-export function parseAuthorities(given: readonly string[]): string {
+export function parseCaBundle(given: readonly string[]): string {
   const texts = given.map(normalizePem);
   if (texts.length === 0) throw invalid('there is no certificate');
   for (const text of texts) {

@@ -1,6 +1,13 @@
 import { AssertionError, assertNever } from '../base/assert.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
-import type { Answer, DiskEvidence, Evidence, Observation, ProcessStart, RoomEvidence } from '../domain/observation.ts';
+import type {
+  Answer,
+  DiskEvidence,
+  Evidence,
+  Observation,
+  ProcessStart,
+  SpaceEvidence,
+} from '../domain/observation.ts';
 import { NO_HISTORY, type Plan } from '../domain/plan.ts';
 import { EMPTY_MEMORY, remember } from '../domain/recovery-memory.ts';
 import { planRecovery as planByRules } from '../domain/recovery-plan.ts';
@@ -75,7 +82,7 @@ export function planRecovery(question: RecoveryQuestion): RecoveryAdvice {
   const planned = planByRules({
     ...NO_HISTORY,
     observation,
-    evidence: withoutQuestions(ids),
+    evidence: withoutProbes(ids),
     memory: remember(EMPTY_MEMORY, observation, 0),
     sources: { declared: members, cluster: [...answers.keys()] },
     policy,
@@ -90,11 +97,11 @@ export function planRecovery(question: RecoveryQuestion): RecoveryAdvice {
 }
 
 /** No disks or processes are read, so the rules only use the statuses. */
-function withoutQuestions(ids: readonly SafekeeperId[]): Evidence {
+function withoutProbes(ids: readonly SafekeeperId[]): Evidence {
   const all = <Value>(value: Value) => new Map(ids.map((id) => [id, value] as const));
   return {
     disks: all<DiskEvidence>({ kind: 'NotApplicable' }),
-    rooms: all<RoomEvidence>({ kind: 'NotOffered' }),
+    spaces: all<SpaceEvidence>({ kind: 'NotOffered' }),
     processes: all<ProcessStart | 'NotOffered'>('NotOffered'),
     ownership: 'NotConfigured',
   };

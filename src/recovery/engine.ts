@@ -6,7 +6,7 @@ import type {
   Observation,
   OwnershipEvidence,
   ProcessStart,
-  RoomEvidence,
+  SpaceEvidence,
 } from '../domain/observation.ts';
 import type { Plan, PlanInput, Refill } from '../domain/plan.ts';
 import { type Confirmation, confirmIntent, type Recheck } from '../domain/recovery-confirm.ts';
@@ -21,7 +21,7 @@ export interface RecoverySite extends FenceTarget {
   readonly clientOf: (id: SafekeeperId) => SafekeeperClient | undefined;
   readonly disks: KnownDisks;
   readDisk(id: SafekeeperId, signal: AbortSignal): Promise<DiskEvidence | undefined>;
-  readRoom(id: SafekeeperId, signal: AbortSignal): Promise<RoomEvidence | undefined>;
+  readSpace(id: SafekeeperId, signal: AbortSignal): Promise<SpaceEvidence | undefined>;
   /** Only needed for evidence that the caller does not bring. */
   readProcess?(id: SafekeeperId, signal: AbortSignal): Promise<ProcessStart | 'NotOffered' | undefined>;
   readOwnership?(id: SafekeeperId, signal: AbortSignal): Promise<OwnershipEvidence | undefined>;
@@ -66,7 +66,7 @@ export class RecoveryEngine {
     return raised;
   }
 
-  /** Judges the last look. If the plan still holds, copy at once. */
+  /** Judges the final read. If the plan still holds, copy at once. */
   confirm(intent: RecoveryIntent, look: Omit<Recheck, 'evidence'>): Confirmation {
     return confirmIntent(intent, { ...look, evidence: { disks: this.site.disks.valid() } });
   }
@@ -103,16 +103,16 @@ export class RecoveryEngine {
     signal: AbortSignal,
   ): Promise<Evidence> {
     const { site } = this;
-    const [rooms, processes, ownership] = await Promise.all([
-      withRead(known.rooms, [wanted.room], (id) => site.readRoom(id, signal)),
+    const [spaces, processes, ownership] = await Promise.all([
+      withRead(known.spaces, [wanted.space], (id) => site.readSpace(id, signal)),
       withRead(known.processes, wanted.processes, (id) => site.readProcess?.(id, signal)),
       known.ownership === 'NotConfigured' || wanted.ownership !== true
         ? Promise.resolve(known.ownership)
-        : withRead(known.ownership, [wanted.room], (id) => site.readOwnership?.(id, signal)),
+        : withRead(known.ownership, [wanted.space], (id) => site.readOwnership?.(id, signal)),
       ...wanted.disks.map(async (id) => site.disks.note(id, observation, await site.readDisk(id, signal))),
     ]);
     signal.throwIfAborted();
-    return { disks: site.disks.valid(observation), rooms, processes, ownership };
+    return { disks: site.disks.valid(observation), spaces, processes, ownership };
   }
 }
 
@@ -131,6 +131,6 @@ async function withRead<Value>(
   return values;
 }
 
-function countOf({ disks, rooms, processes, ownership }: Evidence): number {
-  return disks.size + rooms.size + processes.size + (ownership === 'NotConfigured' ? 0 : ownership.size);
+function countOf({ disks, spaces, processes, ownership }: Evidence): number {
+  return disks.size + spaces.size + processes.size + (ownership === 'NotConfigured' ? 0 : ownership.size);
 }

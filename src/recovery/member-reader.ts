@@ -60,7 +60,7 @@ export class MemberReader {
     return await readReplicas(this.source, [...new Set([ownId, ...this.members])], signal);
   }
 
-  /** The last look before a copy: our own replica is read last. */
+  /** The final read before a copy: our own replica is read last. */
   async readAgain(members: readonly SafekeeperId[], signal: AbortSignal): Promise<Observation> {
     const { ownId } = this.options;
     const others = members.filter((id) => id !== ownId);

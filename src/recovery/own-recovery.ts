@@ -10,7 +10,7 @@ import {
   type OwnershipEvidence,
   type ProcessStart,
   type ReplicaStatus,
-  type RoomEvidence,
+  type SpaceEvidence,
 } from '../domain/observation.ts';
 import { isElsewhere } from '../domain/ownership.ts';
 import { NO_HISTORY, type PlanInput } from '../domain/plan.ts';
@@ -38,8 +38,8 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly ownTerm: Term;
   /** Raised by an earlier attempt. The data directory must have been locked since then. */
   readonly fence?: Fence | undefined;
-  /** Free space on our own disk; see "Room first" in docs/internals/safety.md. */
-  readonly measureRoom: () => Promise<RoomEvidence>;
+  /** Free space on our own disk; see "Free space first" in docs/internals/safety.md. */
+  readonly measureSpace: () => Promise<SpaceEvidence>;
   /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/safety.md). */
   readonly readOwnership: (signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
 }
@@ -91,7 +91,7 @@ export class OwnRecovery {
       disks: this.disks,
       clientOf: (id) => options.peers.get(id)?.client,
       readDisk: async (id, signal) => await options.peers.get(id)?.disk.ask(timeline, signal),
-      readRoom: options.measureRoom,
+      readSpace: options.measureSpace,
     });
     const lost = { id: ownId, startedMs: sinceMs, finishedMs: sinceMs, answer: { kind: 'NotFound' as const } };
     this.memory = remember(EMPTY_MEMORY, new Map([[ownId, lost]]), sinceMs);
@@ -116,7 +116,7 @@ export class OwnRecovery {
     }
     const evidence: Evidence = {
       disks: this.disks.valid(observation),
-      rooms: new Map(),
+      spaces: new Map(),
       processes: new Map([[ownId, OWN_PROCESS]]),
       ownership: ownership === 'NotConfigured' ? ownership : new Map([[ownId, ownership]]),
     };

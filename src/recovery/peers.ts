@@ -5,7 +5,7 @@ import type { SafekeeperId } from '../domain/ids.ts';
 import { hasAnswered, type Observation } from '../domain/observation.ts';
 import type { NodeStatus } from '../safekeeper/http-api/api.ts';
 import type { PeerClient } from '../safekeeper/http-api/peer-client.ts';
-import { DiskQuestions } from './disk-questions.ts';
+import { DiskProbes } from './disk-probes.ts';
 
 /** A safekeeper that has reported its id. */
 export interface Peer {
@@ -16,11 +16,11 @@ export interface Peer {
   /** The safekeeper that answers there now. */
   readonly identity: SharedReading<NodeStatus>;
   /** Checks whether it can read its WAL. */
-  readonly disk: DiskQuestions;
+  readonly disk: DiskProbes;
 }
 
 /** An address that has not reported an id, and why. */
-export interface SilentPeer {
+export interface UnreachablePeer {
   readonly url: string;
   /** A Failure, for example `CredentialsInvalid`. */
   readonly problem: unknown;
@@ -69,7 +69,7 @@ export class Peers {
     return [...this.byId.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  get silent(): readonly SilentPeer[] {
+  get silent(): readonly UnreachablePeer[] {
     return [...this.unanswered].map(([url, problem]) => ({ url, problem }));
   }
 
@@ -98,13 +98,13 @@ export class Peers {
       });
     }
     const identity = new SharedReading((signal) => client.nodeStatus(signal), this.options.clock);
-    this.byId.set(id, { id, url, client, identity, disk: new DiskQuestions(client, this.options.clock) });
+    this.byId.set(id, { id, url, client, identity, disk: new DiskProbes(client, this.options.clock) });
     this.unanswered.delete(url);
   }
 }
 
 /** Why an address does not answer, for people. */
-export function describeSilence({ url, problem }: SilentPeer): string {
+export function describeUnreachablePeer({ url, problem }: UnreachablePeer): string {
   const text = describeError(problem);
   return text.includes(url) ? text : `${url}: ${text}`;
 }
@@ -114,5 +114,5 @@ export function describeUnheard(peers: Peers, observation: Observation): string[
   const unread = [...observation.values()].flatMap(({ id, answer }) =>
     peers.get(id) === undefined || hasAnswered(answer) ? [] : [`safekeeper ${id} (${answer.problem})`],
   );
-  return [...peers.silent.map(describeSilence), ...unread];
+  return [...peers.silent.map(describeUnreachablePeer), ...unread];
 }

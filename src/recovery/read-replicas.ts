@@ -30,7 +30,7 @@ export async function readReplicas(
 }
 
 /**
- * The last look before a pull: reads all other members first, then the recipient, each with its id, because an address
+ * The final read before a pull: reads all other members first, then the recipient, each with its id, because an address
  * may belong to another safekeeper by now. An id at two addresses makes both answers unusable.
  */
 export async function readInOrder(

@@ -20,7 +20,7 @@ interface SdkRequest {
   readonly streamResponseStatusCodes?: ReadonlySet<number>;
 }
 
-interface SdkAnswer {
+interface SdkResponse {
   readonly status: number;
   readonly headers: Record<string, string>;
   readonly bodyAsText?: string;
@@ -57,7 +57,7 @@ export class AzureHttp {
     this.http.close();
   }
 
-  private async send(request: SdkRequest, headers: Readonly<Record<string, string>>): Promise<SdkAnswer> {
+  private async send(request: SdkRequest, headers: Readonly<Record<string, string>>): Promise<SdkResponse> {
     // Our client does not decompress.
     const { 'accept-encoding': _, ...wanted } = headers;
     const sent: ServiceRequest = {

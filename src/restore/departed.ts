@@ -13,13 +13,13 @@ import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { listTimelineIds } from './contents.ts';
-import { answerFromDisk, RestoringPeerClient } from './peer-answers.ts';
+import { answerFromDisk, RestoringPeerClient } from './peer-server.ts';
 import { moveToQuarantine } from './quarantine.ts';
 import type { PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
 /** How long a safekeeper with timelines waits for peers that do not answer, and for the storage controller. */
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** How long it waits for the last one. */
 const LAST_PEER_MS = 500;
 const ASK_AGAIN_MS = 250;
@@ -106,16 +106,16 @@ async function readPeers(
   const newest = new Map<string, Placement>();
   const silent = new Map<string, string>(peerUrls.map((url) => [url, 'it gave no answer']));
   const answered = new Set<string>();
-  using patience = startDeadline(PATIENCE_MS, 'the answer of a peer', signal);
+  using timeout = startDeadline(TIMEOUT_MS, 'the answer of a peer', signal);
   const ask = async (url: string) => {
     const client = new RestoringPeerClient({ http, url });
-    const { id } = await client.nodeStatus(patience.signal);
-    const activity = id === ownId ? [] : client.listActivity(patience.signal);
+    const { id } = await client.nodeStatus(timeout.signal);
+    const activity = id === ownId ? [] : client.listActivity(timeout.signal);
     const isFirstAnswer = !answered.has(url);
     answered.add(url);
     for await (const batch of activity) {
       // It may be long. Only one counts, because a peer could break off each of them.
-      if (isFirstAnswer) patience.extend();
+      if (isFirstAnswer) timeout.extend();
       for (const { membership, ...timeline } of batch) {
         const key = formatTenantTimelineId(timeline);
         if (!known.has(key)) continue;
@@ -126,16 +126,16 @@ async function readPeers(
     silent.delete(url);
   };
   const askUntilAnswered = async (url: string) => {
-    while (silent.has(url) && !patience.signal.aborted) {
+    while (silent.has(url) && !timeout.signal.aborted) {
       await ask(url).catch((error: unknown) => silent.set(url, describeError(error)));
-      if (silent.has(url)) await clock.sleep(ASK_AGAIN_MS, patience.signal).catch(() => undefined);
+      if (silent.has(url)) await clock.sleep(ASK_AGAIN_MS, timeout.signal).catch(() => undefined);
     }
   };
   const asking = Promise.all(peerUrls.map(askUntilAnswered));
-  const enough = awaitEnough(options, ids, { newest, silent }, patience.signal);
+  const enough = awaitEnough(options, ids, { newest, silent }, timeout.signal);
   await Promise.race([asking, enough]);
   const unheard = [...silent].map(([url, problem]) => (problem.includes(url) ? problem : `${url}: ${problem}`));
-  patience.cancel(new Failure('Stopped', 'enough peers have answered'));
+  timeout.cancel(new Failure('Stopped', 'enough peers have answered'));
   // The address must be free again.
   await Promise.all([asking, enough]);
   signal.throwIfAborted();
@@ -189,10 +189,10 @@ async function askController(
   signal: AbortSignal,
 ): Promise<void> {
   if (storageController === undefined || ids.length === 0) return;
-  using patience = startDeadline(PATIENCE_MS, "the storage controller's answers", signal);
+  using timeout = startDeadline(TIMEOUT_MS, "the storage controller's answers", signal);
   try {
     await mapBounded(ids, LOCATE_CONCURRENCY, async (id) => {
-      const placement = await storageController.locate(id, patience.signal);
+      const placement = await storageController.locate(id, timeout.signal);
       // Generation 1 is also what an imported timeline gets, whoever has it.
       if (placement !== 'NotManaged' && placement.generation > 1) await judge(id, placement);
     });

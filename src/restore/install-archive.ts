@@ -163,7 +163,7 @@ async function installAlone(
   return { kind: 'Installed', timeline: await installStaged(map, staged, promise, signal) };
 }
 
-/** The last look was milliseconds ago. The archive must hold at least what a copy would have held. */
+/** The final read was milliseconds ago. The archive must hold at least what a copy would have held. */
 async function conclude(
   map: TimelineMap,
   staged: StagedArchive,

@@ -3,7 +3,7 @@ import { detached } from '../base/text.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
 import { type Generation, isMember } from '../domain/membership.ts';
-import { describeSilence, type Peer, type Peers } from '../recovery/peers.ts';
+import { describeUnreachablePeer, type Peer, type Peers } from '../recovery/peers.ts';
 import type { TimelineActivity } from '../safekeeper/http-api/activity.ts';
 
 /** A timeline that may belong in the data directory. */
@@ -85,7 +85,7 @@ export class Inventory {
     const problems = [...this.problems.values()].map(describeProblem);
     if (this.source.kind === 'List') return this.list === undefined ? problems : [];
     const silent = peers.silent.filter(({ url }) => !this.withoutDisk.has(url));
-    return [...silent.map(describeSilence), ...problems];
+    return [...silent.map(describeUnreachablePeer), ...problems];
   }
 
   /**

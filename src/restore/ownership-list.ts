@@ -2,7 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import type { OwnershipEvidence } from '../domain/observation.ts';
-import { ANSWER_AGE_MAX_MS, ControllerAnswers, PAUSE_AFTER_FAILURE_MS } from '../recovery/controller-answers.ts';
+import { RESPONSE_AGE_MAX_MS, ControllerCache, PAUSE_AFTER_FAILURE_MS } from '../recovery/controller-cache.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 
 /**
@@ -19,7 +19,7 @@ export class OwnershipList {
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
   private reading: Promise<readonly TenantTimelineId[] | 'NotOffered'> | undefined;
   private isOffered = true;
-  private readonly answers: ControllerAnswers;
+  private readonly answers: ControllerCache;
 
   constructor(client: StorageControllerClient, ownId: SafekeeperId, clock: Clock, log: Logger) {
     this.client = client;
@@ -30,7 +30,7 @@ export class OwnershipList {
       if (!reported.has(scope)) log.warn({ scope }, 'the token for the storage controller lacks a scope');
       reported.add(scope);
     };
-    this.answers = new ControllerAnswers({ client, clock, onMissingScope });
+    this.answers = new ControllerCache({ client, clock, onMissingScope });
   }
 
   /** All timelines that belong on the safekeeper. Failures as in {@link StorageControllerClient.timelinesOf}. */
@@ -50,7 +50,7 @@ export class OwnershipList {
   }
 
   private isFresh(): boolean {
-    return this.clock.monotonicMs() - this.startedMs <= ANSWER_AGE_MAX_MS;
+    return this.clock.monotonicMs() - this.startedMs <= RESPONSE_AGE_MAX_MS;
   }
 
   private async readNow(signal: AbortSignal): Promise<readonly TenantTimelineId[] | 'NotOffered'> {

@@ -7,7 +7,7 @@ import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import { listTimelineIds } from './contents.ts';
 import { checkDisk, type Faults } from './disk-check.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
-import { answerPeers } from './peer-answers.ts';
+import { servePeers } from './peer-server.ts';
 import { readQuarantinedTerms, settleReplacements } from './quarantine.ts';
 import type { PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
@@ -57,7 +57,7 @@ async function replace(options: RestoreOptions, faults: Faults, signal: AbortSig
   const { files, dataDirectory, ownAddress: address, clock, log } = options;
   const safekeeperId = await readSafekeeperId(files, dataDirectory, options.safekeeperId);
   const map = await TimelineMap.open({ ...options, safekeeperId }, signal);
-  await using _answers = address === undefined ? undefined : await answerPeers({ address, map: () => map, log });
+  await using _answers = address === undefined ? undefined : await servePeers({ address, map: () => map, log });
   await using order = awaitStartOrder(options, signal);
   return await new Run({
     ...options,

@@ -14,7 +14,7 @@ import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { Faults } from './disk-check.ts';
 import type { KnownTimeline } from './inventory.ts';
-import type { Room } from './room.ts';
+import type { FreeSpace } from './free-space.ts';
 
 /** Shared by all timelines of one run. */
 export interface RestoreContext {
@@ -34,7 +34,7 @@ export interface RestoreContext {
   /** An entry goes when its replica is replaced. */
   readonly faults: Faults;
   readonly readOwnership: (id: KnownTimeline, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
-  readonly room: Room;
+  readonly space: FreeSpace;
   /** Call it before writing to the data directory. */
   readonly claimDirectory: () => Promise<void>;
   /** Limits the copies that one donor sends at once. */

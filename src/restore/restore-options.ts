@@ -9,7 +9,7 @@ import type { HttpClient } from '../http/client.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
-import type { AnswerAddress } from './peer-answers.ts';
+import type { PeerServerAddress } from './peer-server.ts';
 import type { Tally } from './tally.ts';
 
 export interface RestoreOptions {
@@ -25,7 +25,7 @@ export interface RestoreOptions {
   /** Whether a peer that does not answer has a disk. A peer without one is not waited for. */
   readonly hasDisk?: ((url: string, signal: AbortSignal) => Promise<boolean>) | undefined;
   /** Address at which the safekeeper will listen. Peers that are being restored, too, get answers there. */
-  readonly ownAddress?: AnswerAddress | undefined;
+  readonly ownAddress?: PeerServerAddress | undefined;
   /**
    * Repeats the run until the safekeeper may start, if necessary without timelines that the operator can restore later.
    */

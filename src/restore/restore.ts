@@ -11,7 +11,7 @@ import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import { EVERYTHING, markFinished, markUnfinished, readContents, scopeOf } from './contents.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
 import { setDepartedAside } from './departed.ts';
-import { answerPeers } from './peer-answers.ts';
+import { servePeers } from './peer-server.ts';
 import { readQuarantinedTerms, settleReplacements } from './quarantine.ts';
 import { findFaults, prepareStart, repair } from './repair.ts';
 import type { PeerPositions } from './replica-check.ts';
@@ -76,7 +76,7 @@ export async function restore(options: RestoreOptions, signal: AbortSignal): Pro
     (disk = await read(options.repair?.filter((id) => disk.faults.has(formatTenantTimelineId(id)))));
   const map = () => disk.map;
   const { ownAddress } = options;
-  await using answers = ownAddress === undefined ? undefined : await answerPeers({ address: ownAddress, map, log });
+  await using answers = ownAddress === undefined ? undefined : await servePeers({ address: ownAddress, map, log });
   await using order = awaitStartOrder(options, signal);
   const run = { ...options, ...disk, list, isNewId, sinceMs, fences: new Map() };
   const summary: RestoreSummary = { ...(await runUntilStart(run, load, order.signal)), ...departed };

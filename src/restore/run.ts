@@ -12,10 +12,10 @@ import type { Faults } from './disk-check.ts';
 import { Inventory, type KnownTimeline, type TimelineSource } from './inventory.ts';
 import { INTERRUPTED, type RestoreSummary, type Stop } from './outcome.ts';
 import { OwnershipList } from './ownership-list.ts';
-import { RestoringPeerClient } from './peer-answers.ts';
+import { RestoringPeerClient } from './peer-server.ts';
 import type { RestoreContext } from './restore-context.ts';
 import type { RestoreOptions } from './restore-options.ts';
-import { Room } from './room.ts';
+import { FreeSpace } from './free-space.ts';
 import { keepsFromStart } from './start-rule.ts';
 import { type Again, TaskQueue } from './task-queue.ts';
 import { TimelineRestore } from './timeline-restore.ts';
@@ -74,7 +74,7 @@ export class Run {
     this.context = {
       ...options,
       peers,
-      room: new Room(options.diskUsage, options.dataDirectory),
+      space: new FreeSpace(options.diskUsage, options.dataDirectory),
       readOwnership: async (id, signal) => (ownership === undefined ? 'NotConfigured' : await ownership.of(id, signal)),
       hasTimelines: (peer) => this.inventory.hasTimelines(peer),
       claimDirectory: () => (claiming ??= claimDataDirectory(map.files, map.dataDirectory, ownId)),

@@ -13,7 +13,7 @@ import { knownMembers } from './known-members.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
-import type { UnreservedRoom } from './room.ts';
+import type { UnreservedSpace } from './free-space.ts';
 import type { RestoreContext } from './restore-context.ts';
 
 /** State of a timeline's restore after a step. */
@@ -26,7 +26,7 @@ const RETRY_FIRST_MS = 1_000;
 const RETRY_MAX_MS = 30_000;
 const PLAN_ANEW_MS = 500;
 const PLANS_DISCARDED_MAX = 20;
-const ROOM_RECHECK_MS = 1_000;
+const SPACE_RECHECK_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
 /** With these nothing, or only little, can be written, so that other timelines would fail, too. */
 const DISK_REASONS: ReadonlySet<string> = new Set(['DiskFull', 'DiskFailed']);
@@ -37,15 +37,15 @@ export class TimelineRestore {
   private readonly context: RestoreContext;
   private readonly recovery: OwnRecovery;
   private readonly hadReplica: boolean;
-  /** The room that the last decision was based on. */
-  private measured: UnreservedRoom | undefined;
+  /** The space that the last decision was based on. */
+  private measured: UnreservedSpace | undefined;
   private unansweredSinceMs: number | undefined;
   private failures = 0;
   private discarded = 0;
 
   constructor(context: RestoreContext, known: KnownTimeline) {
     const key = formatTenantTimelineId(known);
-    const { map, peers, declared, sinceMs, unknownTimeoutMs, fencing, readOwnership, room, clock } = context;
+    const { map, peers, declared, sinceMs, unknownTimeoutMs, fencing, readOwnership, space, clock } = context;
     this.context = context;
     this.known = known;
     this.hadReplica = this.present() !== undefined || context.faults.has(key);
@@ -63,7 +63,7 @@ export class TimelineRestore {
         context.quarantinedTerms.get(key) ?? INITIAL_TERM,
       ),
       fence: context.fences.get(key),
-      measureRoom: async () => (this.measured = await room.measure()),
+      measureSpace: async () => (this.measured = await space.measure()),
       readOwnership: (signal) => readOwnership(known, signal),
       clock,
     });
@@ -115,7 +115,7 @@ export class TimelineRestore {
         if (decision.reason !== 'RecipientDiskFull' || (this.measured?.reservedBytes ?? 0) === 0)
           return this.refuse(decision);
         // Other restores have reserved some of it, and may return it.
-        return this.waitForRoom(decision.message);
+        return this.waitForSpace(decision.message);
       case 'Act':
         return await this.act(decision.intent, signal);
     }
@@ -182,21 +182,21 @@ export class TimelineRestore {
     return this.later(ASK_AGAIN_MS, 'WaitingForWitnesses', message);
   }
 
-  private waitForRoom(message: string): Step {
-    return this.later(ROOM_RECHECK_MS, 'RecipientDiskFull', message);
+  private waitForSpace(message: string): Step {
+    return this.later(SPACE_RECHECK_MS, 'RecipientDiskFull', message);
   }
 
   private async act(intent: RecoveryIntent, signal: AbortSignal): Promise<Step> {
-    const { permitsOf, room, fences } = this.context;
+    const { permitsOf, space, fences } = this.context;
     // Reserved first, so that other timelines count it.
-    using reserved = await room.reserve(intent.snapshotSizeBytes);
-    if (reserved === undefined) return this.waitForRoom('Waiting for the room that other restores have reserved.');
+    using reserved = await space.reserve(intent.snapshotSizeBytes);
+    if (reserved === undefined) return this.waitForSpace('Waiting for the space that other restores have reserved.');
     using _permit = await permitsOf(intent.donor).acquire(signal);
     const key = formatTenantTimelineId(this.known);
     fences.set(key, intent.fence);
     const confirmed = await this.recovery.confirm(intent, signal);
     if (confirmed.kind === 'Discarded') return this.discard(confirmed.message);
-    // A fence makes the terms equal, so the last look may choose another one of the most advanced peers.
+    // A fence makes the terms equal, so the final read may choose another one of the most advanced peers.
     const isPlanned = confirmed.donor.id === intent.donor;
     using otherPermit = isPlanned ? undefined : permitsOf(confirmed.donor.id).tryAcquire();
     if (!isPlanned && otherPermit === undefined) return this.discard('another donor has no time');

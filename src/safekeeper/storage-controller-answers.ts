@@ -11,7 +11,7 @@ import {
 } from '../domain/ids.ts';
 import { generation } from '../domain/membership.ts';
 import type { Placement } from '../domain/observation.ts';
-import { listField, parseAnswer, safekeeperIdField, timelineIdField, u32Field, wire } from './http-api/wire.ts';
+import { listField, parseResponse, safekeeperIdField, timelineIdField, u32Field, wire } from './http-api/wire.ts';
 
 /** One schema step for each timeline, because there may be hundreds of thousands. The field `peers` is not needed. */
 const ownedTimelineField = wire('a timeline with tenant_id and timeline_id of 32 hex digits', (value) => {
@@ -26,7 +26,7 @@ const ownedTimelinesSchema = z.object({ timelines: listField(ownedTimelineField)
 
 /** Parses `GET /control/v1/safekeeper/N/timelines`. Throws a Failure `UnexpectedAnswer` unless the list is complete. */
 export function parseOwnedTimelines(text: string): TenantTimelineId[] {
-  const { timelines } = parseAnswer(ownedTimelinesSchema, "storage controller's list", text);
+  const { timelines } = parseResponse(ownedTimelinesSchema, "storage controller's list", text);
   if (timelines.length > limits.timelineListItemsMax) {
     throw new Failure(
       'UnexpectedAnswer',
@@ -52,7 +52,7 @@ const placementSchema = z
 
 /** Parses `GET /debug/v1/tenant/T/timeline/L/locate`. Throws a Failure `UnexpectedAnswer` that names the field. */
 export function parsePlacement(text: string): Placement {
-  return parseAnswer(placementSchema, "timeline's safekeepers", text);
+  return parseResponse(placementSchema, "timeline's safekeepers", text);
 }
 
 /** The tenant's id has a suffix when the tenant is sharded, and everything else is the pageserver's. */
@@ -66,8 +66,8 @@ const withOffloadedSchema = z.object({ timelines: timelineInfosField, offloaded:
 export function parseTenantTimelines(text: string, hasOffloaded: boolean): ReadonlySet<TimelineId> {
   const what = "tenant's timelines";
   const infos = hasOffloaded
-    ? Object.values(parseAnswer(withOffloadedSchema, what, text)).flat()
-    : parseAnswer(timelineInfosField, what, text);
+    ? Object.values(parseResponse(withOffloadedSchema, what, text)).flat()
+    : parseResponse(timelineInfosField, what, text);
   return new Set(infos.map((info) => info.timeline_id));
 }
 

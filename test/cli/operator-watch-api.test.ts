@@ -37,34 +37,34 @@ async function renew(renewTime: string, holderIdentity?: string): Promise<void> 
 }
 
 /** The notices at noon; `meanwhile` runs between two reads. */
-async function look(meanwhile: () => Promise<void> = () => Promise.resolve()) {
+async function check(meanwhile: () => Promise<void> = () => Promise.resolve()) {
   const clock: Clock = { wallTimeMs: () => Date.parse(NOW), monotonicMs: () => 0, sleep: meanwhile };
   await using operators = new OperatorWatch(world.client, clock, world.namespace);
-  return await operators.look();
+  return await operators.check();
 }
 
 test('says nothing about a renewed lease', async () => {
   await renew(NOW, 'a');
-  expect(await look(() => Promise.reject(new Error('no second look')))).toEqual([]);
+  expect(await check(() => Promise.reject(new Error('no second look')))).toEqual([]);
 });
 
 test('names the clusters of an abandoned lease, and since when', async () => {
   const key = `${world.namespace}/${NAME}`;
   const clusters = [`${world.namespace}/main`, `${world.namespace}/other`];
-  expect(await look()).toEqual([{ kind: 'Absent', lease: key, renewedAt: undefined, clusters }]);
+  expect(await check()).toEqual([{ kind: 'Absent', lease: key, renewedAt: undefined, clusters }]);
   await renew(LONG_AGO, 'a');
-  expect(await look()).toEqual([{ kind: 'Absent', lease: key, renewedAt: LONG_AGO, clusters }]);
+  expect(await check()).toEqual([{ kind: 'Absent', lease: key, renewedAt: LONG_AGO, clusters }]);
   await renew(NOW);
-  expect(await look()).toEqual([{ kind: 'Absent', lease: key, renewedAt: NOW, clusters }]);
+  expect(await check()).toEqual([{ kind: 'Absent', lease: key, renewedAt: NOW, clusters }]);
 });
 
 test('ignores wrong clocks and a change of the leader', async () => {
   await renew(LONG_AGO, 'a');
-  expect(await look(() => renew('2026-01-01T11:57:02.000000Z', 'a'))).toEqual([]);
+  expect(await check(() => renew('2026-01-01T11:57:02.000000Z', 'a'))).toEqual([]);
   await renew('2026-01-01T12:03:00.000000Z', 'a');
-  expect(await look(() => renew('2026-01-01T12:03:02.000000Z', 'a'))).toEqual([]);
+  expect(await check(() => renew('2026-01-01T12:03:02.000000Z', 'a'))).toEqual([]);
   await renew(NOW);
-  expect(await look(() => renew(NOW, 'b'))).toEqual([]);
+  expect(await check(() => renew(NOW, 'b'))).toEqual([]);
 });
 
 test('says that the state is unknown without the right to read leases', async () => {
@@ -73,7 +73,7 @@ test('says that the state is unknown without the right to read leases', async ()
       ? { kind: 'Answer', status: 403, body: { kind: 'Status', code: 403, reason: 'Forbidden', message: 'not you' } }
       : undefined;
   const problem = `you may not read the lease ${world.namespace}/${NAME}`;
-  expect(await look()).toEqual([{ kind: 'Unknown', problem }]);
+  expect(await check()).toEqual([{ kind: 'Unknown', problem }]);
 });
 
 test('notices when an operator is back', async () => {
@@ -115,7 +115,7 @@ test('says once why the pods of a new installation cannot start', async () => {
   serve({ pods: [UNPULLED, UNPULLED] });
   const clock: Clock = { wallTimeMs: () => 0, monotonicMs: () => 0, sleep: () => Promise.resolve() };
   await using operators = new OperatorWatch(world.client, clock, 'without-clusters');
-  expect((await operators.look()).map((notice) => describeNotice(notice, 0))).toEqual([
+  expect((await operators.check()).map((notice) => describeNotice(notice, 0))).toEqual([
     expect.stringMatching(/^The operator's pods cannot start: the image typo:1 .* -n ops`\.$/),
   ]);
 });
@@ -123,13 +123,13 @@ test('says once why the pods of a new installation cannot start', async () => {
 test('says why no pod is created', async () => {
   const conditions = [{ type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' }];
   serve({ deployments: [{ metadata: METADATA, status: { conditions } }] });
-  expect(await look()).toMatchObject([{ kind: 'Absent' }, { kind: 'NotStarting', problem: 'exceeded quota' }]);
+  expect(await check()).toMatchObject([{ kind: 'Absent' }, { kind: 'NotStarting', problem: 'exceeded quota' }]);
 });
 
 test('says nothing of pods while one of them runs, or the lease is renewed', async () => {
   serve({ pods: [UNPULLED, pod({ running: {} })] });
-  expect(await look()).toMatchObject([{ kind: 'Absent' }]);
+  expect(await check()).toMatchObject([{ kind: 'Absent' }]);
   serve({ pods: [UNPULLED] });
   await renew(NOW, 'a');
-  expect(await look()).toEqual([]);
+  expect(await check()).toEqual([]);
 });

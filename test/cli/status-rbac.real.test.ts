@@ -79,7 +79,7 @@ test('the first role shows whether an operator is running, if its lease may be r
   await world.put({ ...clusterObject('far', PULLING), status: { lease: { namespace: 'default', name: LEASE } } });
   await using client = new KubeClient(await person('safekeepers-view'), world.runtime);
   await using operators = new OperatorWatch(client, systemClock, world.namespace);
-  expect(await operators.look()).toEqual([
+  expect(await operators.check()).toEqual([
     { kind: 'Unknown', problem: `you may not read the lease default/${LEASE}` },
     expect.objectContaining({ kind: 'Absent', clusters: [`${world.namespace}/led`] }),
   ]);

@@ -275,7 +275,7 @@ test('nothing begins while the new safekeeper cannot take a timeline', async () 
   await world.safekeeper(4).start();
   // The storage controller may still have to delete there what was moved away before.
   await world.untilTimelines('back', DIGITS.length, says('has only just started'));
-  await world.untilTimelines('still postponed', DIGITS.length, says('has no room'));
+  await world.untilTimelines('still postponed', DIGITS.length, says('has no space'));
   expect(controller.asked(/migrate/)).toEqual([]);
   world.safekeeper(4).proxy.react = () => undefined;
   await untilMoved(run);

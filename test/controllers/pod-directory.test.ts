@@ -35,9 +35,9 @@ function rig(known: Readonly<Record<number, string | Place>> = {}) {
     typeof place === 'string' ? { url: place, podUid: undefined } : place,
   ]);
   const directory = new PodDirectory({ ask, podsAt }, new Map(before));
-  const look = async (given: Readonly<Record<string, string>>) => {
+  const refresh = async (given: Readonly<Record<string, string>>) => {
     asked.length = 0;
-    const seen = await directory.look(pods(given), () => state.isEmpty, state.nowMs, never);
+    const seen = await directory.refresh(pods(given), () => state.isEmpty, state.nowMs, never);
     return {
       found: seen.safekeepers.map(({ id, url, isGone }) => `${id} ${isGone ? 'gone' : url}`),
       conflicts: [...seen.conflicts.keys()].map(Number),
@@ -47,21 +47,21 @@ function rig(known: Readonly<Record<number, string | Place>> = {}) {
       isComplete: seen.isComplete,
     };
   };
-  return { at, asked, look, state, holders };
+  return { at, asked, refresh, state, holders };
 }
 
 const THREE = { a: 'u1@A', b: 'u2@B', c: 'u3@C' };
 async function three() {
   const world = rig();
   Object.assign(world.at, { A: 1, B: 2, C: 3 });
-  await world.look(THREE);
+  await world.refresh(THREE);
   return world;
 }
 
 test('each pod is asked once, and a pod that does not answer keeps its place', async () => {
-  const { at, asked, look } = await three();
+  const { at, asked, refresh } = await three();
   delete at.B;
-  expect(await look(THREE)).toEqual({
+  expect(await refresh(THREE)).toEqual({
     found: ['1 A', '2 B', '3 C'],
     conflicts: [],
     why: '',
@@ -73,33 +73,36 @@ test('each pod is asked once, and a pod that does not answer keeps its place', a
 });
 
 test('a pod without an id is none of the known safekeepers, and the size of the cluster is unknown', async () => {
-  const { at, look } = rig();
+  const { at, refresh } = rig();
   Object.assign(at, { A: 1, B: 2, C: 3 });
-  const seen = await look({ ...THREE, d: 'u4@D', e: 'u5' });
+  const seen = await refresh({ ...THREE, d: 'u4@D', e: 'u5' });
   expect(seen).toMatchObject({ found: ['1 A', '2 B', '3 C'], unidentified: ['e', 'd'], isComplete: false });
   at.D = 4;
-  expect(await look({ ...THREE, d: 'u4@D' })).toMatchObject({ unidentified: [], isComplete: true });
+  expect(await refresh({ ...THREE, d: 'u4@D' })).toMatchObject({ unidentified: [], isComplete: true });
 });
 
 test('a replaced pod is used at its new address when the old pod is gone', async () => {
-  const { at, look } = await three();
+  const { at, refresh } = await three();
   delete at.B;
-  expect(await look({ a: 'u1@A', c: 'u3@C' })).toMatchObject({ found: ['1 A', '2 gone', '3 C'], isComplete: true });
-  const starting = await look({ a: 'u1@A', b: 'u9@X', c: 'u3@C' });
+  expect(await refresh({ a: 'u1@A', c: 'u3@C' })).toMatchObject({ found: ['1 A', '2 gone', '3 C'], isComplete: true });
+  const starting = await refresh({ a: 'u1@A', b: 'u9@X', c: 'u3@C' });
   expect(starting).toMatchObject({ found: ['1 A', '2 gone', '3 C'], unidentified: ['b'], isComplete: true });
   at.X = 2;
-  expect(await look({ a: 'u1@A', b: 'u9@X', c: 'u3@C' })).toMatchObject({ found: ['1 A', '2 X', '3 C'], moved: [2] });
+  expect(await refresh({ a: 'u1@A', b: 'u9@X', c: 'u3@C' })).toMatchObject({
+    found: ['1 A', '2 X', '3 C'],
+    moved: [2],
+  });
 });
 
 test('two pods with one id are a conflict, and neither is used until one of them is gone', async () => {
-  const { at, look } = await three();
+  const { at, refresh } = await three();
   at.X = 2;
   delete at.B;
-  const both = await look({ ...THREE, x: 'u9@X' });
+  const both = await refresh({ ...THREE, x: 'u9@X' });
   expect(both).toMatchObject({ found: ['1 A', '2 B', '3 C'], conflicts: [2], moved: [], isComplete: true });
   expect(both.why).toBe('B and X both answer with id 2');
   const { b: _, ...without } = THREE;
-  expect(await look({ ...without, x: 'u9@X' })).toMatchObject({
+  expect(await refresh({ ...without, x: 'u9@X' })).toMatchObject({
     found: ['1 A', '2 X', '3 C'],
     conflicts: [],
     moved: [2],
@@ -107,12 +110,12 @@ test('two pods with one id are a conflict, and neither is used until one of them
 });
 
 test('two new pods with one id are both refused', async () => {
-  const { at, look } = rig();
+  const { at, refresh } = rig();
   Object.assign(at, { A: 1, B: 2, C: 2 });
-  const seen = await look(THREE);
+  const seen = await refresh(THREE);
   expect(seen).toMatchObject({ found: ['1 A', '2 B'], conflicts: [2], isComplete: true });
   delete at.C;
-  expect(await look(THREE)).toMatchObject({
+  expect(await refresh(THREE)).toMatchObject({
     found: ['1 A', '2 B'],
     conflicts: [],
     unidentified: ['c'],
@@ -121,19 +124,19 @@ test('two new pods with one id are both refused', async () => {
 });
 
 test('an address that still answers is in use, even if the list of pods lacks it', async () => {
-  const { at, look } = await three();
+  const { at, refresh } = await three();
   at.X = 2;
-  const seen = await look({ a: 'u1@A', x: 'u9@X', c: 'u3@C' });
+  const seen = await refresh({ a: 'u1@A', x: 'u9@X', c: 'u3@C' });
   expect(seen).toMatchObject({ conflicts: [2], moved: [], why: 'X answers with id 2, which may still be in use at B' });
   at.B = 7;
-  expect(await look({ a: 'u1@A', x: 'u9@X', c: 'u3@C' })).toMatchObject({ conflicts: [], moved: [2] });
+  expect(await refresh({ a: 'u1@A', x: 'u9@X', c: 'u3@C' })).toMatchObject({ conflicts: [], moved: [2] });
 });
 
 test('a pod that returns at another address is the same safekeeper, whoever answers at the old one', async () => {
-  const { at, look } = await three();
+  const { at, refresh } = await three();
   // B belongs to a pod of another cluster now, whose safekeeper has the same id.
   at.X = 2;
-  expect(await look({ ...THREE, b: 'u2@X' })).toMatchObject({
+  expect(await refresh({ ...THREE, b: 'u2@X' })).toMatchObject({
     found: ['1 A', '2 X', '3 C'],
     conflicts: [],
     moved: [2],
@@ -141,15 +144,15 @@ test('a pod that returns at another address is the same safekeeper, whoever answ
 });
 
 test('the id at an old address counts only as long as no other pod has that address', async () => {
-  const { at, look, holders } = await three();
+  const { at, refresh, holders } = await three();
   at.X = 2;
   const replaced = { ...THREE, b: 'u9@X' };
   holders.B = ['u2'];
-  expect(await look(replaced)).toMatchObject({ conflicts: [2], moved: [] });
+  expect(await refresh(replaced)).toMatchObject({ conflicts: [2], moved: [] });
   holders.B = ['u2', 'other'];
-  expect(await look(replaced)).toMatchObject({ conflicts: [2], moved: [] });
+  expect(await refresh(replaced)).toMatchObject({ conflicts: [2], moved: [] });
   holders.B = ['other'];
-  expect(await look(replaced)).toMatchObject({ found: ['1 A', '2 X', '3 C'], conflicts: [], moved: [2] });
+  expect(await refresh(replaced)).toMatchObject({ found: ['1 A', '2 X', '3 C'], conflicts: [], moved: [2] });
 });
 
 test('after a restart the pod of the status tells whether an address is still that of its safekeeper', async () => {
@@ -157,31 +160,31 @@ test('after a restart the pod of the status tells whether an address is still th
   const pods = { b: 'u2@X' };
   const moved = rig(known);
   Object.assign(moved.at, { B: 2, X: 2 });
-  expect(await moved.look(pods)).toMatchObject({ found: ['2 X'], conflicts: [], moved: [2] });
+  expect(await moved.refresh(pods)).toMatchObject({ found: ['2 X'], conflicts: [], moved: [2] });
 
   const unknown = rig({ 2: 'B' });
   Object.assign(unknown.at, { B: 2, X: 2 });
   unknown.holders.B = ['other'];
-  expect(await unknown.look(pods)).toMatchObject({ conflicts: [2], moved: [] });
+  expect(await unknown.refresh(pods)).toMatchObject({ conflicts: [2], moved: [] });
 });
 
 test('an address that belongs to another safekeeper now says nothing about the former one', async () => {
-  const { at, look } = await three();
+  const { at, refresh } = await three();
   Object.assign(at, { B: 5 });
-  const seen = await look({ a: 'u1@A', n: 'u9@B', c: 'u3@C' });
+  const seen = await refresh({ a: 'u1@A', n: 'u9@B', c: 'u3@C' });
   expect(seen).toMatchObject({ found: ['1 A', '2 gone', '3 C', '5 B'], conflicts: [] });
   Object.assign(at, { X: 2 });
-  const later = await look({ a: 'u1@A', n: 'u9@B', c: 'u3@C', m: 'u8@X' });
+  const later = await refresh({ a: 'u1@A', n: 'u9@B', c: 'u3@C', m: 'u8@X' });
   expect(later).toMatchObject({ found: ['1 A', '2 X', '3 C', '5 B'], conflicts: [], moved: [2] });
 });
 
 test('after a restart the safekeepers of the status are members, and their addresses are in use', async () => {
-  const { at, look } = rig({ 1: 'A', 2: 'B', 3: 'C' });
+  const { at, refresh } = rig({ 1: 'A', 2: 'B', 3: 'C' });
   Object.assign(at, { A: 1, C: 3, X: 2 });
   // The former pod is unknown, so a silent one at that address may be it.
-  const seen = await look({ ...THREE, x: 'u9@X' });
+  const seen = await refresh({ ...THREE, x: 'u9@X' });
   expect(seen).toMatchObject({ found: ['1 A', '2 gone', '3 C'], conflicts: [2], isComplete: false });
-  expect(await look({ a: 'u1@A', x: 'u9@X', c: 'u3@C' })).toMatchObject({
+  expect(await refresh({ a: 'u1@A', x: 'u9@X', c: 'u3@C' })).toMatchObject({
     conflicts: [],
     moved: [2],
     isComplete: true,
@@ -189,16 +192,16 @@ test('after a restart the safekeepers of the status are members, and their addre
 });
 
 test('a safekeeper without a pod is forgotten after an hour if it has no timelines', async () => {
-  const { look, state } = await three();
+  const { refresh, state } = await three();
   const two = { a: 'u1@A', c: 'u3@C' };
-  await look(two);
+  await refresh(two);
   state.nowMs = HOUR_MS;
-  expect((await look(two)).found).toEqual(['1 A', '2 gone', '3 C']);
+  expect((await refresh(two)).found).toEqual(['1 A', '2 gone', '3 C']);
   state.isEmpty = true;
   state.nowMs = HOUR_MS - 1;
-  expect((await look(two)).found).toHaveLength(3);
+  expect((await refresh(two)).found).toHaveLength(3);
   state.nowMs = HOUR_MS;
-  expect((await look(two)).found).toEqual(['1 A', '3 C']);
+  expect((await refresh(two)).found).toEqual(['1 A', '3 C']);
 });
 
 test('selectors have the syntax of the API', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Pair, Room } from '../../src/controllers/cluster/admission/room.ts';
+import { type Pair, ConcurrencyBudget } from '../../src/controllers/cluster/admission/concurrency-budget.ts';
 import { RecoveryQueue } from '../../src/controllers/cluster/admission/recovery-queue.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { randomInteger, seededRandom } from '../support/seeded-random.ts';
@@ -10,14 +10,14 @@ interface Waiting extends Pair {
 
 const LIMITS = { maxConcurrent: 6, maxPerRecipient: 3, maxPerDonor: 2 };
 
-/** Goes through all items, past those without room. */
+/** Goes through all items, past those without capacity. */
 function walkAlong(line: readonly Waiting[], mayEnter: (item: Waiting) => boolean): Waiting[] {
-  const room = new Room(LIMITS, []);
+  const budget = new ConcurrencyBudget(LIMITS, []);
   return [...line]
     .sort((a, b) => a.rank - b.rank)
     .filter((item) => {
-      if (!room.has(item) || !mayEnter(item)) return false;
-      room.take(item);
+      if (!budget.has(item) || !mayEnter(item)) return false;
+      budget.take(item);
       return true;
     });
 }
@@ -33,17 +33,17 @@ test('selects the same items as a walk through all of them', () => {
     queue.add(item);
     waiting.push(item);
     const mayEnter = ({ rank }: Waiting) => rank % 5 !== 0;
-    const entering = queue.takeRoom(new Room(LIMITS, []), mayEnter);
+    const entering = queue.takeSlots(new ConcurrencyBudget(LIMITS, []), mayEnter);
     expect(entering).toEqual(walkAlong(waiting, mayEnter));
     const leaving = random() < 0.5 ? entering : waiting.slice(0, 1);
     for (const each of leaving) queue.delete(each);
     waiting = waiting.filter((each) => !leaving.includes(each));
   }
   for (const each of waiting) queue.delete(each);
-  expect(queue.takeRoom(new Room(LIMITS, []))).toEqual([]);
+  expect(queue.takeSlots(new ConcurrencyBudget(LIMITS, []))).toEqual([]);
 });
 
-test('does not check every item of a group without room', () => {
+test('does not check every item of a group without capacity', () => {
   let comparisons = 0;
   const queue = new RecoveryQueue<Waiting>((a, b) => {
     comparisons++;
@@ -55,14 +55,14 @@ test('does not check every item of a group without room', () => {
   });
   for (let rank = 0; rank < 1_000; rank++) queue.add({ rank, ...between(1, 2) });
   queue.add({ rank: 1_000, ...between(3, 4) });
-  const room = new Room(LIMITS, []);
+  const budget = new ConcurrencyBudget(LIMITS, []);
   let looks = 0;
-  const has = room.has.bind(room);
-  room.has = (pair) => {
+  const has = budget.has.bind(budget);
+  budget.has = (pair) => {
     looks++;
     return has(pair);
   };
   comparisons = 0;
-  expect(queue.takeRoom(room).map(({ rank }) => rank)).toEqual([0, 1, 1_000]);
+  expect(queue.takeSlots(budget).map(({ rank }) => rank)).toEqual([0, 1, 1_000]);
   expect(looks + comparisons).toBeLessThan(20);
 });

@@ -146,7 +146,7 @@ describe('for any observation, a pull implies', () => {
     everyPull(({ intent }) => expect(intent.recipient).not.toBe(intent.donor));
   });
 
-  test('that the relevant disks and the room were checked, and the room suffices', () => {
+  test('that the relevant disks and the space were checked, and the space suffices', () => {
     everyPull(({ intent }, input) => {
       const suspects = witnesses(input, intent.members.all).filter(
         (w) => w.id === intent.donor || w.flushLsn === w.commitLsn,
@@ -154,11 +154,11 @@ describe('for any observation, a pull implies', () => {
       expect(suspects.every(({ id }) => input.evidence.disks.has(id))).toBe(true);
       const donor = witnesses(input, intent.members.all).find((w) => w.id === intent.donor);
       if (donor?.horizonLsn === 0n) expect(donor.flushLsn).toBeLessThanOrEqual(donor.timelineStartLsn);
-      const room = input.evidence.rooms.get(intent.recipient);
-      expect(room).toBeDefined();
-      if (room?.kind !== 'Measured') return;
-      expect(room.capacityBytes - room.usedBytes).toBeGreaterThanOrEqual(
-        intent.snapshotSizeBytes + room.capacityBytes / 10,
+      const space = input.evidence.spaces.get(intent.recipient);
+      expect(space).toBeDefined();
+      if (space?.kind !== 'Measured') return;
+      expect(space.capacityBytes - space.usedBytes).toBeGreaterThanOrEqual(
+        intent.snapshotSizeBytes + space.capacityBytes / 10,
       );
     });
   });
@@ -266,7 +266,7 @@ test('planning is deterministic and does not depend on the order of any map', ()
         ...input,
         observation: reversed(input.observation),
         recorded: reversed(input.recorded),
-        evidence: { ...input.evidence, disks: reversed(input.evidence.disks), rooms: reversed(input.evidence.rooms) },
+        evidence: { ...input.evidence, disks: reversed(input.evidence.disks), spaces: reversed(input.evidence.spaces) },
         memory: { ...input.memory, since: reversed(input.memory.since) },
         sources: { declared: input.sources.declared?.toReversed(), cluster: input.sources.cluster?.toReversed() },
       };
@@ -284,12 +284,12 @@ test('after reading the requested evidence, the plan does not request it again',
       if (plan.kind !== 'Inspect') return;
       const disks = new Map(input.evidence.disks);
       for (const id of plan.disks) disks.set(id, { kind: 'Complete' });
-      const rooms = new Map(input.evidence.rooms).set(plan.room, { kind: 'NotOffered' });
+      const spaces = new Map(input.evidence.spaces).set(plan.space, { kind: 'NotOffered' });
       const processes = new Map(input.evidence.processes);
       for (const id of plan.processes) processes.set(id, PROCESS);
-      const next = planRecovery({ ...input, evidence: { ...input.evidence, disks, rooms, processes } }).plan;
+      const next = planRecovery({ ...input, evidence: { ...input.evidence, disks, spaces, processes } }).plan;
       // Evidence that is quick to read comes first, and may make the disks irrelevant.
-      if (next.kind === 'Inspect' && next.room === plan.room) expect([plan.disks, next.processes]).toEqual([[], []]);
+      if (next.kind === 'Inspect' && next.space === plan.space) expect([plan.disks, next.processes]).toEqual([[], []]);
     }),
     { numRuns: RUNS },
   );

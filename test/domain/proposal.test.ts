@@ -30,8 +30,8 @@ test('a compute that is never interrupted keeps nobody from asking, only from ac
 test('of two lost replicas the one that can be restored is proposed', () => {
   const answers = { 1: LOST, 2: LOST, 3: OK, 4: OK, 5: OK };
   const evidence = inspected(observe(answers));
-  const rooms = new Map(evidence.rooms).set(id(1), { kind: 'Measured', capacityBytes: 100, usedBytes: 100 });
-  const found = plan(answers, { policy: { mode: 'Propose' }, evidence: { ...evidence, rooms } });
+  const spaces = new Map(evidence.spaces).set(id(1), { kind: 'Measured', capacityBytes: 100, usedBytes: 100 });
+  const found = plan(answers, { policy: { mode: 'Propose' }, evidence: { ...evidence, spaces } });
   expect(found).toMatchObject({ kind: 'Propose', proposal: { recipient: id(2) } });
 });
 

@@ -48,7 +48,7 @@ function confirm(
 const readAgain = (answers: Parameters<typeof observe>[0]) => observe(answers, AGAIN_MS, 3);
 const discarded = (message: RegExp) => ({ kind: 'Discarded', message: expect.stringMatching(message) });
 
-describe('the last look', () => {
+describe('the final read', () => {
   const planned = () => intentOf(PLANNED);
   const up = (values: StatusValues = {}) => here({ term: FENCE_TERM, ...values });
   const RAISED = { 1: up({ flushLsn: 2_000 }), 2: up(), 3: LOST };

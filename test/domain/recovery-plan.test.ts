@@ -389,13 +389,13 @@ describe('generations', () => {
   });
 });
 
-test('first checks the donor, witnesses that report everything as committed, and the room', () => {
+test('first checks the donor, witnesses that report everything as committed, and the space', () => {
   const answers = { 1: OK, 2: present({ flushLsn: 500, commitLsn: 500 }), 3: LOST };
-  const none = inspected(observe(answers), { disks: new Map(), rooms: new Map() });
-  const first = { kind: 'Inspect', disks: [], processes: ids(3), room: id(3) };
+  const none = inspected(observe(answers), { disks: new Map(), spaces: new Map() });
+  const first = { kind: 'Inspect', disks: [], processes: ids(3), space: id(3) };
   expect(plan(answers, { evidence: { ...none, processes: new Map() } })).toEqual(first);
   const evidence = { ...inspected(observe(answers)), disks: new Map() };
-  expect(plan(answers, { evidence })).toEqual({ kind: 'Inspect', disks: ids(1, 2), processes: [], room: id(3) });
+  expect(plan(answers, { evidence })).toEqual({ kind: 'Inspect', disks: ids(1, 2), processes: [], space: id(3) });
   expect(plan(ONE_LOST, { evidence })).toMatchObject({ disks: ids(1) });
 });
 
@@ -409,27 +409,27 @@ test('waits for a donor whose snapshot would lack its WAL', () => {
   expect(plan({ 1: uninitialized, 2: uninitialized, 3: LOST })).toMatchObject({ kind: 'Pull' });
 });
 
-test('requires room for the snapshot and a tenth of the capacity', () => {
+test('requires space for the snapshot and a tenth of the capacity', () => {
   const sized = { 1: present({ snapshotSizeBytes: 1_000 }), 2: OK, 3: LOST };
-  const withRoom = (usedBytes: number) => {
-    const rooms = new Map([[id(3), { kind: 'Measured' as const, capacityBytes: 10_000, usedBytes }]]);
-    return plan(sized, { evidence: inspected(observe(sized), { rooms }) });
+  const withSpace = (usedBytes: number) => {
+    const spaces = new Map([[id(3), { kind: 'Measured' as const, capacityBytes: 10_000, usedBytes }]]);
+    return plan(sized, { evidence: inspected(observe(sized), { spaces }) });
   };
-  expect(withRoom(8_000)).toMatchObject({ kind: 'Pull' });
-  expect(withRoom(8_001)).toMatchObject({ kind: 'Blocked', reason: 'RecipientDiskFull' });
+  expect(withSpace(8_000)).toMatchObject({ kind: 'Pull' });
+  expect(withSpace(8_001)).toMatchObject({ kind: 'Blocked', reason: 'RecipientDiskFull' });
 });
 
 test('restores other replicas while one recipient is full', () => {
   const answers = { 1: LOST, 2: LOST, 3: OK, 4: OK, 5: OK };
   const evidence = inspected(observe(answers));
   const full = { kind: 'Measured' as const, capacityBytes: 100, usedBytes: 100 };
-  const rooms = new Map(evidence.rooms).set(id(1), full);
-  expect(plan(answers, { evidence: { ...evidence, rooms } })).toMatchObject({
+  const spaces = new Map(evidence.spaces).set(id(1), full);
+  expect(plan(answers, { evidence: { ...evidence, spaces } })).toMatchObject({
     kind: 'Pull',
     intent: { recipient: id(2) },
   });
   const asked = new Map([[id(1), full]]);
-  expect(plan(answers, { evidence: { ...evidence, rooms: asked } })).toMatchObject({ kind: 'Inspect', room: id(2) });
+  expect(plan(answers, { evidence: { ...evidence, spaces: asked } })).toMatchObject({ kind: 'Inspect', space: id(2) });
 });
 
 test('restores nothing that the storage controller does not name, and nothing without its answer', () => {
@@ -442,7 +442,7 @@ test('restores nothing that the storage controller does not name, and nothing wi
   expect(owned('Named')).toMatchObject({ kind: 'Pull' });
   expect(owned('NotNamed')).toMatchObject({ kind: 'Blocked', reason: 'TimelineDeleted' });
   expect(owned('NoAnswer')).toMatchObject({ kind: 'Wait', reason: 'WaitingForWitnesses' });
-  expect(owned()).toEqual({ kind: 'Inspect', disks: [], processes: [], room: id(3), ownership: true });
+  expect(owned()).toEqual({ kind: 'Inspect', disks: [], processes: [], space: id(3), ownership: true });
 });
 
 test('judges each lost replica by itself', () => {
@@ -476,7 +476,7 @@ test('plans only for the own replica of a locked data directory', () => {
   const answers = { 1: LOST, 2: OK, 3: OK, 4: OK, 5: LOST };
   expect(plan(answers, { ownRecipient: id(5) })).toMatchObject({ kind: 'Pull', intent: { recipient: id(5) } });
   const full = inspected(observe(answers), {
-    rooms: new Map([[id(5), { kind: 'Measured', capacityBytes: 100, usedBytes: 100 }]]),
+    spaces: new Map([[id(5), { kind: 'Measured', capacityBytes: 100, usedBytes: 100 }]]),
   });
   expect(plan(answers, { ownRecipient: id(5), evidence: full })).toMatchObject({ reason: 'RecipientDiskFull' });
 });

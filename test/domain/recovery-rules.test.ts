@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Answer, RoomEvidence } from '../../src/domain/observation.ts';
+import type { Answer, SpaceEvidence } from '../../src/domain/observation.ts';
 import { planRecovery } from '../../src/domain/recovery-plan.ts';
 import { RECHECK_MS } from '../../src/domain/recovery-rules.ts';
 import {
@@ -24,9 +24,9 @@ const ONE_LOST: Record<number, Answer> = { 1: OK, 2: OK, 3: LOST };
 test('the processes of all lost members are asked for together, and only what is missing', () => {
   const two = { 1: LOST, 2: OK, 3: OK, 4: OK, 5: LOST };
   const unknown = { ...inspected(observe(two)), processes: new Map() };
-  expect(plan(two, { evidence: unknown })).toEqual({ kind: 'Inspect', disks: [], processes: ids(1, 5), room: id(1) });
-  const roomless = { ...inspected(observe(ONE_LOST)), rooms: new Map() };
-  expect(plan(ONE_LOST, { evidence: roomless })).toEqual({ kind: 'Inspect', disks: [], processes: [], room: id(3) });
+  expect(plan(two, { evidence: unknown })).toEqual({ kind: 'Inspect', disks: [], processes: ids(1, 5), space: id(1) });
+  const roomless = { ...inspected(observe(ONE_LOST)), spaces: new Map() };
+  expect(plan(ONE_LOST, { evidence: roomless })).toEqual({ kind: 'Inspect', disks: [], processes: [], space: id(3) });
 });
 
 test('a replica that went back is above its old votes before it counts again, and never counts for a copy', () => {
@@ -83,9 +83,9 @@ test('a new member whose replica has not arrived has lost nothing', () => {
   expect(message({ 1: here, 2: here, 3: LOST, 4: here })).toContain('Safekeeper 3 lost its replica');
 });
 
-test('a safekeeper that does not report its room gets its copy, one without room does not', () => {
-  const planWith = (room: RoomEvidence) =>
-    plan(ONE_LOST, { evidence: { ...inspected(observe(ONE_LOST)), rooms: new Map([[id(3), room]]) } });
+test('a safekeeper that does not report its space gets its copy, one without space does not', () => {
+  const planWith = (space: SpaceEvidence) =>
+    plan(ONE_LOST, { evidence: { ...inspected(observe(ONE_LOST)), spaces: new Map([[id(3), space]]) } });
   expect(planWith({ kind: 'NotOffered' })).toMatchObject({ kind: 'Pull' });
   const full = { kind: 'Measured', capacityBytes: 1024 ** 3, usedBytes: 1024 ** 3 } as const;
   expect(planWith(full)).toMatchObject({ kind: 'Blocked', reason: 'RecipientDiskFull' });

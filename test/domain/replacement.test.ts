@@ -156,7 +156,7 @@ describe('a replaced safekeeper that answers', () => {
     expect(planOf({ ...MISSING, 3: answer }, moved)).toMatchObject(alarm);
   });
 
-  test('stops the copy at the last look', () => {
+  test('stops the copy at the final read', () => {
     const plan = planOf(MISSING);
     if (plan.kind !== 'Pull') throw new Error('a pull was expected');
     const confirm = (third: Answer | undefined) => {

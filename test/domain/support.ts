@@ -14,7 +14,7 @@ import {
   type ProcessStart,
   type Reading,
   type ReplicaStatus,
-  type RoomEvidence,
+  type SpaceEvidence,
 } from '../../src/domain/observation.ts';
 import { type FailedAttempts, NO_HISTORY, type PlanInput } from '../../src/domain/plan.ts';
 import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../../src/domain/recovery-memory.ts';
@@ -108,14 +108,14 @@ export function seenSince(
   return memory;
 }
 
-/** Evidence that all disks, the room and all processes are fine. */
+/** Evidence that all disks, the space and all processes are fine. */
 export function inspected(observation: Observation, ...changes: Partial<Evidence>[]): Evidence {
   const disks = new Map<SafekeeperId, DiskEvidence>([...observation.keys()].map((key) => [key, { kind: 'Complete' }]));
-  const rooms = new Map<SafekeeperId, RoomEvidence>(
+  const spaces = new Map<SafekeeperId, SpaceEvidence>(
     [...observation.keys()].map((key) => [key, { kind: 'Measured', capacityBytes: 100 * GIB, usedBytes: 10 * GIB }]),
   );
   const processes = new Map([...observation.keys()].map((key) => [key, PROCESS] as const));
-  return Object.assign({ ...NO_EVIDENCE, disks, rooms, processes }, ...changes) as Evidence;
+  return Object.assign({ ...NO_EVIDENCE, disks, spaces, processes }, ...changes) as Evidence;
 }
 
 export const POLICY: RecoveryPolicy = {
@@ -126,7 +126,7 @@ export const POLICY: RecoveryPolicy = {
   fencing: 'Always',
 };
 
-/** An input that allows a pull: the answers are the same since 0, and disks and room are known. */
+/** An input that allows a pull: the answers are the same since 0, and disks and space are known. */
 export function planInput(
   answers: Readonly<Record<number, Answer>>,
   changes: Omit<Partial<PlanInput>, 'policy'> & { policy?: Partial<RecoveryPolicy>; sinceMs?: number } = {},
@@ -204,9 +204,9 @@ function evidences(n: number): fc.Arbitrary<Evidence> {
         fc.constant({ kind: 'Missing', segments: ['000000010000000000000001'] }),
       ),
     ),
-    rooms: perMember(
+    spaces: perMember(
       n,
-      mostly<RoomEvidence>(
+      mostly<SpaceEvidence>(
         fc.constantFrom({ kind: 'NotOffered' }, { kind: 'Measured', capacityBytes: 100_000, usedBytes: 5_000 }),
         fc.record({
           kind: fc.constant('Measured'),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createLogger } from '../../src/base/log.ts';
 import { apiErrorFromBody } from '../../src/kube/api-error.ts';
-import { DefinitionGaps } from '../../src/kube/reporting/definition-gaps.ts';
+import { CrdGaps } from '../../src/kube/reporting/crd-gaps.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { WIDGETS } from './support/runtime.ts';
 
@@ -18,8 +18,8 @@ function refusal(message: string, causes: object[] = []): Error {
   return apiErrorFromBody(422, JSON.stringify({ message, details: { causes } }), 'PATCH', undefined);
 }
 
-function gapsWith(clock = new FakeClock()): DefinitionGaps {
-  return new DefinitionGaps(WIDGETS, clock, createLogger('silent'));
+function gapsWith(clock = new FakeClock()): CrdGaps {
+  return new CrdGaps(WIDGETS, clock, createLogger('silent'));
 }
 
 test('undeclared fields are left out, in lists, too', () => {

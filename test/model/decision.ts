@@ -13,7 +13,7 @@ export interface PlannedRecovery {
   readonly generation: Generation;
 }
 
-/** Result of the last look. */
+/** Result of the final read. */
 export interface ConfirmedRecovery {
   readonly donor: Member;
   /** End of the donor's log, as a number of `Decisions`. */

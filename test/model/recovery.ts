@@ -152,7 +152,7 @@ export class Recovery {
     next.setRead(task, member, next.term(member), next.log(member), next.generation(member));
   }
 
-  /** Ends the last look. Emits every possible outcome. A recipient accepts one pull of a timeline at a time. */
+  /** Ends the final read. Emits every possible outcome. A recipient accepts one pull of a timeline at a time. */
   private conclude(next: State, task: number, emit: Emit): void {
     const target = next.target(task);
     if (this.variant.look === 'BehindFence') this.see(next, task, target);

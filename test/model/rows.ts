@@ -162,7 +162,7 @@ export const WRONG: readonly Row[] = [
       { ...CHANGE, repeats: 1, recoveries: 0 },
     ),
   ),
-  // Safe, but nothing is ever restored: this is how the last look treats a half-done fence.
+  // Safe, but nothing is ever restored: this is how the final read treats a half-done fence.
   { ...holds('a half-done fence, noticed', shipped({ raised: 'One' }), SHORT), violates: ['I3'] },
 ];
 

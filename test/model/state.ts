@@ -7,7 +7,7 @@ export type TaskPhase = number;
 export const NO_TASK: TaskPhase = 0;
 /** The fence is decided; the witnesses are raised one by one. */
 export const RAISING: TaskPhase = 1;
-/** The last look: the others one by one, then the recipient. */
+/** The final read: the others one by one, then the recipient. */
 export const LOOKING: TaskPhase = 2;
 /** The recipient has begun to pull. */
 export const COPYING: TaskPhase = 3;
@@ -45,7 +45,7 @@ export class State extends ProtocolState {
   visited(task: number): number {
     return this.task(task, 2);
   }
-  /** Set from the last look on. */
+  /** Set from the final read on. */
   donor(task: number): Member {
     return this.task(task, 3) - 1;
   }
@@ -53,7 +53,7 @@ export class State extends ProtocolState {
   floor(task: number): ModelTerm {
     return this.task(task, 4);
   }
-  /** End of the donor's log at the last look, as a number of `Decisions`. */
+  /** End of the donor's log at the final read, as a number of `Decisions`. */
   expected(task: number): number {
     return this.task(task, 5);
   }

@@ -14,7 +14,7 @@ export interface Variant {
   readonly lostVotes: 'Kept' | 'Dropped';
   /** Whether an operator can distinguish a safekeeper's processes, which `servesFence` and `confirmIntent` rely on. */
   readonly processes: 'Told' | 'Alike';
-  /** Which witnesses are raised before the last look: all, or only the first one, with or without the last look noticing. */
+  /** Which witnesses are raised before the final read: all, or only the first one, with or without the final read noticing. */
   readonly raised: 'All' | 'One' | 'OneUnnoticed';
   /** Whether the donor is chosen by the reads behind the fence, or by those of the plan. */
   readonly look: 'BehindFence' | 'BeforeFence';

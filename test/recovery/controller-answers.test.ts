@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../src/domain/ids.ts';
 import { HttpClient } from '../../src/http/client.ts';
-import { ControllerAnswers } from '../../src/recovery/controller-answers.ts';
+import { ControllerCache } from '../../src/recovery/controller-cache.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { FakeClock } from '../support/fake-clock.ts';
@@ -26,7 +26,7 @@ async function rig(scope?: Scope) {
   const http = new HttpClient({ token });
   const clock = new FakeClock();
   const missing: string[] = [];
-  const answers = new ControllerAnswers({
+  const answers = new ControllerCache({
     client: new StorageControllerClient({ http, url: controller.url }),
     clock,
     onMissingScope: (lacking) => void missing.push(lacking),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../src/base/failure.ts';
 import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../src/domain/ids.ts';
-import { DiskQuestions } from '../../src/recovery/disk-questions.ts';
+import { DiskProbes } from '../../src/recovery/disk-probes.ts';
 import type { SafekeeperClient } from '../../src/safekeeper/http-api/client.ts';
 import { settle } from '../support/fake-clock.ts';
 
@@ -18,7 +18,7 @@ function slowSafekeeper() {
   const clock = { nowMs: 0, monotonicMs: () => clock.nowMs };
   const walPlacement = () =>
     new Promise((resolve, reject) => asked.push({ answer: () => resolve(undefined), fail: reject }));
-  const questions = new DiskQuestions({ walPlacement } as unknown as SafekeeperClient, clock);
+  const questions = new DiskProbes({ walPlacement } as unknown as SafekeeperClient, clock);
   return { asked, clock, questions };
 }
 
@@ -34,7 +34,7 @@ test('simultaneous callers share a request, also when one of them leaves', async
   caller.abort(new Error('left'));
   await expect(left).rejects.toThrow('left');
   const both = [questions.ask(timeline, never), questions.ask(timeline, never)];
-  expect(questions.describeSilence(timeline)).toBe('it is still reading');
+  expect(questions.describeUnreachablePeer(timeline)).toBe('it is still reading');
   asked[0]?.answer();
   expect(await Promise.all(both)).toEqual([{ kind: 'NotApplicable' }, { kind: 'NotApplicable' }]);
   expect(asked).toHaveLength(1);
@@ -50,7 +50,7 @@ test('a request that may still be running there is repeated with growing pauses'
     clock.nowMs += pauseMs - 1;
     expect(await questions.ask(timeline, never)).toBeUndefined();
     expect(asked).toHaveLength(count + 1);
-    expect(questions.describeSilence(timeline)).toBe('the digest took longer than 60 s');
+    expect(questions.describeUnreachablePeer(timeline)).toBe('the digest took longer than 60 s');
     clock.nowMs += 1;
   }
   const answered = questions.ask(timeline, never);

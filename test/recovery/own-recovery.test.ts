@@ -50,7 +50,7 @@ async function open(changes: Partial<OwnRecoveryOptions> = {}): Promise<OwnRecov
     unknownTimeoutMs: UNKNOWN_TIMEOUT_MS,
     fencing: 'Always',
     ownTerm: INITIAL_TERM,
-    measureRoom: async () => ({ kind: 'NotOffered' }),
+    measureSpace: async () => ({ kind: 'NotOffered' }),
     readOwnership: async () => 'NotConfigured',
     clock,
     ...changes,
@@ -269,7 +269,7 @@ describe('nothing is restored', () => {
   });
 
   test('when it does not fit on the disk', async () => {
-    const measureRoom = async () => ({ kind: 'Measured', capacityBytes: 100, usedBytes: 0 }) as const;
-    expect(await (await open({ measureRoom })).decide(never)).toMatchObject({ reason: 'RecipientDiskFull' });
+    const measureSpace = async () => ({ kind: 'Measured', capacityBytes: 100, usedBytes: 0 }) as const;
+    expect(await (await open({ measureSpace })).decide(never)).toMatchObject({ reason: 'RecipientDiskFull' });
   });
 });

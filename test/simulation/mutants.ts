@@ -40,7 +40,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     fails: 'a copy can vote twice',
     needs: ['wipeAfterVote'],
   },
-  'The last look': {
+  'The final read': {
     edits: [
       stub(
         'recovery-confirm',

@@ -6,7 +6,7 @@ import { describeError, Failure } from '../../base/failure.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { HttpClient } from '../../http/client.ts';
 import { markFinished, readContents } from '../../restore/contents.ts';
-import { RestoringPeerClient } from '../../restore/peer-answers.ts';
+import { RestoringPeerClient } from '../../restore/peer-server.ts';
 import type { RestoreResult } from '../../restore/restore.ts';
 import type { RestoreOptions } from '../../restore/restore-options.ts';
 import { awaitStartOrder } from '../../restore/start-rule.ts';

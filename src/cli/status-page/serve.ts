@@ -110,7 +110,7 @@ class Reader {
     };
     const scope = { namespace: this.namespace, targets: { kinds: [], named: [] } };
     // Reading may take two attempts with seconds between them, so the page shows the last result.
-    void this.watch.look().catch(() => undefined);
+    void this.watch.check().catch(() => undefined);
     const overview = await readOverview(
       this.client,
       scope,

@@ -136,14 +136,14 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
   if (format !== undefined) {
     const limit = flags.all === true ? undefined : flags.limit;
     const printing = printObjects(client, scope, { format, limit, commands }, signal);
-    const [areAllRedundant, notices] = await Promise.all([printing, operators.look()]);
+    const [areAllRedundant, notices] = await Promise.all([printing, operators.check()]);
     warn(notices);
     return areAllRedundant && !notices.some(isAbsent) ? 0 : 1;
   }
   // With all objects in memory, only the shown part of each is kept.
   const transform = (timeline: SafekeeperTimeline) => (flags.all === true ? shownPart(scope, timeline) : timeline);
   const reading = readOverview(client, scope, { limit: limitOf(flags), transform, commands }, signal);
-  const [seen, notices] = await Promise.all([reading, operators.look()]);
+  const [seen, notices] = await Promise.all([reading, operators.check()]);
   const overview = { ...seen, notices };
   if (overview.clusters.length + overview.timelines.length === 0) {
     print(process.stderr, `${nothingFound(scope.namespace)}\n`);

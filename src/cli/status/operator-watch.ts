@@ -46,7 +46,7 @@ export class OperatorWatch implements AsyncDisposable {
   }
 
   /** Throws when the API server does not answer. */
-  async look(): Promise<readonly OperatorNotice[]> {
+  async check(): Promise<readonly OperatorNotice[]> {
     let findings = await this.lookOnce();
     if (findings.includes('Unsure')) {
       await this.clock.sleep(SECOND_LOOK_AFTER * this.longestLeaseMs, this.ended.signal);
@@ -58,7 +58,7 @@ export class OperatorWatch implements AsyncDisposable {
 
   /** Reads repeatedly until disposed. While the API server does not answer the last result stays. */
   async start(): Promise<void> {
-    await this.look().catch(() => undefined);
+    await this.check().catch(() => undefined);
     this.running = this.keepLooking();
   }
 
@@ -71,7 +71,7 @@ export class OperatorWatch implements AsyncDisposable {
     const { signal } = this.ended;
     while (!signal.aborted) {
       await this.clock.sleep(INTERVAL_MS, signal).catch(() => undefined);
-      await this.look().catch(() => undefined);
+      await this.check().catch(() => undefined);
     }
   }
 

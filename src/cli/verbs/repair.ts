@@ -97,7 +97,7 @@ async function requireOthers(
   { others }: SafekeeperPod,
 ): Promise<string[]> {
   await using watch = new OperatorWatch(client, clock, namespace);
-  const notices = await watch.look();
+  const notices = await watch.check();
   const absent = notices.find(({ kind }) => kind !== 'Unknown');
   if (absent !== undefined) throw refused(describeNotice(absent, clock.wallTimeMs()));
   const stopped = others.find((pod) => isTerminating(pod) || !isReady(pod));

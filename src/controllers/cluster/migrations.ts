@@ -64,7 +64,7 @@ export class Migrations {
     maxSize: CONFIRMED_MAX,
     sizeCalculation: () => 1,
   });
-  private silentSince: Silence | undefined;
+  private outage: Silence | undefined;
   private isPausing = false;
 
   constructor(options: MigrationsOptions) {
@@ -96,7 +96,7 @@ export class Migrations {
 
   /** Set from the first request without an answer until the next answer. */
   get silence(): Silence | undefined {
-    return this.silentSince;
+    return this.outage;
   }
 
   objection(key: ObjectKey): string | undefined {
@@ -105,7 +105,7 @@ export class Migrations {
 
   /** What keeps a timeline from being migrated. */
   problem(key: ObjectKey): string | undefined {
-    return this.silentSince?.problem ?? this.objections.get(key) ?? this.failures.get(key)?.problem;
+    return this.outage?.problem ?? this.objections.get(key) ?? this.failures.get(key)?.problem;
   }
 
   /** Whether the storage controller has confirmed these members, and so has told computes. */
@@ -200,7 +200,7 @@ export class Migrations {
     try {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
-      this.hear();
+      this.markReachable();
       this.failures.delete(key);
       this.confirmed.set(key, setKey([target]));
       log.info({ ...fields, tookMs: Math.round(clock.monotonicMs() - startedMs) }, 'Migration ended');
@@ -212,7 +212,7 @@ export class Migrations {
         this.pause(problem);
         return;
       }
-      if (!request.signal.aborted) this.hear();
+      if (!request.signal.aborted) this.markReachable();
       const count = (this.failure(key, kind)?.count ?? 0) + (problem.includes(COLLISION) ? 0 : 1);
       const delayMs = problem.includes(COLLISION) ? COLLISION_DELAY_MS : retryDelayMs(count);
       this.failures.set(key, { kind, count, againMs: clock.monotonicMs() + delayMs, problem });
@@ -226,19 +226,19 @@ export class Migrations {
   private pause(problem: string): void {
     if (this.isPausing) return;
     const { clock, closed } = this.options;
-    this.silentSince = { sinceMs: this.silentSince?.sinceMs ?? clock.monotonicMs(), problem };
+    this.outage = { sinceMs: this.outage?.sinceMs ?? clock.monotonicMs(), problem };
     this.isPausing = true;
     const goOn = () => {
       this.isPausing = false;
       // Nobody will ask, so nobody would learn that it is back.
-      if (this.waitingCount + this.running.size === 0) this.silentSince = undefined;
+      if (this.waitingCount + this.running.size === 0) this.outage = undefined;
       this.announce();
     };
     clock.sleep(SILENCE_DELAY_MS, closed).then(goOn, () => undefined);
   }
 
-  private hear(): void {
-    this.silentSince = undefined;
+  private markReachable(): void {
+    this.outage = undefined;
     this.isPausing = false;
   }
 

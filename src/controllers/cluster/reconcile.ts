@@ -160,8 +160,8 @@ export class ClusterReconciler {
     const key = keyOf(object);
     const before = registry.get(key);
     registry.set(key, { kind: 'Unusable', reason, message, timelines: registry.timelinesOf(key) });
-    const isNews = before?.kind !== 'Unusable' || before.reason !== reason || before.message !== message;
-    if (isNews) this.wake(key, 'user');
+    const hasChanged = before?.kind !== 'Unusable' || before.reason !== reason || before.message !== message;
+    if (hasChanged) this.wake(key, 'user');
     await this.options.reporter.report(object, buildProblemStatus(object, reason, message, clock.wallTimeMs()), signal);
   }
 
@@ -216,7 +216,7 @@ export class ClusterReconciler {
     }
     // A StatefulSet keeps the pod of a replaced safekeeper, which must not pass for a new one.
     const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id) && !cluster.spec.replace.has(id);
-    const found = await cluster.podSearch.look(object, mayForget, signal);
+    const found = await cluster.podSearch.refresh(object, mayForget, signal);
     if (found.kind === 'Problem') {
       await this.refuse(object, 'InvalidSpec', `${found.message}.`, signal);
       return false;

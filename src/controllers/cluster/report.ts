@@ -9,7 +9,7 @@ import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { StatusWriter } from '../../kube/reporting/status-writer.ts';
 import { hasProtectionChanged, type ProtectionReconciler } from '../protection/reconcile.ts';
 import { NOTICE_REASONS, Notices, type NoticesOptions } from './notices.ts';
-import { clusterEvents, isClusterNews } from './status.ts';
+import { clusterEvents, needsClusterStatusUpdate } from './status.ts';
 
 export interface ClusterReporterOptions {
   readonly statusWriter: Pick<StatusWriter<SafekeeperClusterStatus, SafekeeperCluster>, 'write'>;
@@ -44,12 +44,12 @@ export class ClusterReporter {
     const own = { ...seen, conditions: [...(seen.conditions ?? []), ...added], lease };
     const status = this.options.complete?.(object, own) ?? own;
     const stored = storable(status);
-    if (!isClusterNews(before, stored) && !hasProtectionChanged(before, stored)) return;
+    if (!needsClusterStatusUpdate(before, stored) && !hasProtectionChanged(before, stored)) return;
     await statusWriter.write(object, status, signal);
     const warnings = NOTICE_REASONS.flatMap((reason) => {
       const message = findCondition(status.conditions, reason)?.message;
-      const isNews = message !== undefined && findCondition(before.conditions, reason) === undefined;
-      return isNews ? [{ type: 'Warning' as const, reason, message }] : [];
+      const hasChanged = message !== undefined && findCondition(before.conditions, reason) === undefined;
+      return hasChanged ? [{ type: 'Warning' as const, reason, message }] : [];
     });
     for (const event of [...clusterEvents(before, status), ...warnings]) {
       events.record(object, event);

@@ -93,7 +93,7 @@ export function buildProblemStatus(
 }
 
 /** Whether the status has news. Changes of `lastSeen` alone, and of most messages, are not written. */
-export function isClusterNews(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
+export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
   const significantFields = (status: SafekeeperClusterStatus) => {
     const { observedGeneration, state, timelines, safekeepers, missing, maintenance, replacements } = status;
     return JSON.stringify([

@@ -42,14 +42,14 @@ export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Cens
   if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake);
   if (unnamedCount > 0) return needsYou('AllReplicasLost', describeEmptied(unnamedCount));
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
-  const silent = describeSilent(cluster, views);
-  if (silent !== undefined) {
+  const unreachable = describeUnreachable(cluster, views);
+  if (unreachable !== undefined) {
     const lead = counts.unavailable === undefined ? '' : `${describeUnavailable(counts.unavailable)} `;
     return {
       ready: { status: 'False', reason: 'ReplicaUnreachable' },
       reconciling: counts.recovering > 0 ? 'Pulling' : 'WaitingForWitnesses',
       stalled: undefined,
-      message: `${lead}At risk: ${silent}${areAway ? ': no recovery is started until they are back' : ''}; ${figures}.`,
+      message: `${lead}At risk: ${unreachable}${areAway ? ': no recovery is started until they are back' : ''}; ${figures}.`,
     };
   }
   if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
@@ -93,15 +93,15 @@ function describeEmptied(count: number): string {
   );
 }
 
-/** Names the silent safekeepers and the first problem; undefined when all answer. */
-function describeSilent({ discovery }: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
+/** Names the unreachable safekeepers and the first problem; undefined when all answer. */
+function describeUnreachable({ discovery }: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
   const troubles = new Map(discovery?.safekeepers.map(({ id, trouble }) => [id, trouble]));
-  const silent = views.flatMap(({ id, state }) =>
+  const unreachable = views.flatMap(({ id, state }) =>
     state.kind === 'Unreachable' ? [{ who: `safekeeper ${id}`, problem: troubles.get(id) ?? state.problem }] : [],
   );
   const unidentified = (discovery?.unidentified ?? []).map(({ pod, problem }) => ({ who: `pod ${pod}`, problem }));
   // A pod that does not answer says more than its safekeeper, as which then no pod answers.
-  const [first, ...others] = [...unidentified, ...silent];
+  const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
   }

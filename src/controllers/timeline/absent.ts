@@ -14,7 +14,7 @@ type Blocked = Extract<Plan, { kind: 'Blocked' }>;
  * Replaces a lost quorum for a timeline that was never seen on the safekeepers that lack it: the id may be wrong, or the
  * timeline is just being created. Undefined for a real loss.
  */
-export function neverWhole(subject: Subject, { reason }: Blocked): Outcome | undefined {
+export function neverComplete(subject: Subject, { reason }: Blocked): Outcome | undefined {
   const { record, timeline, object, settings, clock } = subject;
   const {
     standing: { holders, hollow, damaged },

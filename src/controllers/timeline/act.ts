@@ -46,13 +46,13 @@ export type RecoveryPhase = 'Pulling' | 'Verifying';
 /** Receives the progress of a recovery. */
 export interface RecoveryProgress {
   phase: RecoveryPhase;
-  /** The donor chosen by the last look, which may differ from the planned one. */
+  /** The donor chosen by the final read, which may differ from the planned one. */
   chosenDonor: SafekeeperId | undefined;
   /** Bytes that have arrived at the recipient, if it reports them. */
   bytesDone: number | undefined;
 }
 
-/** Age up to which the API server's permission counts when the last look begins. */
+/** Age up to which the API server's permission counts when the final read begins. */
 const CURRENT_MS = 1_000;
 /** Age at which the recipient is read again. */
 const RECIPIENT_AGE_MAX_MS = 20;
@@ -70,7 +70,7 @@ type NotCopied = Discarded | Failed | typeof OVERTAKEN | typeof ELECTION;
 
 /**
  * Carries out one intent: compares the witnesses, raises the fence, waits for computes to settle, reads everything again, pulls and verifies.
- * It needs its turn only for the last look and the pull, because the limits are for pulls. It can be repeated: after a
+ * It needs its turn only for the final read and the pull, because the limits are for pulls. It can be repeated: after a
  * crash the next reconcile plans again, and the fence is still valid. Throws only the signal's reason.
  */
 export async function recover(
@@ -178,7 +178,7 @@ interface Ready {
   readonly raisedAtMs: number;
 }
 
-/** The last look and the pull, without anything in between. */
+/** The final read and the pull, without anything in between. */
 async function confirmAndPull(
   order: ComparedOrder,
   ready: Ready,
@@ -194,8 +194,8 @@ async function confirmAndPull(
   const { all, former } = intent.members;
   const reads = await askFormer(order, former ?? [], ready.raisedAtMs, signal);
   const others = all.filter((id) => id !== intent.recipient);
-  let look = await lookAt(order, recipient, others, { reads }, signal);
-  let confirmed = confirm(order, ready, look);
+  let finalRead = await takeFinalRead(order, recipient, others, { reads }, signal);
+  let confirmed = confirm(order, ready, finalRead);
   if (confirmed.kind === 'Discarded') return confirmed;
   const { id } = confirmed.donor;
   const refusal = refuseDonor(order, id);
@@ -205,30 +205,30 @@ async function confirmAndPull(
   progress.chosenDonor = id;
   using pulling = await inTime(PULL_TIMEOUT_MS, (signal) => ready.turn.startPull(id, signal), signal);
   if (pulling === undefined) return OVERTAKEN;
-  if (clock.monotonicMs() - look.atMs > RECIPIENT_AGE_MAX_MS) {
-    look = await lookAt(order, recipient, [], look, signal);
-    confirmed = confirm(order, ready, look);
+  if (clock.monotonicMs() - finalRead.atMs > RECIPIENT_AGE_MAX_MS) {
+    finalRead = await takeFinalRead(order, recipient, [], finalRead, signal);
+    confirmed = confirm(order, ready, finalRead);
     if (confirmed.kind === 'Discarded') return confirmed;
   }
   // A process that was frozen after the reads does not know what another operator has restored meanwhile.
   if (!order.isLeading()) return NOT_LEADING;
   const pulled = await pull(order, recipient, donor, (bytes) => (progress.bytesDone = bytes), signal);
   if (pulled.kind === 'Pulled') pulling.succeed();
-  return { kind: 'Copied', reads: look.reads, confirmed, pulled };
+  return { kind: 'Copied', reads: finalRead.reads, confirmed, pulled };
 }
 
-interface Look extends Pick<Recheck, 'reads' | 'process'> {
+interface FinalRead extends Pick<Recheck, 'reads' | 'process'> {
   readonly atMs: number;
 }
 
 /** Reads the other members, unless `before` has them, and last the recipient with its process. */
-async function lookAt(
+async function takeFinalRead(
   order: RecoveryOrder,
   recipient: SafekeeperHandle,
   others: readonly SafekeeperId[],
-  before: Pick<Look, 'reads'>,
+  before: Pick<FinalRead, 'reads'>,
   signal: AbortSignal,
-): Promise<Look> {
+): Promise<FinalRead> {
   const reads = await readLast(order, recipient.id, others, signal);
   const process = await recipient.process.getNew(signal);
   return { reads: new Map([...before.reads, ...reads]), process, atMs: order.clock.monotonicMs() };
@@ -258,15 +258,19 @@ async function askFormer(
   return new Map(readings.map((reading) => [reading.id, reading]));
 }
 
-function confirm(order: RecoveryOrder, { lostSinceMs, raisedAtMs }: Ready, look: Look): Confirmed | Discarded {
+function confirm(
+  order: RecoveryOrder,
+  { lostSinceMs, raisedAtMs }: Ready,
+  finalRead: FinalRead,
+): Confirmed | Discarded {
   const { intent, tracking } = order;
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
     return discarded(`safekeeper ${intent.recipient} has answered otherwise in between`);
   }
   const confirmation = order.engine.confirm(intent, {
     ...order,
-    ...look,
-    reads: withTombstones(look.reads, order.record.standing),
+    ...finalRead,
+    reads: withTombstones(finalRead.reads, order.record.standing),
     raisedAtMs,
   });
   return confirmation.kind === 'Discarded' ? discarded(confirmation.message) : confirmation;

@@ -32,11 +32,11 @@ export class Claim implements Disposable {
   /** The slot, with space on the recipient's disk; undefined when it has to wait for either. */
   async handOver(planned: Planned, intent: RecoveryIntent, signal: AbortSignal): Promise<Slot | undefined> {
     if (!this.enter(planned, intent.recipient)) return undefined;
-    const room = await reserveRoom(this.observed, intent, signal);
+    const space = await reserveSpace(this.observed, intent, signal);
     const { slot } = this;
-    if (room !== undefined && slot !== undefined) {
+    if (space !== undefined && slot !== undefined) {
       this.slot = undefined;
-      return withRoom(slot, room);
+      return withSpace(slot, space);
     }
     this[Symbol.dispose]();
     const candidate = candidateFor(this.observed, planned, intent.recipient);
@@ -55,33 +55,33 @@ export class Claim implements Disposable {
 export function mustQueue(observed: Observed, planned: Planned): boolean {
   const { paused, settings, cluster } = observed;
   if (paused !== undefined || settings.mode !== 'Automatic' || planned.plan.kind !== 'Inspect') return false;
-  const candidate = candidateFor(observed, planned, planned.plan.room);
+  const candidate = candidateFor(observed, planned, planned.plan.space);
   return candidate !== undefined && cluster.admission.mustWait(candidate);
 }
 
-/** Reserves room for the whole copy. Undefined while other copies to the same safekeeper may need it. */
-async function reserveRoom(
+/** Reserves space for the whole copy. Undefined while other copies to the same safekeeper may need it. */
+async function reserveSpace(
   { cluster }: Observed,
   { recipient, snapshotSizeBytes }: RecoveryIntent,
   signal: AbortSignal,
 ): Promise<Disposable | undefined> {
   return await cluster.safekeepers
     .get(recipient)
-    ?.room.reserve(snapshotSizeBytes, signal)
+    ?.space.reserve(snapshotSizeBytes, signal)
     .catch(() => {
       signal.throwIfAborted();
       return undefined;
     });
 }
 
-/** The room is returned first, because the next recovery with the slot looks for it. */
-function withRoom(slot: Slot, room: Disposable): Slot {
+/** The space is returned first, because the next recovery with the slot looks for it. */
+function withSpace(slot: Slot, space: Disposable): Slot {
   return {
     recipient: slot.recipient,
     donor: slot.donor,
     takeTurn: (signal) => slot.takeTurn(signal),
     [Symbol.dispose]: () => {
-      room[Symbol.dispose]();
+      space[Symbol.dispose]();
       slot[Symbol.dispose]();
     },
   };

@@ -17,7 +17,7 @@ export type RecoveryResult =
       readonly kind: 'Recovered';
       readonly fromLsn: Lsn;
       readonly toLsn: Lsn;
-      /** Valid reads of the last look, and of the recipient after the pull. */
+      /** Valid reads of the final read, and of the recipient after the pull. */
       readonly reads: Observation;
     }
   /** The plan was no longer valid when everything was read again. Nothing was pulled; plan again. */
@@ -137,7 +137,7 @@ async function verify(
   signal: AbortSignal,
 ): Promise<RecoveryResult> {
   const { recipient } = order.intent;
-  const { reads: after, silence } = await readWhenItAnswers(order, recipient, signal);
+  const { reads: after, silence } = await readWhenReachable(order, recipient, signal);
   const replica = statusOf(after, recipient);
   const { generation } = order.intent.members.membership;
   const promised: RecordedReplica = { generation, term: confirmed.floor, ...confirmed.expected };
@@ -168,7 +168,7 @@ async function verify(
 }
 
 /** A recipient that restarts, or whose network fails for a moment, has the copy all the same. */
-async function readWhenItAnswers(
+async function readWhenReachable(
   order: Verifier,
   recipient: SafekeeperId,
   signal: AbortSignal,

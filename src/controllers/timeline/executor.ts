@@ -143,9 +143,9 @@ export class Executor {
   private async recover(observed: Observed, input: PlanInput, signal: AbortSignal): Promise<Acted> {
     const engine = engineOf(observed);
     using claim = new Claim(observed);
-    const planned = await engine.decide(input, signal, ({ disks, ownership, room }, sofar) => {
+    const planned = await engine.decide(input, signal, ({ disks, ownership, space }, sofar) => {
       const isCostly = disks.length > 0 || ownership === true;
-      return !isCostly || input.policy.mode !== 'Automatic' || claim.enter(sofar, room);
+      return !isCostly || input.policy.mode !== 'Automatic' || claim.enter(sofar, space);
     });
     const { plan } = planned;
     if (plan.kind === 'Inspect') return { planned, held: claim.isQueued ? 'Queued' : 'Uninspected' };
@@ -233,9 +233,9 @@ function engineOf(subject: Subject): RecoveryEngine {
     disks: tracking.disks,
     clientOf: (id) => handle(id)?.client,
     readDisk: async (id, signal) => await handle(id)?.disk.ask(timeline, signal),
-    readRoom: async (id, signal) =>
+    readSpace: async (id, signal) =>
       await handle(id)
-        ?.room.measure(signal)
+        ?.space.measure(signal)
         .catch(() => undefined),
     readProcess: async (id, signal) =>
       await handle(id)

@@ -7,7 +7,7 @@ import type { Migration } from '../../domain/migration.ts';
 import { witnessesOf } from '../../domain/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery-plan.ts';
 import { ATTEMPTS_BEFORE_STALLED } from '../../domain/recovery-policy.ts';
-import { roomFor } from '../../domain/recovery-rules.ts';
+import { spaceFor } from '../../domain/recovery-rules.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
@@ -110,15 +110,15 @@ async function objectionToBegin(
   const foundAtMs = cluster.inventory.views.get(joining)?.foundAtMs ?? Number.NEGATIVE_INFINITY;
   if (clock.monotonicMs() - foundAtMs < DELETIONS_MS) return `safekeeper ${joining} has only just started`;
   const sizeBytes = Math.max(0, ...witnessesOf(replicas).map(({ status }) => status.snapshotSizeBytes));
-  const room = await cluster.safekeepers
+  const space = await cluster.safekeepers
     .get(joining)
-    ?.room.measure(signal)
+    ?.space.measure(signal)
     .catch(() => undefined);
   signal.throwIfAborted();
-  if (room === undefined) return `safekeeper ${joining} does not say how full its disk is`;
-  if (room.kind === 'NotOffered') return undefined;
-  const { free, needed } = roomFor(room, sizeBytes);
-  return free < needed ? `the disk of safekeeper ${joining} has no room for the timeline` : undefined;
+  if (space === undefined) return `safekeeper ${joining} does not say how full its disk is`;
+  if (space.kind === 'NotOffered') return undefined;
+  const { free, needed } = spaceFor(space, sizeBytes);
+  return free < needed ? `the disk of safekeeper ${joining} has no space for the timeline` : undefined;
 }
 
 /** The outcome while a migration waits for its turn or for a repeat. Other problems of the timeline come first. */

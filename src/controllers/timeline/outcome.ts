@@ -5,7 +5,7 @@ import { blocked, type Plan } from '../../domain/plan.ts';
 import type { Replica } from '../../domain/replica-state.ts';
 import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../cluster/connection/remedies.ts';
-import { beingDeleted, neverWhole } from './absent.ts';
+import { beingDeleted, neverComplete } from './absent.ts';
 import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from './recovery-task.ts';
@@ -48,7 +48,7 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
     case 'Blocked': {
       const refusal = plan.proposal === undefined ? '' : explainRefusal(object, plan.proposal);
       return (
-        neverWhole(subject, plan) ??
+        neverComplete(subject, plan) ??
         beingDeleted(subject, plan, replicas) ?? { ...plan, message: plan.message + refusal }
       );
     }
@@ -58,9 +58,9 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
       return queued(plan.intent.recipient, held);
     case 'Inspect': {
       // A hollow replica is dangerous, even while nothing is done about it.
-      const hollow = replicas.find(({ id, state }) => id === plan.room && state === 'Hollow');
+      const hollow = replicas.find(({ id, state }) => id === plan.space && state === 'Hollow');
       if (hollow === undefined)
-        return held === 'Uninspected' ? uninspected(subject, plan, waitedMs) : queued(plan.room, held);
+        return held === 'Uninspected' ? uninspected(subject, plan, waitedMs) : queued(plan.space, held);
       return blocked(
         'ReplicaHollow',
         `Safekeeper ${hollow.id}: ${hollow.message}; it votes without its history, which endangers commits.`,
@@ -128,12 +128,12 @@ function untrusted(
 
 function uninspected(
   { settings, cluster, timeline, clock }: Subject,
-  { room: recipient, disks }: Extract<Plan, { kind: 'Inspect' }>,
+  { space: recipient, disks }: Extract<Plan, { kind: 'Inspect' }>,
   waitedMs: number,
 ): Outcome {
   const timedOut = waitedMs >= settings.unknownTimeoutMs;
   const awaited = disks.map((id) => {
-    const why = cluster.safekeepers.get(id)?.disk.describeSilence(timeline) ?? 'it has left the cluster';
+    const why = cluster.safekeepers.get(id)?.disk.describeUnreachablePeer(timeline) ?? 'it has left the cluster';
     return `safekeeper ${id} shows that it can read its WAL (${why})`;
   });
   const condition = awaited.length === 0 ? 'it reports the free space of its disk' : awaited.join(' and ');

@@ -32,9 +32,9 @@ export function pace(subject: Subject, judged: Judged): number {
   const { outcome, verdict, waitedMs, isGone } = judged;
   const isShownBusy = object !== undefined && outcome.kind !== 'Settled' && !cluster.trackings.isCrowded;
   const isBusy = verdict.needsAttention || isShownBusy || tracking.refused !== undefined;
-  const hasRoom = tracking.task !== undefined || cluster.trackings.freeCount >= 0;
+  const isWithinLimit = tracking.task !== undefined || cluster.trackings.freeCount >= 0;
   if (isGone && record.object === undefined) cluster.timelines.remove(record);
-  if (!hasRoom || cluster.timelines.get(record.name.key) !== record) {
+  if (!isWithinLimit || cluster.timelines.get(record.name.key) !== record) {
     cluster.abandon(record, 'the timeline is gone');
     return Infinity;
   }

@@ -27,13 +27,13 @@ export async function readAll(
   ids: readonly SafekeeperId[],
   signal: AbortSignal,
 ): Promise<Observation> {
-  const askUnlessSilent = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
+  const readUnlessUnreachable = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
     const state = observer.cluster.inventory.views.get(id)?.state;
-    return state?.kind === 'Unreachable' && state.isSilent
+    return state?.kind === 'Unreachable' && state.isUnreachable
       ? { kind: 'Unreachable', problem: state.problem }
       : await ask(observer, id, signal);
   };
-  return await readReplicas({ ...sourceOf(observer), ask: askUnlessSilent }, ids, signal);
+  return await readReplicas({ ...sourceOf(observer), ask: readUnlessUnreachable }, ids, signal);
 }
 
 /** Reads the `others`, and then `last`, each with its id. */

@@ -85,7 +85,7 @@ async function refresh(login: Login): Promise<OidcConfig> {
   if (issuer === '' || clientId === '' || refreshToken === '') {
     throw invalid('the id-token of its user has expired, and there is no refresh-token to get a new one: log in again');
   }
-  const ca = authoritiesOf(config, directory);
+  const ca = casOf(config, directory);
   const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
   if (!URL.canParse(url)) throw invalid(`idp-issuer-url of its user must be a URL: ${issuer}`);
   const proxy = environmentProxy(new URL(url), process.env);
@@ -143,7 +143,7 @@ function explain(error: unknown): string {
   return cause instanceof Error ? cause.message : message;
 }
 
-function authoritiesOf(config: OidcConfig, directory: string): string | undefined {
+function casOf(config: OidcConfig, directory: string): string | undefined {
   const { 'idp-certificate-authority': file = '', 'idp-certificate-authority-data': data = '' } = config;
   if (data !== '') return decodeText(Buffer.from(data, 'base64'));
   return file === '' ? undefined : decodeText(readFileSync(resolve(directory, file)));

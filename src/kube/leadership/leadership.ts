@@ -135,11 +135,11 @@ export class HeldLease implements Leadership {
   }
 
   /** Waits until one of the renewals is answered, or the time is up. */
-  private async untilAnswered(renewals: Iterable<Promise<void>>, patienceMs: number): Promise<void> {
+  private async untilAnswered(renewals: Iterable<Promise<void>>, timeoutMs: number): Promise<void> {
     const answered = new AbortController();
     const signal = AbortSignal.any([answered.signal, this.signal]);
-    const patience = this.options.runtime.clock.sleep(Math.max(0, patienceMs), signal).catch(() => undefined);
-    await Promise.race([patience, ...renewals]);
+    const timeout = this.options.runtime.clock.sleep(Math.max(0, timeoutMs), signal).catch(() => undefined);
+    await Promise.race([timeout, ...renewals]);
     answered.abort();
   }
 

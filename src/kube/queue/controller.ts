@@ -103,8 +103,8 @@ export class Controller {
   private async drain(workers: Promise<unknown>, hardStop: AbortController, signal: AbortSignal): Promise<void> {
     const { drainTimeoutMs = DRAIN_TIMEOUT_MS, name } = this.options;
     const stopReason = new Failure('ShuttingDown', `controller ${name} is stopping`);
-    using patience = startDeadline(drainTimeoutMs, `the drain of controller ${name}`, signal);
-    await untilAborted(workers, patience.signal).catch(() => hardStop.abort(stopReason));
+    using timeout = startDeadline(drainTimeoutMs, `the drain of controller ${name}`, signal);
+    await untilAborted(workers, timeout.signal).catch(() => hardStop.abort(stopReason));
     await workers;
   }
 

@@ -1,4 +1,4 @@
-import type { DefinitionGaps } from './definition-gaps.ts';
+import type { CrdGaps } from './crd-gaps.ts';
 import type { KubeClient } from '../kube-client.ts';
 import { isApiError } from '../api-error.ts';
 import type { KubeObject, ObjectMeta, ResourceType } from '../object.ts';
@@ -17,7 +17,7 @@ export interface StatusWriterOptions<Status, T extends WithStatus<Status>> {
   /** Whether a decision based on `cached` is still valid for the newer `current`. By default it never is. */
   readonly stillHolds?: (cached: T, current: T) => boolean;
   /** Learns which parts of a status the API server refuses. */
-  readonly gaps?: DefinitionGaps;
+  readonly gaps?: CrdGaps;
 }
 
 export type StatusWrite<T> = { readonly kind: 'Unchanged' } | { readonly kind: 'Written'; readonly object: T };

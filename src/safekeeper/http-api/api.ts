@@ -7,10 +7,10 @@ import type { ServerInfo } from '../control-file/control-file.ts';
 import { anything, list, optional, record, text } from './decode.ts';
 import {
   countField,
-  decodeAnswer,
+  decodeResponse,
   decoders,
   membership,
-  parseAnswer,
+  parseResponse,
   safekeeperIdField,
   serverInfo,
   termField,
@@ -123,7 +123,7 @@ const timelineStatus = record<TimelineStatus>((field) => ({
 }));
 
 export function parseTimelineStatus(body: string): TimelineStatus {
-  return decodeAnswer(timelineStatus, 'timeline status', body);
+  return decodeResponse(timelineStatus, 'timeline status', body);
 }
 
 /** `GET /v1/status`. */
@@ -134,7 +134,7 @@ export interface NodeStatus {
 const nodeStatusSchema = z.object({ id: safekeeperIdField });
 
 export function parseNodeStatus(text: string): NodeStatus {
-  return parseAnswer(nodeStatusSchema, 'node status', text);
+  return parseResponse(nodeStatusSchema, 'node status', text);
 }
 
 /** `POST …/term_bump`. */
@@ -148,7 +148,7 @@ const termBumpSchema = z
   .transform((bump): TermBump => ({ previousTerm: bump.previous_term, currentTerm: bump.current_term }));
 
 export function parseTermBump(text: string): TermBump {
-  return parseAnswer(termBumpSchema, 'term bump', text);
+  return parseResponse(termBumpSchema, 'term bump', text);
 }
 
 /** `GET /v1/debug/filesystem_usage`: the file system of the data directory, in bytes. */
@@ -169,7 +169,7 @@ const filesystemUsageSchema = z
   );
 
 export function parseFilesystemUsage(text: string): FilesystemUsage {
-  return parseAnswer(filesystemUsageSchema, 'filesystem usage', text);
+  return parseResponse(filesystemUsageSchema, 'filesystem usage', text);
 }
 
 /** `GET /v1/utilization`. */
@@ -182,7 +182,7 @@ const utilizationSchema = z
   .transform((utilization): Utilization => ({ timelineCount: utilization.timeline_count }));
 
 export function parseUtilization(text: string): Utilization {
-  return parseAnswer(utilizationSchema, 'utilization', text);
+  return parseResponse(utilizationSchema, 'utilization', text);
 }
 
 const errorSchema = z.object({ msg: z.string() });
@@ -190,7 +190,7 @@ const errorSchema = z.object({ msg: z.string() });
 /** The `msg` of an error answer; undefined when the body is something else, for example a proxy's. */
 export function parseErrorMessage(text: string): string | undefined {
   try {
-    return parseAnswer(errorSchema, 'error', text).msg;
+    return parseResponse(errorSchema, 'error', text).msg;
   } catch {
     return undefined;
   }

@@ -2,7 +2,15 @@ import * as z from 'zod';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { Lsn } from '../../domain/lsn.ts';
 import { type SegmentNumber, segmentStart } from '../wal/wal-segment.ts';
-import { listField, lsnField, parseAnswer, serverInfoField, tenantIdField, timelineIdField, u64Field } from './wire.ts';
+import {
+  listField,
+  lsnField,
+  parseResponse,
+  serverInfoField,
+  tenantIdField,
+  timelineIdField,
+  u64Field,
+} from './wire.ts';
 
 /** Location of a timeline's WAL, from `GET /v1/debug_dump`, which does not read the timeline's files. */
 export interface WalPlacement {
@@ -55,7 +63,7 @@ const dumpSchema = z.object({
  * Undefined when the safekeeper does not have the timeline. Throws a Failure `UnexpectedAnswer` that names the field.
  */
 export function parseWalPlacement({ tenantId, timelineId }: TenantTimelineId, text: string): WalPlacement | undefined {
-  const { timelines } = parseAnswer(dumpSchema, 'debug dump', text);
+  const { timelines } = parseResponse(dumpSchema, 'debug dump', text);
   const dump = timelines.find((entry) => entry.tenant_id === tenantId && entry.timeline_id === timelineId);
   if (dump === undefined) return undefined;
   const { control_file: controlFile, memory } = dump;
@@ -77,5 +85,5 @@ const configSchema = z.object({ config: z.object({ workdir: z.string().max(1024)
 
 /** Throws a Failure `UnexpectedAnswer` that names the field. */
 export function parseDataDirectory(text: string): string {
-  return parseAnswer(configSchema, 'debug dump', text).config.workdir;
+  return parseResponse(configSchema, 'debug dump', text).config.workdir;
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import { parseUploadedSegmentName } from '../control-file/uploaded-segment.ts';
-import { listField, parseAnswer, tenantIdField, timelineIdField } from './wire.ts';
+import { listField, parseResponse, tenantIdField, timelineIdField } from './wire.ts';
 
 /**
  * Partial segments in remote storage that a replica's control file names although they belong to its donor. A safekeeper
@@ -37,7 +37,7 @@ export function parseInheritedUploads(
   recipient: SafekeeperId,
   text: string,
 ): InheritedUploads | undefined {
-  const { timelines } = parseAnswer(dumpSchema, 'debug dump', text);
+  const { timelines } = parseResponse(dumpSchema, 'debug dump', text);
   const dump = timelines.find((entry) => entry.tenant_id === tenantId && entry.timeline_id === timelineId);
   const found = dump?.control_file.partial_backup;
   const isInherited = ({ name }: { readonly name: string }) =>

@@ -4,7 +4,7 @@ import type { Membership } from '../../domain/membership.ts';
 import type { HttpResponse } from '../../http/client.ts';
 import { parseErrorMessage } from './api.ts';
 import { membershipToJson } from '../control-file/shared-json.ts';
-import { parseAnswer } from './wire.ts';
+import { parseResponse } from './wire.ts';
 
 /** `POST /v1/pull_timeline`. */
 export interface PullRequest {
@@ -74,7 +74,7 @@ const pulledSchema = z.object({ safekeeper_host: z.string().nullable() });
 /** Throws a Failure `UnexpectedAnswer` for an unreadable success. */
 export function parsePullResult(response: HttpResponse): PullResult {
   if (response.status === 200) {
-    const { safekeeper_host: host } = parseAnswer(pulledSchema, 'pull', response.text);
+    const { safekeeper_host: host } = parseResponse(pulledSchema, 'pull', response.text);
     return host === null ? { kind: 'AlreadyExists' } : { kind: 'Pulled', host };
   }
   const message = parseErrorMessage(response.text);

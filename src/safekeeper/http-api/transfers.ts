@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { TenantTimelineId } from '../../domain/ids.ts';
-import { countField, listField, parseAnswer, tenantIdField, timelineIdField } from './wire.ts';
+import { countField, listField, parseResponse, tenantIdField, timelineIdField } from './wire.ts';
 
 /** A copy that is under way at an agent, with the bytes moved so far. */
 export interface RunningTransfer extends TenantTimelineId {
@@ -30,5 +30,5 @@ const transfersSchema = z.object({
 
 /** Parses `GET /v1/debug/transfers`, which only agents have. Throws a Failure `UnexpectedAnswer`. */
 export function parseRunningTransfers(text: string): readonly RunningTransfer[] {
-  return parseAnswer(transfersSchema, 'transfers', text).running;
+  return parseResponse(transfersSchema, 'transfers', text).running;
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import type { HttpResponse } from '../../http/client.ts';
 import { parseErrorMessage } from './api.ts';
-import { parseAnswer } from './wire.ts';
+import { parseResponse } from './wire.ts';
 
 /** WAL from `from` up to, but not including, `until`. */
 export interface WalRange {
@@ -38,7 +38,7 @@ export function walDigestQuery({ from, until }: WalRange): string {
  */
 export function parseWalDigest(response: HttpResponse): WalDigest | undefined {
   if (response.status === 200) {
-    const { sha256 } = parseAnswer(digestSchema, 'digest', response.text);
+    const { sha256 } = parseResponse(digestSchema, 'digest', response.text);
     return { kind: 'Read', sha256 };
   }
   const message = parseErrorMessage(response.text);

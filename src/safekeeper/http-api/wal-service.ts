@@ -6,7 +6,7 @@ import {
   listField,
   lsnField,
   membershipField,
-  parseAnswer,
+  parseResponse,
   serverInfoField,
   tenantIdField,
   termField,
@@ -103,7 +103,7 @@ export function parseWalServiceView(
   { tenantId, timelineId }: TenantTimelineId,
   text: string,
 ): WalServiceView | undefined {
-  const { timelines, config } = parseAnswer(dumpSchema, 'debug dump', text);
+  const { timelines, config } = parseResponse(dumpSchema, 'debug dump', text);
   const dump = timelines.find(({ control_file: file }) => file.tenantId === tenantId && file.timelineId === timelineId);
   if (dump === undefined) return undefined;
   const { control_file: controlFile, memory } = dump;

@@ -140,17 +140,17 @@ export function listField<Item extends z.ZodType>(item: Item) {
 /**
  * Parses the body of an answer. Throws a Failure `UnexpectedAnswer` that names `what`, the field and the accepted form.
  */
-export function parseAnswer<Schema extends z.ZodType>(schema: Schema, what: string, body: string): z.output<Schema> {
-  const parsed = schema.safeParse(parseAnswerJson(what, body));
+export function parseResponse<Schema extends z.ZodType>(schema: Schema, what: string, body: string): z.output<Schema> {
+  const parsed = schema.safeParse(parseResponseJson(what, body));
   if (parsed.success) return parsed.data;
   const [issue] = parsed.error.issues;
   const field = (issue?.path ?? []).map(String).join('.') || 'the body';
   throw new Failure('UnexpectedAnswer', `${what}: ${field}: ${issue?.message ?? 'is not valid'}`);
 }
 
-/** Like {@link parseAnswer}, by a decoder. */
-export function decodeAnswer<Value>(decode: Decode<Value>, what: string, body: string): Value {
-  const json = parseAnswerJson(what, body);
+/** Like {@link parseResponse}, by a decoder. */
+export function decodeResponse<Value>(decode: Decode<Value>, what: string, body: string): Value {
+  const json = parseResponseJson(what, body);
   try {
     return decode(json);
   } catch (error) {
@@ -159,7 +159,7 @@ export function decodeAnswer<Value>(decode: Decode<Value>, what: string, body: s
   }
 }
 
-function parseAnswerJson(what: string, body: string): unknown {
+function parseResponseJson(what: string, body: string): unknown {
   try {
     return parseLosslessJson(body);
   } catch (cause) {

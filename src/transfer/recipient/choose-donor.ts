@@ -11,7 +11,7 @@ export interface IdentifiedPeer extends PeerStatus {
 
 /**
  * Reads each peer's safekeeper id, all at once. It leaves out peers that do not report one, the recipient itself (a
- * snapshot from oneself can empty the object that it copies), and different hosts with the same id: see "Who answers"
+ * snapshot from oneself can empty the object that it copies), and different hosts with the same id: see "Verified ids"
  * in docs/internals/safety.md. The same host given twice is one peer.
  */
 export async function identifyPeers(

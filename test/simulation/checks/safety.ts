@@ -10,7 +10,7 @@ import { Spells } from './spell.ts';
 import { Storm } from './storm.ts';
 import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts';
 
-/** From a decision to its effect: a last look and a request, both of which the network may delay. */
+/** From a decision to its effect: a final read and a request, both of which the network may delay. */
 const IN_FLIGHT_S = 30;
 const GRACE_S = 30;
 

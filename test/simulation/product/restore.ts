@@ -2,7 +2,7 @@ import { Failure } from '../../../src/base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../../src/domain/ids.ts';
 import type { HttpClient } from '../../../src/http/client.ts';
 import { isComplete } from '../../../src/restore/outcome.ts';
-import { createListener } from '../../../src/restore/peer-answers.ts';
+import { createListener } from '../../../src/restore/peer-server.ts';
 import { runUntilStart } from '../../../src/restore/restore.ts';
 import { Run, type RunOptions } from '../../../src/restore/run.ts';
 import { canBeLeftToOperator } from '../../../src/restore/start-rule.ts';

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import type { ObjectKey } from '../../../kube/object.ts';
 import { CopyRates } from './copy-rates.ts';
-import { type AdmissionLimits, multiply, type Pair, Room } from './room.ts';
+import { type AdmissionLimits, multiply, type Pair, ConcurrencyBudget } from './concurrency-budget.ts';
 import { type Running, Turns } from './turns.ts';
 import { RecoveryQueue } from './recovery-queue.ts';
 
@@ -19,14 +19,14 @@ export interface Exposure {
 
 /** A permit for one recovery between two safekeepers. Disposing it frees the place. */
 export interface Slot extends Disposable, Pair {
-  /** Resolves when this recovery may take its last look before the pull. Rejects with the signal's reason. */
+  /** Resolves when this recovery may take its final read before the pull. Rejects with the signal's reason. */
   takeTurn(signal: AbortSignal): Promise<Turn>;
 }
 
 /** Dispose it after the pull, which lets the next recovery begin. */
 export interface Turn extends Disposable {
   /**
-   * Resolves when the pull may begin, at once or soon. The last look may have chosen another donor than the planned
+   * Resolves when the pull may begin, at once or soon. The final read may have chosen another donor than the planned
    * one. Dispose the result when the pull has ended. Rejects with the signal's reason.
    */
   startPull(donor: SafekeeperId, signal: AbortSignal): Promise<Running>;
@@ -49,7 +49,7 @@ interface Ticket extends Candidate {
 
 /** A recovery that does not get its turn within this time gives up its place and its preparations. */
 export const TURN_TIMEOUT_MS = 10_000;
-/** Longest wait between the last look and the pull. */
+/** Longest wait between the final read and the pull. */
 export const PULL_TIMEOUT_MS = 1_000;
 
 /** How many may begin ahead of their pull. */
@@ -65,7 +65,7 @@ interface Ahead {
  * be used.
  */
 const RECOVERIES: Ahead = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
-const LAST_LOOKS: Ahead = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
+const FINAL_READS: Ahead = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
 
 /**
  * Bounded places for recoveries ("One pull at a time" in docs/internals/safety.md), the most exposed timelines first.
@@ -80,7 +80,7 @@ export class Admission {
   private readonly queue = new RecoveryQueue<Ticket>(byExposure);
   /** Timelines that were asked to try again and have not done so yet. */
   private readonly notified = new Set<ObjectKey>();
-  private readonly looks: Turns<Ticket>;
+  private readonly checks: Turns<Ticket>;
   private readonly pulls: Turns<Ticket>;
   private readonly rates: CopyRates;
   private arrivals = 0;
@@ -91,7 +91,7 @@ export class Admission {
     this.rates = new CopyRates(clock, () => this.announce(), closed);
     this.rates.setRate(limits.maxRate);
     this.onFree = onFree;
-    this.looks = new Turns(limits, byExposure, clock);
+    this.checks = new Turns(limits, byExposure, clock);
     this.pulls = new Turns(limits, byExposure, clock);
   }
 
@@ -99,7 +99,7 @@ export class Admission {
     this.limits = limits;
     this.rates.setRate(limits.maxRate);
     this.pulls.setLimits(limits);
-    this.looks.setLimits(this.limitsFor(LAST_LOOKS));
+    this.checks.setLimits(this.limitsFor(FINAL_READS));
     this.announce();
   }
 
@@ -169,7 +169,7 @@ export class Admission {
   }
 
   private async takeTurn(ticket: Ticket, onPull: () => void, signal: AbortSignal): Promise<Turn> {
-    const look = await this.looks.take(ticket, signal);
+    const check = await this.checks.take(ticket, signal);
     return {
       startPull: async (donor, signal) => {
         const running = await this.pulls.take({ ...ticket, donor }, signal);
@@ -177,8 +177,8 @@ export class Admission {
         return running;
       },
       [Symbol.dispose]: () => {
-        look[Symbol.dispose]();
-        this.looks.setLimits(this.limitsFor(LAST_LOOKS));
+        check[Symbol.dispose]();
+        this.checks.setLimits(this.limitsFor(FINAL_READS));
         this.announce();
       },
     };
@@ -195,14 +195,14 @@ export class Admission {
     this.announce();
   }
 
-  private room(): Room<Ticket> {
+  private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
-    return new Room(this.limitsFor(RECOVERIES), this.running.values(), isFree);
+    return new ConcurrencyBudget(this.limitsFor(RECOVERIES), this.running.values(), isFree);
   }
 
   /** Queued tickets that may enter now, the most exposed first. */
   private next(): Ticket[] {
-    return this.queue.takeRoom(this.room(), ({ key }) => !this.running.has(key));
+    return this.queue.takeSlots(this.budget(), ({ key }) => !this.running.has(key));
   }
 
   private announce(): void {

@@ -1,10 +1,10 @@
 import { SortedList } from '../../../base/sorted-list.ts';
-import type { Pair, Room } from './room.ts';
+import type { Pair, ConcurrencyBudget } from './concurrency-budget.ts';
 
-/** Items that wait for room, sorted. No two may compare as equal. */
+/** Items that wait for capacity, sorted. No two may compare as equal. */
 export class RecoveryQueue<Item extends Pair> {
   private readonly order: (a: Item, b: Item) => number;
-  /** Grouped by donor and recipient: when one has no room, the others behind it need no check. */
+  /** Grouped by donor and recipient: when one has no capacity, the others behind it need no check. */
   private readonly byPair = new Map<string, SortedList<Item>>();
 
   constructor(order: (a: Item, b: Item) => number) {
@@ -26,18 +26,18 @@ export class RecoveryQueue<Item extends Pair> {
   }
 
   /**
-   * Takes room for items in their order, if there is some for them and `mayEnter` allows it. Other items do not hold up
+   * Takes capacity for items in their order, if there is some for them and `mayEnter` allows it. Other items do not hold up
    * those behind them. All items stay queued.
    */
-  takeRoom(room: Room<Item>, mayEnter: (item: Item) => boolean = () => true): Item[] {
+  takeSlots(budget: ConcurrencyBudget<Item>, mayEnter: (item: Item) => boolean = () => true): Item[] {
     const entering: Item[] = [];
     const parts = [...this.byPair.values()].map((items) => new Part(items));
     for (;;) {
-      const open = parts.filter(({ head }) => head !== undefined && room.has(head));
+      const open = parts.filter(({ head }) => head !== undefined && budget.has(head));
       const next = open.reduce<Part<Item> | undefined>((first, part) => this.earlier(first, part), undefined);
       if (next?.head === undefined) return entering;
       if (mayEnter(next.head)) {
-        room.take(next.head);
+        budget.take(next.head);
         entering.push(next.head);
       }
       next.advance();

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { untilAborted } from '../../../base/deadline.ts';
-import { type AdmissionLimits, type Pair, Room } from './room.ts';
+import { type AdmissionLimits, type Pair, ConcurrencyBudget } from './concurrency-budget.ts';
 import { RecoveryQueue } from './recovery-queue.ts';
 
 /** A running task, until disposed. */
@@ -75,7 +75,7 @@ export class Turns<Ticket extends Pair> {
   }
 
   private admit(): void {
-    for (const ticket of this.queue.takeRoom(new Room(this.limits, this.running.keys()))) {
+    for (const ticket of this.queue.takeSlots(new ConcurrencyBudget(this.limits, this.running.keys()))) {
       const admit = this.waiting.get(ticket);
       this.waiting.delete(ticket);
       this.queue.delete(ticket);

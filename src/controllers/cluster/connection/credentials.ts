@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../../../api/cluster-spec.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import { decodeText } from '../../../base/text.ts';
-import { parseAuthorities, parseKeyPair, type ClientTls } from '../../../http/tls.ts';
+import { parseCaBundle, parseKeyPair, type ClientTls } from '../../../http/tls.ts';
 import { parseBearerToken } from '../../../http/token-file.ts';
 import { isApiError } from '../../../kube/api-error.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
@@ -197,7 +197,7 @@ function parse(
     tls: {
       ...(ca === undefined
         ? {}
-        : { ca: attempt('ca', 'no certificate authorities in PEM', () => parseAuthorities([ca])) }),
+        : { ca: attempt('ca', 'no certificate authorities in PEM', () => parseCaBundle([ca])) }),
       ...(cert === undefined || key === undefined
         ? {}
         : {

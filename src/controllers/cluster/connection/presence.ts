@@ -21,8 +21,8 @@ export async function readPresence(
   const answer = await client.nodeStatus(deadline.signal).then(
     ({ id }) => ({ kind: 'Unknown', problem: `${client.url} answers with id ${id}` }) as const,
     (error: unknown) => {
-      const isSilent = error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
-      return { kind: isSilent ? 'Unreachable' : 'Unknown', problem: describeError(error) } as const;
+      const isUnreachable = error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
+      return { kind: isUnreachable ? 'Unreachable' : 'Unknown', problem: describeError(error) } as const;
     },
   );
   return { startedMs, finishedMs: clock.monotonicMs(), answer };

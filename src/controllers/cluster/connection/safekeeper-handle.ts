@@ -5,8 +5,8 @@ import { SharedReading } from '../../../base/shared-reading.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import type { ProcessStart } from '../../../domain/observation.ts';
 import type { HttpSender } from '../../../http/client.ts';
-import { DiskQuestions } from '../../../recovery/disk-questions.ts';
-import { DiskRoom } from '../../../recovery/disk-room.ts';
+import { DiskProbes } from '../../../recovery/disk-probes.ts';
+import { DiskSpace } from '../../../recovery/disk-space.ts';
 import type { NodeStatus } from '../../../safekeeper/http-api/api.ts';
 import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 import { WalClient } from '../../../safekeeper/http-api/wal-client.ts';
@@ -21,18 +21,18 @@ export interface SafekeeperHandle {
   readonly client: WalClient;
   /** Client for `peerUrl`, if that is another address. It may only be reachable for safekeepers. */
   readonly peerClient: SafekeeperClient | undefined;
-  /** The safekeeper that answers at `url` now ("Who answers" in docs/internals/safety.md). */
+  /** The safekeeper that answers at `url` now ("Verified ids" in docs/internals/safety.md). */
   readonly identity: SharedReading<NodeStatus>;
   /** Whether anything answers at `url`; decided quickly, for safekeepers that should be silent. */
   readonly presence: SharedReading<Presence>;
   /** Free space on its disk. */
-  readonly room: DiskRoom;
+  readonly space: DiskSpace;
   /** Start of its current process. */
   readonly process: SharedReading<ProcessStart | 'NotOffered'>;
   /** Whether there is no address, so that every request fails as `Unreachable`. */
   readonly isAbsent: boolean;
   /** Checks whether it can read its WAL. */
-  readonly disk: DiskQuestions;
+  readonly disk: DiskProbes;
 }
 
 type ReadingClock = Pick<Clock, 'monotonicMs'>;
@@ -58,8 +58,8 @@ function handleOf({ id, url, peerUrl }: SafekeeperAddress, http: HttpSender, clo
     peerClient: peerUrl === url ? undefined : new SafekeeperClient({ http, url: peerUrl }),
     identity: new SharedReading((signal) => client.nodeStatus(signal), clock),
     presence: new SharedReading((signal) => readPresence(client, clock, signal), clock),
-    room: new DiskRoom((signal) => readUsage(client, signal), clock),
-    disk: new DiskQuestions(client, clock),
+    space: new DiskSpace((signal) => readUsage(client, signal), clock),
+    disk: new DiskProbes(client, clock),
     process: new SharedReading((signal) => client.processStart(signal), clock),
   };
 }

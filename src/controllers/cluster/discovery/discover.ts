@@ -10,7 +10,7 @@ import { isApiError } from '../../../kube/api-error.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 import type { PodAddresses } from '../connection/pod-addresses.ts';
-import { type Discovery, type Place, PodDirectory, type PodQuestions } from './pod-directory.ts';
+import { type Discovery, type Place, PodDirectory, type PodProbes } from './pod-directory.ts';
 import { podsAt } from './pods-at.ts';
 import { listPods, type SafekeeperPod } from './pods.ts';
 
@@ -42,11 +42,11 @@ export class PodSearch {
     this.settings = settings;
     this.options = options;
     const { client, namespace, http } = options;
-    const questions: PodQuestions = {
+    const probes: PodProbes = {
       ask: async (url, signal) => (await new SafekeeperClient({ http, url }).nodeStatus(signal)).id,
       podsAt: (url, signal) => podsAt(client, namespace, url, signal),
     };
-    this.directory = new PodDirectory(questions, known);
+    this.directory = new PodDirectory(probes, known);
   }
 
   isFor(settings: PodDiscovery): boolean {
@@ -58,7 +58,7 @@ export class PodSearch {
    * list, because safekeepers continue without the API server. Throws when there is no previous list and the problem
    * may solve itself.
    */
-  async look(
+  async refresh(
     { metadata }: SafekeeperCluster,
     mayForget: (id: SafekeeperId) => boolean,
     signal: AbortSignal,
@@ -80,7 +80,7 @@ export class PodSearch {
       }
       log.warn({ cluster, error: describeError(error) }, 'Pods not listed');
     }
-    const discovery = await this.directory.look(this.pods, mayForget, clock.monotonicMs(), signal);
+    const discovery = await this.directory.refresh(this.pods, mayForget, clock.monotonicMs(), signal);
     for (const { id, url } of discovery.moved) log.info({ cluster, safekeeper: id, url }, 'Safekeeper moved');
     return { kind: 'Found', discovery };
   }

@@ -22,7 +22,7 @@ export interface FoundSafekeeper extends Place {
 /** Result of a search for pods. */
 export interface Discovery {
   readonly safekeepers: readonly FoundSafekeeper[];
-  /** Ids that must not be used, and why ("Who answers" in docs/internals/safety.md). */
+  /** Ids that must not be used, and why ("Verified ids" in docs/internals/safety.md). */
   readonly conflicts: ReadonlyMap<SafekeeperId, string>;
   /** Pods that have not reported an id, and why, unless they belong to a known safekeeper. */
   readonly unidentified: readonly { readonly pod: string; readonly problem: string }[];
@@ -32,7 +32,7 @@ export interface Discovery {
   readonly moved: ReadonlyArray<Pick<FoundSafekeeper, 'id' | 'url'>>;
 }
 
-export interface PodQuestions {
+export interface PodProbes {
   /** Reads the id of the safekeeper at an address. */
   readonly ask: (url: string, signal: AbortSignal) => Promise<SafekeeperId>;
   /** UIDs of the running pods that have an address, of whatever cluster. Empty when that is not known. */
@@ -64,26 +64,26 @@ const FORGET_AFTER_MS = 60 * 60_000;
  * get the old address.
  */
 export class PodDirectory {
-  private readonly questions: PodQuestions;
+  private readonly probes: PodProbes;
   private readonly homes: Map<SafekeeperId, Home>;
 
   /**
    * `known` are safekeepers found by a former operator or spec. The address is undefined when it is no longer valid.
    */
-  constructor(questions: PodQuestions, known: ReadonlyMap<SafekeeperId, Place | undefined>) {
-    this.questions = questions;
+  constructor(probes: PodProbes, known: ReadonlyMap<SafekeeperId, Place | undefined>) {
+    this.probes = probes;
     const home = (place: Place = { url: '', podUid: undefined }): Home => ({ ...place, goneSinceMs: undefined });
     this.homes = new Map([...known].map(([id, place]) => [id, home(place)]));
   }
 
   /** Throws only the signal's reason. `isEmpty` tells whether a safekeeper had no timelines at its last answer. */
-  async look(
+  async refresh(
     pods: readonly SafekeeperPod[],
     mayForget: (id: SafekeeperId) => boolean,
     nowMs: number,
     signal: AbortSignal,
   ): Promise<Discovery> {
-    const { claims, silent } = await this.identify(pods, signal);
+    const { claims, unreachable } = await this.identify(pods, signal);
     const conflicts = new Map<SafekeeperId, string>();
     const moved: Array<Pick<FoundSafekeeper, 'id' | 'url'>> = [];
     /** Ids for which the right safekeeper is not known. */
@@ -122,7 +122,7 @@ export class PodDirectory {
     return {
       safekeepers: safekeepers.sort((a, b) => (a.id < b.id ? -1 : 1)),
       conflicts,
-      unidentified: silent.filter(({ url }) => url === undefined || !homeUrls.has(url)),
+      unidentified: unreachable.filter(({ url }) => url === undefined || !homeUrls.has(url)),
       isComplete: safekeepers.length >= pods.length - extraCount,
       moved,
     };
@@ -132,22 +132,22 @@ export class PodDirectory {
   private async identify(pods: readonly SafekeeperPod[], signal: AbortSignal) {
     const settled = new Map([...this.homes].map(([id, { url, podUid }]) => [`${podUid} ${url}`, id]));
     const claims: Claim[] = [];
-    const silent: { pod: string; url: string | undefined; problem: string }[] = [];
+    const unreachable: { pod: string; url: string | undefined; problem: string }[] = [];
     await mapBounded(pods, ASK_CONCURRENCY, async (pod) => {
       const { name, uid, url, trouble } = pod;
       if (url === undefined) {
-        silent.push({ pod: name, url, problem: trouble ?? 'it has no address yet' });
+        unreachable.push({ pod: name, url, problem: trouble ?? 'it has no address yet' });
         return;
       }
       const known = settled.get(`${uid} ${url}`);
       try {
-        claims.push({ pod: { ...pod, url }, id: known ?? (await this.questions.ask(url, signal)) });
+        claims.push({ pod: { ...pod, url }, id: known ?? (await this.probes.ask(url, signal)) });
       } catch (error) {
         signal.throwIfAborted();
-        silent.push({ pod: name, url, problem: trouble ?? describeError(error) });
+        unreachable.push({ pod: name, url, problem: trouble ?? describeError(error) });
       }
     });
-    return { claims, silent };
+    return { claims, unreachable };
   }
 
   /** The old address, if the former process may still be there. */
@@ -164,7 +164,7 @@ export class PodDirectory {
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
     // Another pod has the old address and does not answer yet. If the old pod is unknown, it may be the same one.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
-    const answer = await this.questions.ask(home.url, signal).catch(() => undefined);
+    const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();
     if (answer !== id) return undefined;
     return (await this.belongsToAnother(home, signal)) ? undefined : home.url;
@@ -173,7 +173,7 @@ export class PodDirectory {
   /** Whether only pods other than the former one have its address. An unknown pod may be the former one. */
   private async belongsToAnother({ url, podUid }: Home, signal: AbortSignal): Promise<boolean> {
     if (podUid === undefined) return false;
-    const uids = await this.questions.podsAt(url, signal).catch((): readonly string[] => []);
+    const uids = await this.probes.podsAt(url, signal).catch((): readonly string[] => []);
     signal.throwIfAborted();
     return uids.length > 0 && !uids.includes(podUid);
   }

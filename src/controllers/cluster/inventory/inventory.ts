@@ -11,10 +11,10 @@ export interface SafekeeperView {
   readonly url: string;
   readonly state:
     | { readonly kind: 'Reachable' }
-    /** `isSilent` means that the request took long to fail, as every other request would. */
-    | { readonly kind: 'Unreachable'; readonly problem: string; readonly isSilent: boolean }
+    /** `isUnreachable` means that the request took long to fail, as every other request would. */
+    | { readonly kind: 'Unreachable'; readonly problem: string; readonly isUnreachable: boolean }
     /**
-     * It answers with a wrong id, or another address claims its id. Its answers are not used ("Who answers" in
+     * It answers with a wrong id, or another address claims its id. Its answers are not used ("Verified ids" in
      * docs/internals/safety.md).
      */
     | { readonly kind: 'IdConflict'; readonly problem: string }
@@ -120,11 +120,11 @@ async function scanSafekeeper(
     if (error instanceof Failure && error.reason === 'CredentialsInvalid') {
       return { ...earlier, state: { kind: 'Refused', problem } };
     }
-    const isSilent = !hasAnswered && context.clock.monotonicMs() - startedMs >= SILENCE_MS;
+    const isUnreachable = !hasAnswered && context.clock.monotonicMs() - startedMs >= SILENCE_MS;
     const isDown =
       !hasAnswered && error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
     const downSinceMs = isDown ? (before?.downSinceMs ?? context.clock.monotonicMs()) : undefined;
-    return { ...earlier, state: { kind: 'Unreachable', problem, isSilent }, downSinceMs };
+    return { ...earlier, state: { kind: 'Unreachable', problem, isUnreachable }, downSinceMs };
   }
 }
 

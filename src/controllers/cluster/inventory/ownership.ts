@@ -7,11 +7,11 @@ import type { Logger } from '../../../base/log.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../../domain/ids.ts';
 import type { OwnershipEvidence } from '../../../domain/observation.ts';
 import {
-  ANSWER_AGE_MAX_MS,
-  ControllerAnswers,
+  RESPONSE_AGE_MAX_MS,
+  ControllerCache,
   PAUSE_AFTER_FAILURE_MS,
   type Scope,
-} from '../../../recovery/controller-answers.ts';
+} from '../../../recovery/controller-cache.ts';
 import type { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import type { TimelineNames } from './timeline-names.ts';
 
@@ -58,14 +58,14 @@ export class Ownership {
   /** A list has its own deadline, and serves all callers. */
   private readonly never = new AbortController().signal;
   private refreshing: Promise<void> | undefined;
-  private readonly answers: ControllerAnswers;
+  private readonly answers: ControllerCache;
   private hasLists = true;
   private readonly missingScopes = new Set<Scope>();
 
   constructor(options: OwnershipOptions) {
     this.options = options;
     const { client, clock } = options;
-    this.answers = new ControllerAnswers({ client, clock, onMissingScope: (scope) => this.reportMissing(scope) });
+    this.answers = new ControllerCache({ client, clock, onMissingScope: (scope) => this.reportMissing(scope) });
   }
 
   /**
@@ -87,7 +87,7 @@ export class Ownership {
     signal: AbortSignal,
   ): Promise<OwnershipEvidence> {
     const nowMs = this.options.clock.monotonicMs();
-    const oldestMs = Math.max(sinceMs, nowMs - ANSWER_AGE_MAX_MS);
+    const oldestMs = Math.max(sinceMs, nowMs - RESPONSE_AGE_MAX_MS);
     const isFresh = () => (this.lists.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= oldestMs;
     const mayRead = this.hasLists && !isFresh() && nowMs >= (this.pausedUntilMs.get(id) ?? 0);
     if (mayRead) await this.waitFor(this.read(id), signal);
@@ -107,9 +107,9 @@ export class Ownership {
     sinceMs: number,
     signal: AbortSignal,
   ): Promise<OwnershipEvidence> {
-    using patience = startDeadline(limits.probeTimeoutMs, "the storage controller's answer", signal);
+    using timeout = startDeadline(limits.probeTimeoutMs, "the storage controller's answer", signal);
     try {
-      return await this.answers.of(id, timeline, sinceMs, patience.signal);
+      return await this.answers.of(id, timeline, sinceMs, timeout.signal);
     } catch {
       signal.throwIfAborted();
       return 'NoAnswer';
@@ -117,8 +117,8 @@ export class Ownership {
   }
 
   private async waitFor(reading: Promise<void>, signal: AbortSignal): Promise<void> {
-    using patience = startDeadline(limits.probeTimeoutMs, "the storage controller's list", signal);
-    await untilAborted(reading, patience.signal).catch(() => undefined);
+    using timeout = startDeadline(limits.probeTimeoutMs, "the storage controller's list", signal);
+    await untilAborted(reading, timeout.signal).catch(() => undefined);
     signal.throwIfAborted();
   }
 

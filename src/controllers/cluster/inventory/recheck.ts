@@ -4,14 +4,14 @@ import type { SafekeeperView } from './inventory.ts';
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
 /** Only scans read silent safekeepers, and timelines may be waiting for their return. */
-const SILENT_RECHECK_MS = 10_000;
+const UNREACHABLE_RECHECK_MS = 10_000;
 
 /** Milliseconds until the next scan for safekeepers that do not answer; infinite when all answer. */
 export function recheckMs(views: Iterable<Pick<SafekeeperView, 'state' | 'lastSeenMs'>>, wallTimeMs: number): number {
   const delays = [...views].map(({ state, lastSeenMs = 0 }) => {
     if (state.kind !== 'Unreachable') return Number.POSITIVE_INFINITY;
     if (wallTimeMs - lastSeenMs < RETURN_EXPECTED_MS) return RETURN_RECHECK_MS;
-    return state.isSilent ? SILENT_RECHECK_MS : Number.POSITIVE_INFINITY;
+    return state.isUnreachable ? UNREACHABLE_RECHECK_MS : Number.POSITIVE_INFINITY;
   });
   return Math.min(...delays);
 }

@@ -3,7 +3,7 @@ import type { Dispatcher } from 'undici';
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 
-export interface WholeAnswer {
+export interface BufferedResponse {
   readonly status: number;
   readonly headers: Readonly<IncomingHttpHeaders>;
   readonly text: string;
@@ -22,13 +22,13 @@ const ORDINARY_BYTES = 1024 * 1024;
  * costs a third of a typical answer of a few hundred bytes. Throws the signal's reason, a Failure `BodyTooLarge`, or
  * the error that broke the connection.
  */
-export function requestWhole(
+export function requestBuffered(
   dispatcher: Dispatcher,
   request: Dispatcher.DispatchOptions,
   bodyBytesMax: number,
   collecting: Collecting,
   signal: AbortSignal,
-): Promise<WholeAnswer> {
+): Promise<BufferedResponse> {
   return new Promise((resolve, reject) => {
     const collector = new Collector(bodyBytesMax, collecting, signal, resolve, reject);
     if (!signal.aborted) dispatcher.dispatch(request, collector);
@@ -39,7 +39,7 @@ class Collector implements Dispatcher.DispatchHandler {
   private readonly bodyBytesMax: number;
   private readonly collecting: Collecting;
   private readonly signal: AbortSignal;
-  private readonly resolve: (answer: WholeAnswer) => void;
+  private readonly resolve: (answer: BufferedResponse) => void;
   private readonly reject: (error: unknown) => void;
   /** Set when the request has a connection. */
   private controller: Dispatcher.DispatchController | undefined;
@@ -54,7 +54,7 @@ class Collector implements Dispatcher.DispatchHandler {
     bodyBytesMax: number,
     collecting: Collecting,
     signal: AbortSignal,
-    resolve: (answer: WholeAnswer) => void,
+    resolve: (answer: BufferedResponse) => void,
     reject: (error: unknown) => void,
   ) {
     this.bodyBytesMax = bodyBytesMax;

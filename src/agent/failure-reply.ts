@@ -1,6 +1,6 @@
 import { describeError, Failure } from '../base/failure.ts';
 import { TRANSFER_STATUS_BY_REASON } from '../transfer/transfer-failure.ts';
-import { type Answer, errorAnswer } from './answer.ts';
+import { type Reply, errorReply } from './reply.ts';
 
 const STATUS_BY_REASON: Readonly<Record<string, number>> = {
   ...TRANSFER_STATUS_BY_REASON,
@@ -19,9 +19,9 @@ const PREFIX_BY_STATUS: Readonly<Record<number, string>> = {
 };
 
 /** Maps a failure to an answer by its reason. Unlisted reasons and other errors are internal errors. */
-export function answerFailure(error: unknown): Answer {
+export function answerFailure(error: unknown): Reply {
   const status = (error instanceof Failure ? STATUS_BY_REASON[error.reason] : undefined) ?? 500;
   const message = describeError(error);
   // Safekeepers quote the message of a 400 once more.
-  return errorAnswer(status, status === 400 ? JSON.stringify(message) : `${PREFIX_BY_STATUS[status] ?? ''}${message}`);
+  return errorReply(status, status === 400 ? JSON.stringify(message) : `${PREFIX_BY_STATUS[status] ?? ''}${message}`);
 }

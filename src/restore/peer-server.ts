@@ -32,10 +32,10 @@ export class RestoringPeerClient extends PeerClient {
 }
 
 /** Address at which the restored safekeeper will listen. */
-export type AnswerAddress = Pick<ListenOptions, 'tls'> & { readonly url: string };
+export type PeerServerAddress = Pick<ListenOptions, 'tls'> & { readonly url: string };
 
-export interface PeerAnswersOptions {
-  readonly address: AnswerAddress;
+export interface PeerServerOptions {
+  readonly address: PeerServerAddress;
   readonly map: () => TimelineMap;
   readonly log: Logger;
 }
@@ -51,7 +51,7 @@ interface Answer {
  * of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other requests
  * get 503, as from a safekeeper that is starting. When the address cannot be used the restore continues without this.
  */
-export async function answerPeers({ address, map, log }: PeerAnswersOptions): Promise<AsyncDisposable | undefined> {
+export async function servePeers({ address, map, log }: PeerServerOptions): Promise<AsyncDisposable | undefined> {
   return await answerAt(address, createListener(map), log);
 }
 
@@ -67,7 +67,7 @@ export interface DiskContents {
  * otherwise, and each would wait for the others.
  */
 export async function answerFromDisk(
-  address: AnswerAddress,
+  address: PeerServerAddress,
   contents: DiskContents,
   log: Logger,
 ): Promise<AsyncDisposable | undefined> {
@@ -106,7 +106,7 @@ export async function answerFromDisk(
 
 /** Undefined when the address cannot be used. */
 async function answerAt(
-  address: AnswerAddress,
+  address: PeerServerAddress,
   listener: RequestListener,
   log: Logger,
 ): Promise<AsyncDisposable | undefined> {
@@ -125,7 +125,7 @@ async function answerAt(
   }
 }
 
-function tlsOf({ tls }: AnswerAddress): Pick<ListenOptions, 'tls'> {
+function tlsOf({ tls }: PeerServerAddress): Pick<ListenOptions, 'tls'> {
   return tls === undefined ? {} : { tls };
 }
 

@@ -1,16 +1,16 @@
 import type { DiskUsage, DiskUsageProbe } from '../disk/disk-usage.ts';
-import type { MeasuredRoom } from '../domain/observation.ts';
-import { roomFor } from '../domain/recovery-rules.ts';
+import type { MeasuredSpace } from '../domain/observation.ts';
+import { spaceFor } from '../domain/recovery-rules.ts';
 
-/** Measured room, minus what running restores will still need. */
-export interface UnreservedRoom extends MeasuredRoom {
+/** Measured space, minus what running restores will still need. */
+export interface UnreservedSpace extends MeasuredSpace {
   readonly reservedBytes: number;
 }
 
 /**
- * Free space on our own disk ("Room first" in docs/internals/safety.md), minus what running restores will still need.
+ * Free space on our own disk ("Free space first" in docs/internals/safety.md), minus what running restores will still need.
  */
-export class Room {
+export class FreeSpace {
   private readonly probe: DiskUsageProbe;
   private readonly dataDirectory: string;
   private reservedBytes = 0;
@@ -20,7 +20,7 @@ export class Room {
     this.dataDirectory = dataDirectory;
   }
 
-  async measure(): Promise<UnreservedRoom> {
+  async measure(): Promise<UnreservedSpace> {
     return this.unreserved(await this.probe(this.dataDirectory));
   }
 
@@ -28,13 +28,13 @@ export class Room {
   async reserve(sizeBytes: number): Promise<Disposable | undefined> {
     const usage = await this.probe(this.dataDirectory);
     // No await from here on, so that no other reservation can come between.
-    const { free, needed } = roomFor(this.unreserved(usage), sizeBytes);
+    const { free, needed } = spaceFor(this.unreserved(usage), sizeBytes);
     if (free < needed) return undefined;
     this.reservedBytes += sizeBytes;
     return { [Symbol.dispose]: () => void (this.reservedBytes -= sizeBytes) };
   }
 
-  private unreserved({ capacityBytes, usedBytes }: DiskUsage): UnreservedRoom {
+  private unreserved({ capacityBytes, usedBytes }: DiskUsage): UnreservedSpace {
     // Bytes that are already written count twice: the estimate errs on the safe side.
     return {
       kind: 'Measured',

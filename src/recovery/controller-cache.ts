@@ -8,19 +8,19 @@ import type { OwnershipEvidence } from '../domain/observation.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 
 /** Age at which the storage controller's answers no longer permit a restore. */
-export const ANSWER_AGE_MAX_MS = 30_000;
+export const RESPONSE_AGE_MAX_MS = 30_000;
 /** Pause after a failure of the storage controller, however many timelines wait. */
 export const PAUSE_AFTER_FAILURE_MS = 2_000;
 /** It holds the requests for one tenant back to ten a second. */
 const REQUESTS_MAX = 8;
 const TENANTS_MAX = 256;
 /** Then the safekeepers that the storage controller names are enough to go on. */
-const PAGESERVER_PATIENCE_MS = 5 * 60_000;
+const PAGESERVER_TIMEOUT_MS = 5 * 60_000;
 const BRIEF_MS = 2_000;
 
 type Client = Pick<StorageControllerClient, 'locate' | 'timelinesOf' | 'timelinesOfTenant'>;
 
-export interface ControllerAnswersOptions {
+export interface ControllerCacheOptions {
   readonly client: Client;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Called when the token is valid, but lacks a scope without which something cannot be known. */
@@ -46,15 +46,15 @@ interface TenantReading {
  * docs/internals/safety.md): whether the tenant still has the timeline, and which safekeepers it has. Both are
  * optional, because they need more than the usual token.
  */
-export class ControllerAnswers {
-  private readonly options: ControllerAnswersOptions;
+export class ControllerCache {
+  private readonly options: ControllerCacheOptions;
   private readonly permits = new Semaphore(REQUESTS_MAX);
   private readonly tenants = new LRUCache<TenantId, TenantReading>({ max: TENANTS_MAX });
   /** Tenants whose pageservers do not answer. */
   private readonly silences = new LRUCache<TenantId, Silence>({ max: TENANTS_MAX });
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: ControllerAnswersOptions) {
+  constructor(options: ControllerCacheOptions) {
     this.options = options;
   }
 
@@ -96,12 +96,12 @@ export class ControllerAnswers {
   ): Promise<Awaited<TenantReading['timelines']> | 'Silent' | 'NoAnswer'> {
     const nowMs = this.options.clock.monotonicMs();
     const silence = this.silences.get(tenant) ?? { sinceMs: nowMs, againMs: nowMs };
-    const isLasting = nowMs - silence.sinceMs >= PAGESERVER_PATIENCE_MS;
+    const isLasting = nowMs - silence.sinceMs >= PAGESERVER_TIMEOUT_MS;
     if (nowMs < silence.againMs) return isLasting ? 'Silent' : 'NoAnswer';
     // The question for the timeline's safekeepers needs time, too.
-    using patience = startDeadline(isLasting ? BRIEF_MS : TIMER_MS_MAX, "the tenant's pageserver", signal);
+    using timeout = startDeadline(isLasting ? BRIEF_MS : TIMER_MS_MAX, "the tenant's pageserver", signal);
     try {
-      const timelines = await this.timelinesOfTenant(tenant, sinceMs, patience.signal);
+      const timelines = await this.timelinesOfTenant(tenant, sinceMs, timeout.signal);
       this.silences.delete(tenant);
       return timelines;
     } catch (error) {
@@ -121,7 +121,7 @@ export class ControllerAnswers {
     const { clock, client } = this.options;
     const nowMs = clock.monotonicMs();
     const known = this.tenants.get(tenant);
-    if (known !== undefined && known.startedMs >= Math.max(sinceMs, nowMs - ANSWER_AGE_MAX_MS))
+    if (known !== undefined && known.startedMs >= Math.max(sinceMs, nowMs - RESPONSE_AGE_MAX_MS))
       return untilAborted(known.timelines, signal);
     const reading = { startedMs: nowMs, timelines: client.timelinesOfTenant(tenant, NEVER) };
     this.tenants.set(tenant, reading);

@@ -18,7 +18,7 @@ const PAUSE_MAX_MS = 16 * 60_000;
 /** Requests without an answer, and late answers, that are remembered. */
 const REMEMBERED_MAX = 1_000;
 /** How long a late answer waits for the next caller. */
-const LATE_ANSWER_MS = 60_000;
+const LATE_RESPONSE_MS = 60_000;
 
 type Read = () => Promise<DiskEvidence>;
 
@@ -34,7 +34,7 @@ interface Unanswered {
  * Requests to one safekeeper about its disk. On a disk that hangs each request blocks a thread of the safekeeper, so
  * none is repeated while the first may still be running there.
  */
-export class DiskQuestions {
+export class DiskProbes {
   private readonly client: SafekeeperClient;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly permits = new Semaphore(QUESTIONS_MAX);
@@ -87,7 +87,7 @@ export class DiskQuestions {
   }
 
   /** Why the last request about the timeline has no answer, for people. */
-  describeSilence(timeline: TenantTimelineId): string {
+  describeUnreachablePeer(timeline: TenantTimelineId): string {
     const key = formatTenantTimelineId(timeline);
     return this.unanswered.get(key)?.problem ?? 'it is still reading';
   }
@@ -98,7 +98,7 @@ export class DiskQuestions {
       .then(
         (evidence) => {
           this.unanswered.delete(key);
-          this.late.set(key, { evidence, untilMs: this.clock.monotonicMs() + LATE_ANSWER_MS });
+          this.late.set(key, { evidence, untilMs: this.clock.monotonicMs() + LATE_RESPONSE_MS });
           return evidence;
         },
         (error: unknown) => {

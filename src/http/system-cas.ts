@@ -20,19 +20,19 @@ let authorities: readonly string[] | undefined;
  * The certificate authorities that are trusted by default: the system's, where companies add their own, and those of
  * Node. SSL_CERT_FILE and SSL_CERT_DIR replace the system's, as with other programs.
  */
-export function trustedAuthorities(): readonly string[] {
-  authorities ??= [...new Set([...tls.rootCertificates, ...readSystemAuthorities(process.env)])];
+export function trustedCas(): readonly string[] {
+  authorities ??= [...new Set([...tls.rootCertificates, ...readSystemCas(process.env)])];
   return authorities;
 }
 
 /** The same for connections without a client certificate. Created once, because it takes 10 ms. */
 export function defaultSecureContext(): tls.SecureContext {
-  context ??= tls.createSecureContext({ ca: [...trustedAuthorities()] });
+  context ??= tls.createSecureContext({ ca: [...trustedCas()] });
   return context;
 }
 
 /** In PEM. Unreadable files and invalid certificates are skipped, because others may still be useful. */
-export function readSystemAuthorities(environment: Readonly<Record<string, string | undefined>>): string[] {
+export function readSystemCas(environment: Readonly<Record<string, string | undefined>>): string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: directories, NODE_EXTRA_CA_CERTS: extra } = environment;
   const bundles = isSet(file) ? [file] : isSet(directories) ? [] : BUNDLES;
   const found = bundles.map(certificatesIn).find((certificates) => certificates.length > 0) ?? [];

@@ -26,14 +26,14 @@ export interface Pair {
 }
 
 /** The unused part of the limits. */
-export class Room<Item extends Pair = Pair> {
+export class ConcurrencyBudget<Item extends Pair = Pair> {
   private readonly limits: AdmissionLimits;
   private readonly recipients = new Map<SafekeeperId, number>();
   private readonly donors = new Map<SafekeeperId, number>();
   private readonly isFree: (item: Item) => boolean;
   private total = 0;
 
-  /** An item that is not free has no room, whatever the limits are. */
+  /** An item that is not free has no capacity, whatever the limits are. */
   constructor(limits: AdmissionLimits, taken: Iterable<Pair>, isFree: (item: Item) => boolean = () => true) {
     this.limits = limits;
     this.isFree = isFree;

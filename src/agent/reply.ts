@@ -3,7 +3,7 @@ import { startDeadline } from '../base/deadline.ts';
 import { stringifyLosslessJson } from '../http/json.ts';
 
 /** An answer of a handler. A `stream` has status 200 and a chunked body; when its iteration throws, the body is cut. */
-export type Answer =
+export type Reply =
   | { readonly kind: 'json'; readonly status: number; readonly body: unknown }
   | { readonly kind: 'text'; readonly status: number; readonly contentType: string; readonly text: string }
   | {
@@ -19,27 +19,27 @@ export interface ContentCoding {
 }
 
 /** Status 200. `bigint` values become plain integers. */
-export function jsonAnswer(body: unknown): Answer {
+export function jsonReply(body: unknown): Reply {
   return { kind: 'json', status: 200, body };
 }
 
 /** An error in the form of safekeepers. */
-export function errorAnswer(status: number, message: string): Answer {
+export function errorReply(status: number, message: string): Reply {
   return { kind: 'json', status, body: { msg: message } };
 }
 
 /** For unknown paths and wrong methods. */
-export const NOT_FOUND: Answer = { kind: 'text', status: 404, contentType: 'text/plain', text: 'Not Found' };
+export const NOT_FOUND: Reply = { kind: 'text', status: 404, contentType: 'text/plain', text: 'Not Found' };
 
 /**
  * Sends the answer. A stream is cut when it fails, when its signal aborts, or when it pauses for `stallTimeoutMs`, also
  * because the client does not read. Cutting closes the connection without the terminating chunk, so that the body
  * cannot look complete. Everything that the stream returned before a failure is sent first. Rejects with the failure.
  */
-export async function sendAnswer(
+export async function sendReply(
   request: IncomingMessage,
   response: ServerResponse,
-  answer: Answer,
+  answer: Reply,
   stallTimeoutMs: number,
   signal: AbortSignal,
 ): Promise<void> {
@@ -71,7 +71,7 @@ function acceptedCoding(request: IncomingMessage, coding: ContentCoding | undefi
 
 async function sendStream(
   response: ServerResponse,
-  { open }: Extract<Answer, { kind: 'stream' }>,
+  { open }: Extract<Reply, { kind: 'stream' }>,
   coding: ContentCoding | undefined,
   stallTimeoutMs: number,
   signal: AbortSignal,

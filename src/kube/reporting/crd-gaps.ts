@@ -14,7 +14,7 @@ const VALUE_CHARS_MAX = 256;
  * Parts of the written statuses that the CustomResourceDefinition on the API server does not know. They are left out,
  * because a refused status would stop everything that depends on it. Paths have no list indexes.
  */
-export class DefinitionGaps {
+export class CrdGaps {
   private readonly type: ResourceType;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly log: Logger;

@@ -5,7 +5,7 @@ import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import { INVALID_LSN } from '../../src/domain/lsn.ts';
 import { HttpClient } from '../../src/http/client.ts';
 import { Peers } from '../../src/recovery/peers.ts';
-import { Room } from '../../src/restore/room.ts';
+import { FreeSpace } from '../../src/restore/free-space.ts';
 import { type RestoreContext, TimelineRestore } from '../../src/restore/timeline-restore.ts';
 import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
 import { TimelineMap } from '../../src/transfer/timelines/timeline-map.ts';
@@ -14,8 +14,8 @@ import { OWN_ID, restoreOptions, startPeer, temporaryData, TENANT, type TestDire
 
 const MIB = 1024n * 1024n;
 const [FIRST = '', SECOND = ''] = TIMELINES;
-/** Room for one snapshot of these timelines, which have 3 MiB, beside the reserve of 10 %. */
-const ROOM_FOR_ONE = { capacityBytes: 50n * MIB, usedBytes: 41n * MIB };
+/** Space for one snapshot of these timelines, which have 3 MiB, beside the reserve of 10 %. */
+const SPACE_FOR_ONE = { capacityBytes: 50n * MIB, usedBytes: 41n * MIB };
 const FULL = { kind: 'Later', reason: 'RecipientDiskFull' };
 const RESTORED = { kind: 'Ended', outcome: { kind: 'Restored' } };
 const never = new AbortController().signal;
@@ -47,7 +47,7 @@ beforeEach(async () => {
     map: await TimelineMap.open(options, never),
     peers,
     sinceMs: clock.monotonicMs(),
-    room: new Room(async () => ROOM_FOR_ONE, data.path),
+    space: new FreeSpace(async () => SPACE_FOR_ONE, data.path),
     readOwnership: async () => 'NotConfigured',
     claimDirectory: async () => undefined,
     permitsOf: () => permits,
@@ -79,7 +79,7 @@ function restoreOf(timelineId: string, changes: Partial<RestoreContext> = {}): T
 }
 
 async function reservedBytes(): Promise<number> {
-  return (await context.room.measure()).reservedBytes;
+  return (await context.space.measure()).reservedBytes;
 }
 
 /** Runs up to the donor, whose only permit is taken. */
@@ -90,7 +90,7 @@ async function startWaiting(signal: AbortSignal) {
   return { permit, ended };
 }
 
-test('a timeline that waits for a donor keeps its room until it is restored', async () => {
+test('a timeline that waits for a donor keeps its space until it is restored', async () => {
   const { permit, ended } = await startWaiting(never);
   const other = restoreOf(SECOND);
   expect(await other.step(never)).toMatchObject(FULL);
@@ -99,29 +99,29 @@ test('a timeline that waits for a donor keeps its room until it is restored', as
   expect(await other.step(never)).toMatchObject(RESTORED);
 });
 
-test('only one of two that measured the same room gets it', async () => {
+test('only one of two that measured the same space gets it', async () => {
   const permit = await permits.acquire(never);
   let looking = 0;
   let showBoth = () => undefined as void;
   const bothLook = new Promise<void>((resolve) => (showBoth = resolve));
-  const room = new Room(async () => {
+  const space = new FreeSpace(async () => {
     if (++looking === 2) showBoth();
     await bothLook;
-    return ROOM_FOR_ONE;
+    return SPACE_FOR_ONE;
   }, data.path);
-  const steps = [FIRST, SECOND].map((timelineId) => restoreOf(timelineId, { room }).step(never));
+  const steps = [FIRST, SECOND].map((timelineId) => restoreOf(timelineId, { space }).step(never));
   expect(await Promise.race(steps)).toMatchObject(FULL);
   permit[Symbol.dispose]();
   const [ended] = (await Promise.all(steps)).filter(({ kind }) => kind === 'Ended');
   expect(ended).toMatchObject(RESTORED);
 });
 
-test('room that was returned during a decision is measured again', async () => {
+test('space that was returned during a decision is measured again', async () => {
   const { permit, ended } = await startWaiting(never);
   let isMeasured = false;
-  const room = Object.create(context.room, {
-    measure: { value: () => context.room.measure().finally(() => (isMeasured = true)) },
-  }) as Room;
+  const space = Object.create(context.space, {
+    measure: { value: () => context.space.measure().finally(() => (isMeasured = true)) },
+  }) as FreeSpace;
   // Keeps the other timeline from deciding after it has measured.
   const { disk } = context.peers.get(1n)!;
   const ask = disk.ask.bind(disk);
@@ -131,7 +131,7 @@ test('room that was returned during a decision is measured again', async () => {
     await isAnswered;
     return await ask(...asked);
   };
-  const other = restoreOf(SECOND, { room }).step(never);
+  const other = restoreOf(SECOND, { space }).step(never);
   await expect.poll(() => isMeasured).toBe(true);
   permit[Symbol.dispose]();
   await ended;
@@ -139,7 +139,7 @@ test('room that was returned during a decision is measured again', async () => {
   expect(await other).toMatchObject(FULL);
 });
 
-test('a failed copy and an interrupted one return their room', async () => {
+test('a failed copy and an interrupted one return their space', async () => {
   const transfers = Object.create(context.transfers, {
     begin: {
       value: () => {

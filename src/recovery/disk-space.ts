@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { SharedReading } from '../base/shared-reading.ts';
-import type { MeasuredRoom, RoomEvidence } from '../domain/observation.ts';
-import { roomFor } from '../domain/recovery-rules.ts';
+import type { MeasuredSpace, SpaceEvidence } from '../domain/observation.ts';
+import { spaceFor } from '../domain/recovery-rules.ts';
 
 /** Longest time of a reading. */
 const READING_MS_MAX = 10_000;
@@ -14,14 +14,14 @@ interface Reservation {
 
 interface DatedReading {
   readonly startedMs: number;
-  readonly usage: Omit<MeasuredRoom, 'kind'> | undefined;
+  readonly usage: Omit<MeasuredSpace, 'kind'> | undefined;
 }
 
 /**
- * Free space on one recipient's disk ("Room first" in docs/internals/safety.md), shared by all copies to it. Each copy
+ * Free space on one recipient's disk ("Free space first" in docs/internals/safety.md), shared by all copies to it. Each copy
  * reserves its size until it has ended. Otherwise several copies together could fill the disk.
  */
-export class DiskRoom {
+export class DiskSpace {
   private readonly reading: SharedReading<DatedReading>;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly reservations = new Set<Reservation>();
@@ -39,18 +39,18 @@ export class DiskRoom {
    * The current free space, minus what running copies still need. Rejects with the reading's failure or the signal's
    * reason.
    */
-  async measure(signal: AbortSignal): Promise<RoomEvidence> {
+  async measure(signal: AbortSignal): Promise<SpaceEvidence> {
     const { usage } = await this.reading.get(signal);
     return usage === undefined ? { kind: 'NotOffered' } : { kind: 'Measured', ...usage };
   }
 
-  /** Undefined while other copies may need the room. Rejects like {@link measure}. */
+  /** Undefined while other copies may need the space. Rejects like {@link measure}. */
   async reserve(sizeBytes: number, signal: AbortSignal): Promise<Disposable | undefined> {
     const { startedMs, usage } = await this.reading.get(signal);
     // No await from here on, so that no other copy can come between.
     if (usage !== undefined) {
       const usedBytes = usage.usedBytes + this.reservedBytes(startedMs);
-      const { free, needed } = roomFor({ kind: 'Measured', ...usage, usedBytes }, sizeBytes);
+      const { free, needed } = spaceFor({ kind: 'Measured', ...usage, usedBytes }, sizeBytes);
       if (free < needed) return undefined;
     }
     const reservation: Reservation = { sizeBytes, releasedMs: undefined };
