@@ -53,6 +53,7 @@ beforeEach(async () => {
     permitsOf: () => permits,
     quarantinedTerms: new Map(),
     fences: new Map(),
+    faults: new Map(),
   };
 });
 
