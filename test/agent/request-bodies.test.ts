@@ -86,8 +86,8 @@ describe('hostile bodies', () => {
     ['{"term":18446744073709551616}', 'term: must be an unsigned 64-bit integer'],
     ['"x"', 'the body: '],
     ['{"__proto__":{"term":1}}', '__proto__'],
-    [`{"x":${'['.repeat(100_000)}`, 'not valid JSON'],
-  ])('%.40j', (text, problem) => {
+    [`{"x":${'['.repeat(100_000)}`, 'nested more than 128 levels deep'],
+  ])('body %#', (text, problem) => {
     expect(problemOf(parseTermBumpBody, text)).toContain(problem);
   });
 

@@ -239,7 +239,7 @@ describe('safety', () => {
     await lose('resident_partial');
     urls[1] = `http://127.0.0.1:${await freePort()}`;
     const ran = await install('--unknown-timeout', '500ms');
-    expectLine(ran, 3, /^refused: Too few members answer to restore anything safely: safekeeper 2 does not answer/m);
+    expectLine(ran, 3, /^refused: No majority .* Too few members answer .*: safekeeper 2 does not answer/m);
     expectNothing();
   });
 

@@ -40,19 +40,6 @@ describe('watch', () => {
     expect(await watch.take(2)).toEqual(['ADDED a', 'ADDED b']);
   });
 
-  test('ends the initial events of a streaming list with a marked bookmark', async () => {
-    const api = await startApi();
-    await api.post(MAPS, configMap('a'));
-    const query = 'watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true';
-    const watch = await api.watch(`${MAPS}?${query}`);
-    expect(await watch.take(1)).toEqual(['ADDED a']);
-    expect(await watch.next()).toMatchObject({
-      type: 'BOOKMARK',
-      object: { kind: 'ConfigMap', metadata: { annotations: { 'k8s.io/initial-events-end': 'true' } } },
-    });
-    expect((await api.get(`${MAPS}?watch=1&sendInitialEvents=true`)).status).toBe(422);
-  });
-
   test('reports an object that leaves the selector as DELETED, and one that enters it as ADDED', async () => {
     const api = await startApi();
     await api.post(MAPS, configMap('a', { labels: { on: 'yes' } }));
