@@ -55,6 +55,11 @@ export class ClusterReporter {
       events.record(object, event);
       log.info({ cluster: keyOf(object), reason: event.reason, detail: event.message }, 'Cluster changed');
     }
+    for (const { id, lost = 0 } of status.safekeepers ?? []) {
+      const lostBefore = before.safekeepers?.find((earlier) => earlier.id === id)?.lost ?? 0;
+      if (lost > 0 && lostBefore === 0)
+        log.warn({ cluster: keyOf(object), safekeeper: id, count: lost }, 'Safekeeper lost timelines');
+    }
   }
 
   /** For what no status can say. */
