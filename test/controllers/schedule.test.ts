@@ -6,7 +6,7 @@ const HOUR_MS = 3_600_000;
 /** A schedule whose checks are done between its ticks. One of files takes `filesMs`. */
 function rig(count: number, { random = 0, filesMs = 10, isBusy = false } = {}) {
   const records = Array.from({ length: count }, (_, at) => ({ name: { key: String(at) } }));
-  const seen = { queue: [] as string[], statuses: [] as string[], files: [] as string[], queuedMax: 0 };
+  const seen = { queue: [] as string[], statuses: [] as string[], files: [] as string[], queuedMax: 0, screens: 0 };
   const end = new AbortController();
   let [nowMs, leftMs] = [0, 0];
   const work = () => {
@@ -25,6 +25,7 @@ function rig(count: number, { random = 0, filesMs = 10, isBusy = false } = {}) {
     table: { size: count, values: () => records.values(), inventory: { views: new Map() } },
     verifyIntervalMs: () => HOUR_MS,
     areRecoveriesBusy: () => isBusy,
+    screen: async () => (seen.screens++, []),
     enqueue: ({ name }) => (seen.queuedMax = Math.max(seen.queuedMax, seen.queue.push(name.key))),
     clock: { monotonicMs: () => nowMs, sleep },
     random: () => random,
@@ -69,4 +70,12 @@ test('checks of files take a twentieth of the time at most, and none during reco
 test('a restarted operator begins with other files', async () => {
   const firstOf = async (random: number) => (await rig(100, { random }).run(60_000)).files[0];
   expect(await firstOf(0.123_456)).not.toBe(await firstOf(0.654_321));
+});
+
+test('large clusters are screened every five minutes, small ones and busy ones not at all', async () => {
+  const screensOf = async (...settings: Parameters<typeof rig>) =>
+    (await rig(...settings).run(HOUR_MS + 30_000)).screens;
+  expect([await screensOf(10_000), await screensOf(100), await screensOf(10_000, { isBusy: true })]).toEqual([
+    12, 0, 0,
+  ]);
 });

@@ -8,6 +8,7 @@ import type { Priority } from '../../kube/queue/queue.ts';
 import { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 import type { TimelineRecord } from '../table/record.ts';
 import { CheckSchedule } from '../table/schedule.ts';
+import { screen } from '../table/screen.ts';
 import type { TimelineTable } from '../table/table.ts';
 import { timelineKey } from '../timeline-keys.ts';
 import { Trackings } from '../timeline/tracking.ts';
@@ -85,6 +86,7 @@ export class ClusterRuntime {
       table: timelines,
       verifyIntervalMs: () => this.spec.inventory.verifyIntervalMs,
       areRecoveriesBusy: () => this.admission.isBusy,
+      screen: (signal) => screen(timelines, this.safekeepers.values(), options.log.child({ cluster: key }), signal),
       enqueue: (record) => this.enqueue(record, 'routine'),
     });
     this.safekeepers = this.connectTo(spec.source.kind === 'static' ? spec.source.safekeepers : [], new Map());

@@ -8,6 +8,8 @@ export interface ScheduleOptions {
   readonly verifyIntervalMs: () => number;
   /** Recoveries check the disks that they need themselves. */
   readonly areRecoveriesBusy: () => boolean;
+  /** Finds the timelines that should not wait for their turn, at a fraction of a round's cost. Never rejects. */
+  readonly screen: (signal: AbortSignal) => Promise<Iterable<TimelineRecord>>;
   readonly enqueue: (record: TimelineRecord) => void;
   readonly clock: Clock;
   /** Uniform in [0, 1). */
@@ -25,6 +27,8 @@ const QUEUED_MAX = 64;
 const INTERVAL_MS_MIN = 60_000;
 /** With 10,000 timelines this makes an hour, the default of `verifyInterval`. */
 const INTERVAL_MS_EACH = 360;
+/** Five minutes in a round of an hour. */
+const SCREENS_PER_ROUND = 12;
 /** A check of a timeline's files takes a safekeeper longer than a read of its status. */
 export const FILE_INTERVALS = 6;
 /** Largest share of the time during which a safekeeper checks files. It mostly waits then. */
@@ -48,6 +52,8 @@ export class CheckSchedule {
   private readingFiles: string | undefined;
   /** Negative after a check that took long. */
   private fileBudgetMs = 0;
+  /** Time in ms since the last screen; undefined during one. */
+  private unscreenedMs: number | undefined = 0;
 
   constructor(options: ScheduleOptions) {
     this.options = options;
@@ -88,6 +94,7 @@ export class CheckSchedule {
       const share = FILE_SHARE_MAX * Math.max(1, table.inventory.views.size / USUAL_MEMBER_COUNT);
       this.fileBudgetMs = Math.min(FILE_BURST_MS, this.fileBudgetMs + tickMs * share);
       this.fill();
+      void this.screenIfDue(tickMs, signal);
     }
   }
 
@@ -116,6 +123,18 @@ export class CheckSchedule {
         this.fill();
       },
     };
+  }
+
+  /** Not in small clusters, whose rounds are short enough. */
+  private async screenIfDue(passedMs: number, signal: AbortSignal): Promise<void> {
+    const { intervalMs } = this;
+    const screenMs = Math.max(INTERVAL_MS_MIN, intervalMs / SCREENS_PER_ROUND);
+    if (this.unscreenedMs === undefined || intervalMs < 2 * screenMs) return;
+    this.unscreenedMs += passedMs;
+    if (this.unscreenedMs < screenMs || this.options.areRecoveriesBusy()) return;
+    this.unscreenedMs = undefined;
+    this.prioritize(await this.options.screen(signal));
+    this.unscreenedMs = 0;
   }
 
   private fill(): void {

@@ -3,6 +3,7 @@ import { limits } from '../../base/limits.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../domain/lsn.ts';
 import { type Membership, NO_MEMBERSHIP } from '../../domain/membership.ts';
+import { INITIAL_TERM, type Term } from '../../domain/term.ts';
 import { boundedBody } from '../../http/bounded-body.ts';
 import { readJsonArray } from '../../http/json-array.ts';
 import { readJsonMember } from '../../http/json-member.ts';
@@ -16,30 +17,33 @@ import { decoders, membership } from './wire.ts';
  */
 export interface TimelineActivity extends TenantTimelineId {
   readonly membership: Membership;
+  readonly term: Term;
+  readonly timelineStartLsn: Lsn;
   readonly flushLsn: Lsn;
   readonly peerHorizonLsn: Lsn;
+  readonly segmentBytes: number;
   /** Bytes of WAL that a copy needs, because remote storage or the pageservers lack them. */
   readonly walBytes: number;
   /** The same in segments; where nothing was ever uploaded, all of the replica's. */
   readonly walSegments: number;
   /** Connections at this moment, the safekeeper's own recovery from a peer included. */
   readonly computes: number;
-  /** Wall time; undefined when there is no WAL. */
+  /** Wall time; undefined when there is no WAL, or it was not requested. */
   readonly walModifiedMs: number | undefined;
 }
 
-export const ACTIVITY_QUERY = [
-  'dump_control_file=true',
-  'dump_memory=true',
-  'dump_disk_content=false',
-  'dump_term_history=false',
-  'dump_wal_last_modified=true',
-].join('&');
+/** For the times a safekeeper lists the directory of each timeline. All else is in its memory. */
+export function activityQuery(withTimes: boolean): string {
+  return `dump_control_file=true&dump_memory=true&dump_disk_content=false&dump_term_history=false&dump_wal_last_modified=${withTimes}`;
+}
 
-const { tenantId, timelineId, lsn, u32 } = decoders;
+const { tenantId, timelineId, lsn, term, u32 } = decoders;
 
 const segmentSize = record((field) => field('wal_seg_size', u32));
+const votedTerm = record((field) => field('term', term));
 const controlFile = record((field) => ({
+  term: field('acceptor_state', optional(votedTerm, INITIAL_TERM)),
+  timelineStartLsn: field('timeline_start_lsn', optional(lsn, INVALID_LSN)),
   segmentBytes: field('server', optional(segmentSize, 0)),
   startLsn: field('local_start_lsn', optional(lsn, INVALID_LSN)),
   membership: field('mconf', optional(membership, NO_MEMBERSHIP)),
@@ -58,6 +62,7 @@ const activity = record((field): TimelineActivity => {
     tenantId: field('tenant_id', tenantId),
     timelineId: field('timeline_id', timelineId),
     ...stored,
+    segmentBytes,
     flushLsn,
     computes,
     walBytes: horizonLsn === INVALID_LSN ? 0 : Math.max(0, Number(flushLsn - horizonLsn)),

@@ -9,7 +9,7 @@ import type { Term } from '../../domain/term.ts';
 import type { HttpRequest, HttpResponse, HttpSender } from '../../http/client.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
 import { membershipToJson } from '../control-file/shared-json.ts';
-import { ACTIVITY_QUERY, readActivity, type TimelineActivity } from './activity.ts';
+import { activityQuery, readActivity, type TimelineActivity } from './activity.ts';
 import {
   type FilesystemUsage,
   type NodeStatus,
@@ -111,8 +111,8 @@ export class SafekeeperClient {
   }
 
   /** Yields the activity of all timelines in batches as they arrive, like {@link listTimelines}. */
-  listActivity(signal: AbortSignal): AsyncGenerator<readonly TimelineActivity[]> {
-    return this.list(`/v1/debug_dump?${ACTIVITY_QUERY}`, readActivity, signal);
+  listActivity(signal: AbortSignal, { withTimes = true } = {}): AsyncGenerator<readonly TimelineActivity[]> {
+    return this.list(`/v1/debug_dump?${activityQuery(withTimes)}`, readActivity, signal);
   }
 
   /** Throws only the signal's reason. Any other problem is an answer of the kind `Unknown`. */
