@@ -50,7 +50,7 @@ export function dispatch(
   before: Circumstances | undefined,
   nowMs: number,
 ): void {
-  const { timelines, schedule, trackings, creations, spec } = cluster;
+  const { timelines, schedule, trackings, creations } = cluster;
   const now = circumstancesOf(cluster);
   const hasChanged = !isDeepStrictEqual(now.rest, before?.rest);
   const due: TimelineRecord[] = [];
@@ -61,7 +61,7 @@ export function dispatch(
     const isTracked = trackings.has(record);
     const isLeftOver = record.verdict?.needsAttention === true && !isTracked && freeCount-- > 0;
     if (record.isStale || isLeftOver || (hasChanged && (isTracked || record.object !== undefined))) due.push(record);
-    if (record.object === undefined && wantsObject(spec, record)) withoutObject.push(record);
+    if (record.object === undefined && wantsObject(cluster, record)) withoutObject.push(record);
   }
   schedule.expect(due.filter(({ isStale }) => isStale));
   creations.scanned(withoutObject.length > 0);

@@ -1,4 +1,3 @@
-import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import {
   API_VERSION,
   CLUSTER_NAMES,
@@ -12,13 +11,14 @@ import {
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
+import type { ConditionType, Reason } from '../../domain/reasons.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Reflector } from '../../kube/watching/reflector.ts';
 import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import type { TimelineRecord } from '../table/record.ts';
+import type { TimelineRecord, TimelineVerdict } from '../table/record.ts';
 import type { Judged, Subject } from './steps.ts';
 
 export interface ObjectsOptions {
@@ -31,13 +31,29 @@ const KEPT_AFTER_HEALING_MS = 24 * 60 * 60_000;
 /** A deleted timeline's object stays for so many more scans. */
 const CONFIRMING_SCANS = 2;
 
+const ACTIVE: readonly ConditionType[] = ['Reconciling', 'Stalled', 'Paused'];
+const ROUTINE: readonly Reason[] = ['GracePeriod', 'Queued', 'Pulling', 'Verifying'];
+
 /** Whether `inventory.timelines` asks for an object. */
-export function wantsObject({ inventory, drain }: ClusterSpec, { verdict, standing }: TimelineRecord): boolean {
+export function wantsObject(cluster: Pick<ClusterRuntime, 'spec' | 'trackings'>, record: TimelineRecord): boolean {
+  const { inventory, drain } = cluster.spec;
+  const { verdict, standing } = record;
   if (verdict === undefined || inventory.timelines === 'None') return false;
   if (verdict.isObsolete) return verdict.isRemarkable && verdict.having.length > 0;
   const isMoving =
     (standing.replaced.length > 0 && !standing.computeHasList) || standing.members.some((id) => drain.has(id));
-  return verdict.isRemarkable || isMoving || (inventory.timelines === 'All' && standing.holders.length > 0);
+  const isNews = verdict.isRemarkable && !isPartOfMassLoss(cluster, verdict);
+  return isNews || isMoving || (inventory.timelines === 'All' && standing.holders.length > 0);
+}
+
+/** An object and events for each of thousands of timelines would take longer than their recoveries, and tell nobody more. */
+export function isPartOfMassLoss(
+  { trackings }: Pick<ClusterRuntime, 'trackings'>,
+  { conditions }: TimelineVerdict,
+): boolean {
+  const isRoutine = ({ type, status, reason }: TimelineVerdict['conditions'][number]) =>
+    status !== 'True' || !ACTIVE.includes(type) || ROUTINE.includes(reason);
+  return trackings.isMassLoss && conditions.every(isRoutine);
 }
 
 /** Creates and removes the SafekeeperTimelines of the inventory. A failure stops no recovery. */
@@ -58,7 +74,7 @@ export class InventoryObjects {
   async ensure(subject: Subject, signal: AbortSignal): Promise<SafekeeperTimeline | undefined> {
     const { key, cluster, record, object } = subject;
     const { client, cache, log } = this.options;
-    if (object !== undefined || !cluster.creations.mayTry || !wantsObject(cluster.spec, record)) return object;
+    if (object !== undefined || !cluster.creations.mayTry || !wantsObject(cluster, record)) return object;
     this.creating.add(key);
     try {
       const created = await client.create(TIMELINE_RESOURCE, newObject(subject), signal);
@@ -123,7 +139,7 @@ export function isOurs(
 
 /** An object stays while it has a person's settings. */
 function isLongHealed({ cluster, record, object, status, paused, clock }: Subject): boolean {
-  if (cluster.spec.inventory.timelines !== 'UnderReplicated' || wantsObject(cluster.spec, record)) return false;
+  if (cluster.spec.inventory.timelines !== 'UnderReplicated' || wantsObject(cluster, record)) return false;
   if (object?.spec.members !== undefined || object?.spec.recovery !== undefined || paused !== undefined) return false;
   const ready = findCondition(status.conditions, 'Ready');
   return ready?.status === 'True' && clock.wallTimeMs() - Date.parse(ready.lastTransitionTime) >= KEPT_AFTER_HEALING_MS;

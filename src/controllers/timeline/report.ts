@@ -15,7 +15,7 @@ import { FILE_INTERVALS } from '../table/schedule.ts';
 import { POSITIONS_AGE_MS_MAX } from '../table/stored-facts.ts';
 import { clusterKeyOf } from '../timeline-keys.ts';
 import { withCommand } from './name-commands.ts';
-import type { InventoryObjects } from './objects.ts';
+import { type InventoryObjects, isPartOfMassLoss } from './objects.ts';
 import { isPassing } from './pace.ts';
 import type { RecoveryTask } from './recovery-task.ts';
 import { arePositionsOutdated, buildStatus, buildUnreadStatus, needsStatusUpdate } from './status.ts';
@@ -118,7 +118,8 @@ export class Reporter {
     };
     if (!isDue) return;
     const pause = pauseEventOf(paused, findCondition(before.conditions, 'Paused')?.status === 'True');
-    this.announce(object, correlation(subject), [pause, ...newEvents(before, status, outcome, tracking)]);
+    const about = isPartOfMassLoss(cluster, judged.verdict) ? undefined : object;
+    this.announce(about, correlation(subject), [pause, ...newEvents(before, status, outcome, tracking)]);
   }
 
   /** A missing permission, or an admission webhook that is down, must not stop a recovery. */
@@ -145,14 +146,21 @@ export class Reporter {
     const object = this.options.clusterObject(cluster.key);
     if (object === undefined || (!verdict.isRemarkable && outcome.kind !== 'Settled')) return;
     const events = newEvents(previous?.isRemarkable === true ? previous : {}, verdict, outcome, tracking);
-    this.announce(object, correlation(subject), events, `Timeline ${record.name.key}: `);
+    const about = isPartOfMassLoss(cluster, verdict) ? undefined : object;
+    this.announce(about, correlation(subject), events, `Timeline ${record.name.key}: `);
   }
 
-  private announce(object: KubeObject, fields: object, news: readonly (OutcomeEvent | undefined)[], prefix = ''): void {
+  /** Without an object only the log and the metrics get the news. */
+  private announce(
+    object: KubeObject | undefined,
+    fields: object,
+    news: readonly (OutcomeEvent | undefined)[],
+    prefix = '',
+  ): void {
     const { events, metrics, log } = this.options;
     for (const event of news) {
       if (event === undefined) continue;
-      events.record(object, { ...event, message: prefix + event.message });
+      if (object !== undefined) events.record(object, { ...event, message: prefix + event.message });
       metrics.outcomes.inc({ reason: event.reason });
       log.info({ ...fields, reason: event.reason, detail: event.message }, 'Timeline changed');
     }

@@ -79,6 +79,8 @@ export class Tracking {
 
 /** Each takes a few KiB. Further timelines in trouble are counted and reported, and worked on when there is room. */
 const COUNT_MAX = 25_000;
+/** More than people read one by one. */
+const ITEMIZED_COUNT_MAX = 500;
 
 /** The timelines of a cluster that are being worked on. A healthy one has a tracking only during its reconcile. */
 export class Trackings {
@@ -91,6 +93,11 @@ export class Trackings {
   /** Whether the rest is kept for timelines that need attention. */
   get isCrowded(): boolean {
     return this.all.size > COUNT_MAX / 2;
+  }
+
+  /** Whether so many are in trouble that the cluster reports routine recoveries as one loss. */
+  get isMassLoss(): boolean {
+    return this.all.size > ITEMIZED_COUNT_MAX;
   }
 
   has(record: TimelineRecord): boolean {
