@@ -84,6 +84,11 @@ export class Kubernetes {
     this.compactedVersion = this.changes.length;
   }
 
+  /** The open watches deliver nothing more, and their clients are not told. */
+  silenceWatches(): void {
+    this.watches.clear();
+  }
+
   readonly serve = ({ method, path, query, headers, body }: Request): Reply => {
     if (!this.isUp) return 'Reset';
     const [, plural = '', name, isStatus] = PATH.exec(path) ?? [];

@@ -15,6 +15,7 @@ export interface Request extends Pick<HttpRequest, 'method' | 'headers' | 'body'
 export interface Response {
   readonly status: number;
   readonly text: string;
+  readonly headers?: Readonly<Record<string, string>>;
   /** For a body that keeps arriving. */
   readonly open?: (signal: AbortSignal) => HttpStream['body'];
 }
@@ -38,6 +39,9 @@ export class Network {
   readonly faults = { lost: 0, late: 0 };
   /** Told of each request when its server has handled it. */
   readonly observers = new Set<(request: HttpRequest, reply: Reply) => void>();
+  /** Scripts may put something in front of a server. */
+  proxyOf: (origin: string) => { serve(request: Request, server: Server): Promise<Reply> } | undefined = () =>
+    undefined;
   private readonly time: Time;
   private readonly random: Random;
   private readonly connect: (origin: string) => Server;
@@ -97,7 +101,7 @@ export class Network {
       setMaxListeners(0, signal);
       signal.addEventListener('abort', onAbort);
       this.carry(() => {
-        const reply = serve(request);
+        const reply = this.proxyOf(origin)?.serve(request, serve) ?? serve(request);
         if (reply instanceof Promise) void reply.then(respond);
         else respond(reply);
       }, onReset);

@@ -44,7 +44,8 @@ export class Pods {
 
   private probe(): void {
     for (const pod of this.kubernetes.list('pods')) {
-      const responds = this.probes.get(pod.metadata.name)!();
+      const responds = this.probes.get(pod.metadata.name)?.();
+      if (responds === undefined) continue;
       if (responds !== isReady(pod)) this.kubernetes.patch('pods', pod.metadata.name, { status: readiness(responds) });
     }
   }
@@ -67,5 +68,5 @@ function readiness(responds: boolean) {
 }
 
 function isReady({ status }: Stored): boolean {
-  return (status as ReturnType<typeof readiness>).conditions[0]?.status === 'True';
+  return (status as Partial<ReturnType<typeof readiness>>).conditions?.[0]?.status === 'True';
 }

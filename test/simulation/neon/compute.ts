@@ -27,6 +27,8 @@ export class Compute {
   /** Safekeepers that it cannot reach, though others may. */
   cutOffFrom: readonly number[] = [];
   leader: Leader | undefined;
+  /** Each one after the first is a pause of commits. */
+  elections = 0;
   readonly connections = new Map<number, Connection>();
   private membership = NO_MEMBERSHIP;
   private readonly neon: Neon;
@@ -101,6 +103,7 @@ export class Compute {
       promise.term = Math.max(promise.term, term);
       replica.term = term;
     }
+    this.elections++;
     this.leader = { term, membership, log: continueIn(term, best), acks: new Map() };
   }
 

@@ -37,6 +37,8 @@ interface Events {
 export class Neon extends EventEmitter<Events> {
   readonly safekeepers: Safekeeper[] = [];
   readonly timelines: Timeline[] = [];
+  /** More addresses of safekeepers, by origin. */
+  readonly aliases = new Map<string, Safekeeper>();
   readonly options: NeonOptions;
   readonly time: Time;
   readonly random: Random;
@@ -58,7 +60,7 @@ export class Neon extends EventEmitter<Events> {
   }
 
   safekeeperAt(origin: string): Safekeeper | undefined {
-    return this.safekeepers.find(({ url, podUrl }) => origin === url || origin === podUrl);
+    return this.safekeepers.find(({ url, podUrl }) => origin === url || origin === podUrl) ?? this.aliases.get(origin);
   }
 
   timeline(id: string | null | undefined): Timeline | undefined {

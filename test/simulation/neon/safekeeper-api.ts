@@ -67,7 +67,8 @@ export class SafekeeperApi {
     const { neon, safekeeper } = this;
     const [, id, action = 'status'] = TIMELINE_PATH.exec(path) ?? [];
     const timeline = neon.timeline(id);
-    if (timeline === undefined) return NO_ROUTE;
+    if (id === undefined) return NO_ROUTE;
+    if (timeline === undefined) return refusal(404, `NotFound: timeline ${TENANT_ID}/${id} not found`);
     if (action === 'exclude') return this.exclude(timeline, parseMembership(JSON.parse(body)));
     const replica = safekeeper.replica(timeline);
     if (replica === undefined) {

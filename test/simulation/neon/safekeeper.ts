@@ -11,6 +11,8 @@ export interface Replica {
   /** What all members are known to have had. */
   horizon: number;
   membership: Membership;
+  /** Where its timeline begins, if a compute has created that again. */
+  start?: number;
   /** When it lost WAL files, which its safekeeper does not notice. */
   damage?: { readonly atMs: number; readonly position: number };
   /** Its control file cannot be loaded. */

@@ -10,6 +10,28 @@ export const STORAGE_CONTROLLER_URL = 'http://storage-controller.invalid:1234';
 
 const NO_QUORUM = refusal(500, 'not enough successful reconciliations to reach quorum size');
 
+const NOT_NOTIFIED = refusal(500, 'failed to notify cplane about safekeeper membership change');
+const DROPPED = refusal(500, 'request was dropped before completing');
+
+/** Where a script lets a migration break off, in the order of its steps. */
+export type Obstacle =
+  /** Two migrations meet in the database. */
+  | 'Collision'
+  /** The control plane does not respond: the change is stored, but no safekeeper was told. */
+  | 'NotTold'
+  /** Two safekeepers have been told, and no new one has the timeline. */
+  | 'HalfTold'
+  /** The new member takes longer to copy the timeline than the controller waits. */
+  | 'SlowPull'
+  /** The new members have not reached the position of the old ones. */
+  | 'NotLevel'
+  /** The members are changed, but neither safekeepers nor computes know it. */
+  | 'NoNotice'
+  /** The new members know the last configuration, and the old one still has its replica. */
+  | 'NotExcluded'
+  /** Only computes do not know the new members. */
+  | 'ComputeNotTold';
+
 /** A change of members. It may be broken off wherever it yields. */
 type Procedure = Generator<undefined, Response>;
 
@@ -18,6 +40,10 @@ export class StorageController {
   isUp = true;
   /** It drops a detached tenant from its memory, and then responds as for one that does not exist. */
   isTenantDetached = false;
+  /** What the next migrations meet, one each. */
+  obstacles: Obstacle[] = [];
+  /** Migrations wait for a safekeeper, once their joint configuration is stored. */
+  isHeld = false;
   private readonly neon: Neon;
   private readonly locked = new Set<Timeline>();
 
@@ -78,51 +104,60 @@ export class StorageController {
   }
 
   private *migrate(timeline: Timeline, target: readonly number[]): Procedure {
+    const obstacle = this.obstacles.shift();
+    if (obstacle === 'Collision') return refusal(500, 'could not serialize access due to concurrent update');
     const { generation, members, newMembers } = timeline.membership;
     if (newMembers === undefined) {
-      const finished = yield* this.conclude(timeline);
+      const finished = yield* this.conclude(timeline, members, obstacle);
       if (finished.status !== 200 || target.join() === members.join()) return finished;
       timeline.membership = { generation: generation + 1, members, newMembers: target };
     } else if (newMembers.join() !== target.join()) {
       const what = 'the timeline is already migrating to a different safekeeper set';
       return refusal(409, `Conflict: ${what}: [${newMembers.join(', ')}]`);
     }
+    if (obstacle === 'NotTold') return NOT_NOTIFIED;
     for (const id of target) timeline.pendingRemovals.delete(id);
     this.neon.setComputeList(timeline, allOf(timeline.membership));
-    yield;
-    const current = this.deliver(timeline, members);
+    do yield;
+    while (this.isHeld);
+    const current = this.deliver(timeline, obstacle === 'HalfTold' ? members.slice(0, 2) : members);
+    if (obstacle === 'HalfTold') return DROPPED;
     if (!isMajority(members, (id) => current.has(id))) return NO_QUORUM;
     const best = { ...[...current.values()].sort((a, b) => compareLogs(b.log, a.log))[0]! };
     if (timeline.heldIn(best.log) < timeline.acknowledged.end) this.neon.loseCommits(timeline, [...current.keys()]);
     yield;
     for (const id of target.filter((each) => !members.includes(each))) {
       const added = this.neon.safekeeper(id);
-      if (!added.isReachable) return refusal(500, `pull_timeline to ${id} failed`);
+      const isSlow = obstacle === 'SlowPull' && !added.disk.has(timeline);
+      if (!added.isReachable || isSlow) return refusal(500, `pull_timeline to ${id} failed`);
       if (!added.disk.has(timeline)) added.install(timeline, { ...best });
     }
     yield;
     const synced = new Map(
       [...this.deliver(timeline, target)].filter(([, { log }]) => compareLogs(log, best.log) >= 0),
     );
-    if (!isMajority(target, (id) => synced.has(id))) return NO_QUORUM;
+    if (obstacle === 'NotLevel' || !isMajority(target, (id) => synced.has(id))) return NO_QUORUM;
     for (const id of synced.keys()) {
       const promise = timeline.promiseOf(id);
       promise.stored = Math.max(promise.stored, timeline.heldIn(best.log));
     }
-    return yield* this.conclude(timeline, target);
+    return yield* this.conclude(timeline, target, obstacle);
   }
 
   /** Ends a joint configuration with these members, by default the old ones, and tells everybody. */
-  private *conclude(timeline: Timeline, target?: readonly number[]): Procedure {
+  private *conclude(timeline: Timeline, target?: readonly number[], obstacle?: Obstacle): Procedure {
     const members = target ?? timeline.members;
     const { generation, newMembers } = timeline.membership;
     if (newMembers !== undefined) timeline.membership = { generation: generation + 1, members };
     if (timeline.computeList.join() === members.join()) return json(null);
+    if (obstacle === 'NoNotice') return NOT_NOTIFIED;
     yield;
     const told = this.deliver(timeline, members);
     if (!isMajority(members, (id) => told.has(id))) return NO_QUORUM;
+    if (obstacle === 'NotExcluded') return DROPPED;
     for (const id of timeline.computeList) if (!members.includes(id)) timeline.pendingRemovals.add(id);
     this.neon.deliverRemovals(timeline);
+    if (obstacle === 'ComputeNotTold') return NOT_NOTIFIED;
     this.neon.setComputeList(timeline, members);
     return json(null);
   }

@@ -4,6 +4,10 @@ import type { Membership } from './membership.ts';
 
 export const TENANT_ID = '1'.repeat(32);
 
+export function timelineId(number: number): string {
+  return (Math.imul(number, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0').repeat(4);
+}
+
 /** The truth about a timeline, which no part of a real system has. */
 export class Timeline {
   readonly id: string;
@@ -24,7 +28,7 @@ export class Timeline {
   hasLostCommits = false;
 
   constructor(number: number, membership: Membership) {
-    this.id = (Math.imul(number, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0').repeat(4);
+    this.id = timelineId(number);
     this.name = `t${number}`;
     this.membership = membership;
     this.computeList = membership.members;

@@ -83,16 +83,16 @@ export function dumpJson(timeline: Timeline, id: number, replica: Replica) {
   };
 }
 
-export function positionsOf({ log, commit, horizon, damage }: Replica) {
+export function positionsOf({ log, commit, horizon, damage, start = 0 }: Replica) {
   const at = (bytes: number) => lsn(log.history.length === 0 ? 0 : bytes);
   // Full segments are uploaded, up to the first that is missing.
   const uploadable = bytesAt(Math.min(commit, damage?.position ?? Infinity));
   return {
     flush_lsn: at(bytesAt(log.end)),
-    timeline_start_lsn: at(START_BYTES),
-    local_start_lsn: at(START_BYTES),
+    timeline_start_lsn: at(bytesAt(start)),
+    local_start_lsn: at(bytesAt(start)),
     commit_lsn: at(bytesAt(commit)),
-    backup_lsn: at(Math.max(START_BYTES, uploadable - (uploadable % SEGMENT_BYTES))),
+    backup_lsn: at(Math.max(bytesAt(start), uploadable - (uploadable % SEGMENT_BYTES))),
     peer_horizon_lsn: at(bytesAt(horizon)),
     remote_consistent_lsn: at(bytesAt(commit)),
   };

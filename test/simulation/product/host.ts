@@ -14,14 +14,19 @@ export interface Host {
   readonly onBug: (stack: string) => void;
 }
 
-export function loggerOf({ trace, onBug }: Host, name: string): Logger {
+/** Adds the messages of warnings and errors to `complaints`. */
+export function loggerOf({ trace, onBug }: Host, name: string, complaints?: Set<string>): Logger {
   const plain = (_key: string, value: unknown) => (typeof value === 'bigint' ? `${value}` : value);
   const write = (fields: { readonly stack?: string }, message = '') => {
     trace?.(`  ${name}: ${message} ${JSON.stringify(fields, plain)}`);
     if (fields.stack !== undefined) onBug(fields.stack);
   };
+  const complain = (fields: object, message = '') => {
+    complaints?.add(message);
+    write(fields, message);
+  };
   const skip = () => undefined;
-  const levels = { trace: skip, debug: skip, info: write, warn: write, error: write };
+  const levels = { trace: skip, debug: skip, info: write, warn: complain, error: complain };
   const log = { ...levels, isLevelEnabled: () => false, child: () => log } as unknown as Logger;
   return log;
 }

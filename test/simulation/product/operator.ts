@@ -16,10 +16,16 @@ const ACCESS = fixedAccess({ server: KUBERNETES_URL, namespace: NAMESPACE, heade
 export class Operator {
   /** Counts its processes. */
   starts = 0;
+  /** False when it knows that its lease may have run out. */
+  isLeading = true;
+  /** The messages of its warnings and errors. */
+  readonly complaints = new Set<string>();
   private readonly host: Host;
   private readonly name: string;
   private readonly hasWebhook: boolean;
   private process: AbortController | undefined;
+  private drain = new AbortController();
+  private ended = Promise.resolve();
   private registry = createRegistry();
 
   constructor(host: Host, name: string, hasWebhook = false) {
@@ -37,18 +43,31 @@ export class Operator {
     this.process = undefined;
   }
 
+  /** Ends it in order, as SIGTERM does. */
+  async stop(): Promise<void> {
+    this.drain.abort();
+    await this.ended;
+    this.kill();
+  }
+
   /** Kills the process that runs, if any. */
   start(): void {
     this.kill();
     this.starts++;
     this.process = new AbortController();
     const killed = this.process.signal;
-    this.run(killed).catch((error: Error) => {
+    this.drain = new AbortController();
+    this.ended = this.run(this.drain.signal, killed).catch((error: Error) => {
       if (killed.aborted) return;
       // It exits when it cannot fill its caches, and the kubelet starts it again.
       if (error instanceof Failure) this.start();
       else this.host.onBug(error.stack ?? error.message);
     });
+  }
+
+  /** What it serves at `/metrics`. */
+  metrics(): Promise<string> {
+    return this.registry.metrics();
   }
 
   /** The sum of the series of `safekeeper_operator_NAME` that have these labels. */
@@ -59,10 +78,10 @@ export class Operator {
       .reduce((sum, { value }) => sum + value, 0);
   }
 
-  private async run(killed: AbortSignal): Promise<void> {
+  private async run(drain: AbortSignal, killed: AbortSignal): Promise<void> {
     const { network, clock, random } = this.host;
     const registry = (this.registry = createRegistry());
-    const log = loggerOf(this.host, this.name);
+    const log = loggerOf(this.host, this.name, this.complaints);
     const runtime = { clock, random: random.next, log, metrics: createRuntimeMetrics(registry) };
     const openHttp = () => network.client(killed);
     const client = new KubeClient(ACCESS, runtime, { openHttp });
@@ -75,8 +94,8 @@ export class Operator {
       registry,
       namespace: NAMESPACE,
       webhook: this.hasWebhook ? WEBHOOK : undefined,
-      isLeading: () => !killed.aborted,
+      isLeading: () => this.isLeading && !killed.aborted,
     };
-    await Promise.all([events.run(killed), runControllers(options, new AbortController().signal, killed)]);
+    await Promise.all([events.run(AbortSignal.any([drain, killed])), runControllers(options, drain, killed)]);
   }
 }

@@ -75,8 +75,9 @@ export class Resources {
     return `${state}: ${message}`;
   }
 
+  /** A script may have deleted it. */
   private get cluster(): SafekeeperCluster {
-    return this.kubernetes.get(CLUSTER_RESOURCE.plural, NAME) as unknown as SafekeeperCluster;
+    return (this.kubernetes.get(CLUSTER_RESOURCE.plural, NAME) ?? { spec: {} }) as unknown as SafekeeperCluster;
   }
 }
 
