@@ -7,7 +7,7 @@ export default defineConfig({
   test: {
     ...COMMON,
     include: [
-      'test/controllers/**/*.test.ts',
+      'test/controllers/sockets/*.test.ts',
       'test/kube/api-server.test.ts',
       'test/dev-cluster/*.test.ts',
       'test/cli/*-api.test.ts',

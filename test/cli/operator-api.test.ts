@@ -4,7 +4,8 @@ import { parseOne } from '../../src/cli/objects/targets.ts';
 import { approve } from '../../src/cli/verbs/approve.ts';
 import { forceDonor } from '../../src/cli/verbs/force-donor.ts';
 import { pause, resume } from '../../src/cli/verbs/pause.ts';
-import { conditionOf, isReady, place, reasonsOf, TestWorld } from '../controllers/test-operator.ts';
+import { conditionOf, isReady, reasonsOf } from '../controllers/conditions.ts';
+import { place, TestWorld } from '../controllers/sockets/test-operator.ts';
 import { FakeConsole, NEVER } from './api-objects.ts';
 
 const sessionOf = ({ client, api }: TestWorld, console = new FakeConsole(), clock: Clock = systemClock) => ({

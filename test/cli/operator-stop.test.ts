@@ -1,8 +1,9 @@
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { LEASES } from '../../src/kube/leadership/lease-record.ts';
-import { onRequest } from '../controllers/proxy.ts';
-import { isReady, place, TestWorld } from '../controllers/test-operator.ts';
+import { isReady } from '../controllers/conditions.ts';
+import { onRequest } from '../controllers/sockets/proxy.ts';
+import { place, TestWorld } from '../controllers/sockets/test-operator.ts';
 import { startOperatorProcess } from '../deploy/operator-process.ts';
 import { eventually } from '../support/eventually.ts';
 

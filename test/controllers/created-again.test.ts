@@ -1,86 +1,56 @@
-import { rmSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ControlFile } from '../../src/safekeeper/control-file/control-file.ts';
-import { lsn } from '../../src/domain/lsn.ts';
-import { placeTimeline, TENANT } from '../agent/test-agent.ts';
-import { eventually } from '../support/eventually.ts';
-import { isReady, place, reasonsOf, TestWorld, timelineId } from './test-operator.ts';
+import { emptyReplica, type Replica } from '../simulation/neon/safekeeper.ts';
+import { TENANT_ID, timelineId } from '../simulation/neon/timeline.ts';
+import { isReady, reasonsOf } from './conditions.ts';
+import { Stage } from './stage.ts';
 
-const idsOf = (digit: string) => ({ tenantId: TENANT, timelineId: timelineId(digit) });
-const START_LSN = lsn(0x470_0028n);
 /** What a compute makes of a timeline that no safekeeper has: it may write at once, or not. */
-const TIMELINES = {
-  Empty: { snapshot: 'uninitialized' },
+const CREATED = {
+  Empty: emptyReplica(),
   WithLaterStart: {
-    snapshot: 'gen0_v9',
-    change: (file: ControlFile): ControlFile => ({
-      ...file,
-      timelineStartLsn: START_LSN,
-      localStartLsn: START_LSN,
-      termHistory: [{ term: file.term, lsn: START_LSN }],
-    }),
+    ...emptyReplica(),
+    term: 1,
+    start: 5,
+    log: { history: [{ term: 1, start: 5 }], end: 9 },
+    commit: 9,
+    horizon: 9,
   },
-  Whole: { snapshot: 'gen0_v9' },
 };
 const QUORUM_LOST = 'QuorumLost/-/QuorumLost';
 const modeOf = (timelines: string) => ({ inventory: { timelines, verifyInterval: '10s' } });
 
 /** Waits until the operator has read every replica of the timeline, and remembers it. */
-async function untilChecked(world: TestWorld, digit: string): Promise<void> {
-  const count = () => world.askedFor(1, new RegExp(`^GET .*/${timelineId(digit)}$`));
+async function untilChecked(world: Stage, number: number): Promise<void> {
+  const count = () => world.askedFor(1, new RegExp(`^GET .*/${timelineId(number)}$`));
   const before = count();
   // The second check begins after the first one has ended.
-  await eventually('checked', () => count() >= before + 2);
+  await world.until('checked', () => count() >= before + 2);
 }
 
-/** Lets the operator see nothing until `show`, so that it sees all changes at once. */
-function hide(world: TestWorld): void {
-  for (const { proxy } of world.safekeepers) proxy.react = () => ({ kind: 'Answer', status: 503, body: {} });
-}
-
-function show(world: TestWorld): void {
-  for (const { proxy } of world.safekeepers) proxy.react = () => undefined;
-}
-
-/** Restarts all safekeepers, without or with another timeline, and lets nobody see only some of them changed. */
-async function replace(
-  world: TestWorld,
-  digit: string,
-  how: 'Lost' | 'Empty' | 'WithLaterStart' | 'Whole',
-): Promise<void> {
-  hide(world);
-  for (const safekeeper of world.safekeepers) {
-    await safekeeper.stop();
-    rmSync(join(safekeeper.dataDirectory, TENANT, timelineId(digit)), { recursive: true, force: true });
-    if (how !== 'Lost') await placeTimeline(safekeeper.dataDirectory, { ...TIMELINES[how], ...idsOf(digit) });
-    await safekeeper.start();
-  }
-  show(world);
+/** Restarts all safekeepers with another replica, or without any. Returns the one that they had. */
+function replace(world: Stage, number: number, replica: Replica | undefined): Replica {
+  return [1, 2, 3].map((id) => world.exchange(id, number, replica))[0]!;
 }
 
 test.each(['Empty', 'WithLaterStart'] as const)(
   'a timeline without an object that was lost everywhere and created again is an alarm until a person accepts it: %s',
   async (how) => {
-    await using world = await TestWorld.start(3, place(2));
-    await world.createCluster(modeOf('UnderReplicated'));
-    const first = world.startOperator();
-    await world.untilCluster('Ready', isReady);
-    await untilChecked(world, '2');
-    await replace(world, '2', how);
-    const alarm = await world.untilTimeline('2', 'an alarm', (skt) => reasonsOf(skt) === QUORUM_LOST);
+    const world = await Stage.ready({ timelines: 2 }, modeOf('UnderReplicated'));
+    await untilChecked(world, 2);
+    replace(world, 2, CREATED[how]);
+    const alarm = await world.untilTimeline(2, 'an alarm', (skt) => reasonsOf(skt) === QUORUM_LOST);
     expect(alarm.status?.message).toContain('delete this object (kubectl delete ');
     expect(alarm.status?.message).toContain(how === 'Empty' ? 'older than they were' : 'created again');
     await world.untilCluster('it tells', (skc) => reasonsOf(skc) === QUORUM_LOST);
-    await first.stop();
+    await world.stopOperator();
     world.startOperator();
     await world.pass(60);
-    expect(reasonsOf(await world.timeline('2'))).toBe(QUORUM_LOST);
-    expect(await world.timelines()).toHaveLength(1);
-    await world.deleteTimeline('2');
+    expect(reasonsOf(world.timeline(2))).toBe(QUORUM_LOST);
+    expect(world.timelines()).toHaveLength(1);
+    world.deleteTimeline(2);
     await world.untilCluster('accepted', isReady);
     await world.pass(30);
-    expect(await world.timelines()).toEqual([]);
+    expect(world.timelines()).toEqual([]);
     expect(world.pulls()).toEqual([]);
   },
 );
@@ -88,77 +58,64 @@ test.each(['Empty', 'WithLaterStart'] as const)(
 test.each(['All', 'UnderReplicated'])(
   'with timelines: %s a timeline that is created again after it was seen lost stays an alarm until the old disks are back',
   async (timelines) => {
-    await using world = await TestWorld.start(3, place(1));
-    await world.createCluster(modeOf(timelines));
-    world.startOperator();
-    await world.untilCluster('Ready', isReady);
-    await untilChecked(world, '1');
-    await replace(world, '1', 'Lost');
-    await world.untilTimeline('1', 'lost', (skt) => reasonsOf(skt) === 'AllReplicasLost/-/AllReplicasLost');
-    await replace(world, '1', 'Empty');
-    await world.untilTimeline('1', 'created again', (skt) => reasonsOf(skt) === QUORUM_LOST);
+    const world = await Stage.ready({}, modeOf(timelines));
+    await untilChecked(world, 1);
+    const whole = replace(world, 1, undefined);
+    await world.untilTimeline(1, 'lost', (skt) => reasonsOf(skt) === 'AllReplicasLost/-/AllReplicasLost');
+    replace(world, 1, CREATED.Empty);
+    await world.untilTimeline(1, 'created again', (skt) => reasonsOf(skt) === QUORUM_LOST);
     await world.pass(60);
-    expect(reasonsOf(await world.timeline('1'))).toBe(QUORUM_LOST);
-    await replace(world, '1', 'Whole');
-    await world.untilTimeline('1', 'back', isReady);
+    expect(reasonsOf(world.timeline(1))).toBe(QUORUM_LOST);
+    replace(world, 1, whole);
+    await world.untilTimeline(1, 'back', isReady);
   },
 );
 
 test('a timeline that was deleted and created again is no alarm, nor is one whose safekeepers were restarted', async () => {
-  await using world = await TestWorld.start(3, place(2));
-  await world.createCluster(modeOf('UnderReplicated'));
-  world.startOperator();
-  await world.untilCluster('Ready', isReady);
+  const world = await Stage.ready({ timelines: 2 }, modeOf('UnderReplicated'));
   await world.untilCluster('both are remembered', ({ status }) => status?.baselines?.length === 2);
-  const path = `/v1/tenant/${TENANT}/timeline/${timelineId('2')}?only_local=true`;
-  hide(world);
-  await Promise.all(world.safekeepers.map(({ url }) => fetch(`${url}${path}`, { method: 'DELETE' })));
-  show(world);
+  world.neon.deleteTimeline(world.truth(2));
   // Safekeepers forget the deletion when they restart, so the operator must have heard of it.
   await world.untilCluster('deleted', ({ status }) => status?.baselines?.length === 1);
-  await replace(world, '2', 'WithLaterStart');
+  replace(world, 2, CREATED.WithLaterStart);
   await world.untilCluster('created', (skc) => isReady(skc) && skc.status?.timelines?.total === 2);
-  await untilChecked(world, '1');
-  await untilChecked(world, '2');
-  expect(await world.eventReasons()).not.toContain('QuorumLost');
-  expect(isReady(await world.cluster())).toBe(true);
+  await untilChecked(world, 1);
+  await untilChecked(world, 2);
+  expect(world.eventReasons()).not.toContain('QuorumLost');
+  expect(isReady(world.cluster())).toBe(true);
 });
 
 test('with timelines: None the cluster reports a timeline that was created again, until it is created again itself', async () => {
-  await using world = await TestWorld.start(3, place(2));
-  await world.createCluster(modeOf('None'));
-  world.startOperator();
-  await world.untilCluster('Ready', isReady);
-  await untilChecked(world, '2');
-  await replace(world, '2', 'WithLaterStart');
+  const world = await Stage.ready({ timelines: 2 }, modeOf('None'));
+  await untilChecked(world, 2);
+  replace(world, 2, CREATED.WithLaterStart);
   await world.untilCluster('alarm', (skc) => reasonsOf(skc) === QUORUM_LOST);
-  const about = `Timeline ${TENANT}/${timelineId('2')}: `;
-  const messages = async () => (await world.events()).map(({ message }) => message);
-  await expect.poll(messages).toContainEqual(expect.stringMatching(`${about}.*created again`));
-  await world.deleteCluster();
-  await world.createCluster(modeOf('None'));
+  const about = `Timeline ${TENANT_ID}/${timelineId(2)}: `;
+  await world.until('an event', () => world.events().some(({ message }) => message.match(`${about}.*created again`)));
+  world.deleteCluster();
+  world.createCluster(modeOf('None'));
   await world.untilCluster('accepted', isReady);
-  await untilChecked(world, '2');
-  expect(isReady(await world.cluster())).toBe(true);
+  await untilChecked(world, 2);
+  expect(isReady(world.cluster())).toBe(true);
 });
 
 test.each(['UnderReplicated', 'None'])(
   'with timelines: %s the next operator notices what was created again while none ran, and so does the one after it',
   async (timelines) => {
-    await using world = await TestWorld.start(3, place(2));
-    await world.createCluster(modeOf(timelines));
-    const first = world.startOperator();
+    const world = new Stage({ timelines: 2 });
+    world.createCluster(modeOf(timelines));
+    world.startOperator();
     await world.untilCluster('both are remembered', ({ status }) => status?.baselines?.length === 2);
-    await first.stop();
-    await replace(world, '2', 'WithLaterStart');
-    const second = world.startOperator();
+    await world.stopOperator();
+    const whole = replace(world, 2, CREATED.WithLaterStart);
+    world.startOperator();
     await world.untilCluster('alarm', (skc) => reasonsOf(skc) === QUORUM_LOST);
-    await second.stop();
+    await world.stopOperator();
     world.startOperator();
     await world.pass(60);
     const { status } = await world.untilCluster('the same alarm', (skc) => reasonsOf(skc) === QUORUM_LOST);
     expect(status?.timelines).toMatchObject({ total: 2, redundant: 1, blocked: 1 });
-    await replace(world, '2', 'Whole');
+    replace(world, 2, whole);
     await world.untilCluster('the old disks are back', isReady);
   },
 );

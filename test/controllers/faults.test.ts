@@ -1,24 +1,16 @@
 import { expect, test } from 'vitest';
-import { TIMELINE_RESOURCE } from '../../src/api/names.ts';
 import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import type { ApiReaction, ApiRequestLine } from '../api-server/door.ts';
-import { isReady, place, TestWorld } from './test-operator.ts';
+import type { Request } from '../simulation/machine/network.ts';
+import type { Reaction } from '../simulation/machine/proxy.ts';
+import { isReady } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 /** Expected log messages while the API server misbehaves. All others are errors. */
 const API_IN_TROUBLE = ['Event not sent', 'List failed', 'Reconcile failed', 'Watch failed'];
 const LISTED = [...API_IN_TROUBLE, 'Safekeeper lost timelines'];
 
-async function readyWorld(options: { ownApi?: boolean } = {}): Promise<TestWorld> {
-  const world = await TestWorld.start(3, place(2), options);
-  await world.createCluster();
-  world.startOperator();
-  await world.untilTimelines('Ready', 2, isReady);
-  await world.untilCluster('Ready', isReady);
-  return world;
-}
-
 /** After the fault everything is as before, and each loss was restored once, from a complete donor. */
-async function converges(world: TestWorld, recovered: number): Promise<void> {
+async function converges(world: Stage, recovered: number): Promise<void> {
   const healed = await world.untilTimelines(
     'all is healed',
     2,
@@ -30,19 +22,19 @@ async function converges(world: TestWorld, recovered: number): Promise<void> {
       expect([recipient, [1, 3].includes(donor)]).toEqual([2, true]);
   }
   const donors = new Set(world.pulls().flatMap(({ http_hosts: hosts }) => hosts));
-  const rightful = [1, 3].map((id) => world.safekeeper(id).proxy.url);
+  const rightful = [1, 3].map((id) => world.url(id));
   expect([...donors].filter((host) => !rightful.includes(host))).toEqual([]);
   await world.settles();
-  expect(world.complaints().filter((message) => !LISTED.includes(message))).toEqual([]);
+  expect([...world.operator.complaints].filter((message) => !LISTED.includes(message))).toEqual([]);
 }
 
 /** One of `share` matching requests gets the reaction. */
-function sometimes(share: number, fits: (line: ApiRequestLine) => boolean, reaction: ApiReaction) {
+function sometimes(share: number, fits: (line: Request) => boolean, reaction: Reaction) {
   let count = 0;
-  return (line: ApiRequestLine) => (fits(line) && ++count % share === 0 ? reaction : undefined);
+  return (line: Request) => (fits(line) && ++count % share === 0 ? reaction : undefined);
 }
 
-const tooMany: ApiReaction = {
+const tooMany: Reaction = {
   kind: 'Answer',
   status: 429,
   headers: { 'retry-after': '1' },
@@ -50,76 +42,63 @@ const tooMany: ApiReaction = {
 };
 
 test('an API server restarts, and is away while a disk is lost', async () => {
-  await using world = await readyWorld({ ownApi: true });
-  await world.api.restart(async () => {
-    await world.wipe(2);
-    await world.pass(40);
-  });
+  const world = await Stage.ready({ timelines: 2 });
+  world.kubernetes.isUp = false;
+  world.kubernetes.cutWatches();
+  world.wipe(2);
+  await world.pass(40);
+  world.kubernetes.isUp = true;
   await converges(world, 1);
 });
 
 test('an API server asks clients to come back later', async () => {
-  await using world = await readyWorld();
-  // Lists are left out, because the test uses them.
-  world.api.door.react = sometimes(2, ({ method, isWatch }) => method !== 'GET' || isWatch, tooMany);
-  world.api.door.dropWatches();
-  await world.wipe(2);
+  const world = await Stage.ready({ timelines: 2 });
+
+  world.api.react = sometimes(2, () => true, tooMany);
+  world.kubernetes.cutWatches();
+  world.wipe(2);
   await world.untilTimelines('healed', 2, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
-  world.api.door.react = () => undefined;
+  world.api.react = () => undefined;
   await converges(world, 1);
 });
 
 test('an API server is slow, breaks connections and loses watches', async () => {
-  await using world = await readyWorld();
-  world.api.door.react = sometimes(3, () => true, { kind: 'Delay', delayMs: 150 });
-  const breaking = setInterval(() => world.api.door.dropWatches(), 200);
-  try {
-    await world.wipe(2);
-    await world.untilTimelines('healed', 2, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
-  } finally {
-    clearInterval(breaking);
-    world.api.door.react = () => undefined;
-  }
+  const world = await Stage.ready({ timelines: 2 });
+  world.api.react = sometimes(3, () => true, { kind: 'Delay', delayMs: 3_000 });
+  const stop = repeat(world, 5, () => world.kubernetes.cutWatches());
+  world.wipe(2);
+  await world.untilTimelines('healed', 2, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
+  stop();
+  world.api.react = () => undefined;
   await converges(world, 1);
 });
 
 test('somebody writes to the same objects all the time', async () => {
-  await using world = await readyWorld();
-  const over = new AbortController();
-  const writing = (async () => {
-    for (let count = 0; !over.signal.aborted; count++) {
-      for (const { metadata } of await world.timelines()) {
-        const patch = { metadata: { annotations: { 'example.dev/count': String(count) } } };
-        await world.client.mergePatch(TIMELINE_RESOURCE, metadata, patch, AbortSignal.timeout(60_000));
-      }
-      // Twice a second of operator time.
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  })();
-  try {
-    await world.wipe(2);
-    await world.untilTimelines('healed', 2, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
-  } finally {
-    over.abort();
-    await writing;
-  }
+  const world = await Stage.ready({ timelines: 2 });
+  let count = 0;
+  const stop = repeat(world, 0.5, () => {
+    for (const number of [1, 2]) world.annotate(number, { 'example.dev/count': String(count++) });
+  });
+  world.wipe(2);
+  await world.untilTimelines('healed', 2, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
+  stop();
   await converges(world, 1);
 });
 
 test('a safekeeper that is unreachable every other second is not treated as lost', async () => {
-  await using world = await readyWorld();
+  const world = await Stage.ready({ timelines: 2 });
   const flapping = flap(world, 3);
   await world.pass(60);
   expect(world.pulls()).toEqual([]);
-  await world.wipe(2);
+  world.wipe(2);
   await world.pass(30);
   flapping();
   await converges(world, 1);
 });
 
 test('a safekeeper that lost its disk is unreachable every other second', async () => {
-  await using world = await readyWorld();
-  await world.wipe(2);
+  const world = await Stage.ready({ timelines: 2 });
+  world.wipe(2);
   const flapping = flap(world, 2);
   await world.pass(60);
   flapping();
@@ -133,21 +112,23 @@ test('a safekeeper that lost its disk is unreachable every other second', async 
 });
 
 test('safekeepers answer slowly', async () => {
-  await using world = await readyWorld();
-  for (const { proxy } of world.safekeepers) proxy.react = () => ({ kind: 'Delay', delayMs: 150 });
-  await world.wipe(2);
+  const world = await Stage.ready({ timelines: 2 });
+  for (const proxy of world.proxies) proxy.react = () => ({ kind: 'Delay', delayMs: 3_000 });
+  world.wipe(2);
   await world.untilTimelines('healed', 2, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
-  for (const { proxy } of world.safekeepers) proxy.react = () => undefined;
+  for (const proxy of world.proxies) proxy.react = () => undefined;
   await converges(world, 1);
 });
 
-/** Refuses the safekeeper's connections every other second of operator time. Returns a function that stops this. */
-function flap(world: TestWorld, id: number): () => void {
-  const { proxy } = world.safekeeper(id);
-  const home = proxy.target;
-  const timer = setInterval(() => (proxy.target = proxy.target === undefined ? home : undefined), 40);
-  return () => {
-    clearInterval(timer);
-    proxy.target = home;
-  };
+/** Returns a function that stops it. */
+function repeat(world: Stage, seconds: number, action: () => void): () => void {
+  let isOver = false;
+  world.neon.time.every(seconds * 1_000, () => isOver || action());
+  return () => (isOver = true);
+}
+
+/** Breaks the safekeeper's connections every other second. Returns a function that stops this. */
+function flap(world: Stage, id: number): () => void {
+  world.proxy(id).react = () => (world.neon.time.nowMs % 2_000 < 1_000 ? { kind: 'Break' } : undefined);
+  return () => (world.proxy(id).react = () => undefined);
 }

@@ -1,25 +1,17 @@
-import { cpSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { isReady, place, reasonsOf, stateOf, TestWorld } from './test-operator.ts';
+import { isReady, reasonsOf, stateOf } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 const inGrace = (timeline: Parameters<typeof reasonsOf>[0]) => reasonsOf(timeline) === 'ReplicaLost/GracePeriod/-';
 
 test('a replica that returns within the grace period is not touched', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  await world.createCluster();
-  world.startOperator();
-  await world.untilTimelines('Ready', 1, isReady);
-  const victim = world.safekeeper(2);
-  await world.wipe(2);
-  const lost = await world.untilTimeline('1', 'in grace', inGrace);
+  const world = await Stage.ready();
+
+  world.wipe(2);
+  const lost = await world.untilTimeline(1, 'in grace', inGrace);
   expect(lost.status?.replicas?.find(({ state }) => state === 'Lost')?.lostSince).toBeDefined();
-  await victim.stop();
-  cpSync(world.safekeeper(1).dataDirectory, victim.dataDirectory, {
-    recursive: true,
-    filter: (source) => !/safekeeper\.(id|pid)$/.test(source),
-  });
-  await victim.start();
-  const back = await world.untilTimeline('1', 'Ready again', isReady);
+  world.exchange(2, 1, world.replica(1));
+  const back = await world.untilTimeline(1, 'Ready again', isReady);
   await world.pass(25);
   expect(world.pulls()).toEqual([]);
   expect(back.status?.history ?? []).toEqual([]);
@@ -27,22 +19,18 @@ test('a replica that returns within the grace period is not touched', async () =
 });
 
 test('a loss keeps its start when the timeline gets another object', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  await world.createCluster({ inventory: { timelines: 'None' }, recovery: { gracePeriod: '1h' } });
-  await world.createTimeline('1');
+  const world = new Stage();
+  world.createCluster({ inventory: { timelines: 'None' }, recovery: { gracePeriod: '1h' } });
+  world.createTimeline(1);
   world.startOperator();
   await world.untilTimelines('Ready', 1, isReady);
-  await world.wipe(2);
-  const before = await world.untilTimeline('1', 'in grace', inGrace);
+  world.wipe(2);
+  const before = await world.untilTimeline(1, 'in grace', inGrace);
   await world.pass(5);
-  {
-    // Prevents a reconcile in between.
-    using _frozen = world.api.door.freezeWatches();
-    await world.deleteTimeline('1');
-    await world.createTimeline('1');
-  }
+  world.deleteTimeline(1);
+  world.createTimeline(1);
   const after = await world.untilTimeline(
-    '1',
+    1,
     'in grace',
     (skt) => skt.metadata.uid !== before.metadata.uid && stateOf(skt, 2) === 'Lost',
   );

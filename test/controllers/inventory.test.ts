@@ -10,12 +10,11 @@ import {
 } from '../../src/domain/ids.ts';
 import { safekeeperId, TENANT } from '../agent/test-agent.ts';
 import { FakeClock } from '../support/fake-clock.ts';
-import { timelineId } from './test-operator.ts';
 
 const never = new AbortController().signal;
 const id = (digit: string): TenantTimelineId => ({
   tenantId: parseTenantId(TENANT)!,
-  timelineId: parseTimelineId(timelineId(digit))!,
+  timelineId: parseTimelineId(digit.repeat(32))!,
 });
 const key = (digit: string) => formatTenantTimelineId(id(digit));
 

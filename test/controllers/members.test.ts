@@ -1,20 +1,17 @@
 import { expect, test } from 'vitest';
-import { isReady, place, reasonsOf, TestWorld } from './test-operator.ts';
-
-const address = ({ id, proxy }: TestWorld['safekeepers'][number]) => ({ id, url: proxy.url });
+import { isReady, reasonsOf } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 test('a safekeeper that joins the cluster leaves the members of timelines as they were, and a lost disk is restored', async () => {
-  await using world = await TestWorld.start(4, async (directory, id) =>
-    id === 4 ? undefined : await place(1)(directory),
-  );
-  await world.createCluster({ safekeepers: world.safekeepers.slice(0, 3).map(address) });
+  const world = new Stage({ safekeepers: 4 });
+  world.createCluster({ safekeepers: world.addresses.slice(0, 3) });
   world.startOperator();
   await world.untilTimelines('Ready', 1, isReady);
-  await world.patch('cluster', { spec: { safekeepers: world.safekeepers.map(address) } });
+  world.patch('cluster', { spec: { safekeepers: world.addresses } });
   await world.untilCluster('the fourth is seen', ({ status }) => status?.safekeepers?.length === 4);
-  await world.wipe(2);
+  world.wipe(2);
   const { status } = await world.untilTimeline(
-    '1',
+    1,
     'restored',
     (skt) => isReady(skt) && skt.status?.history?.length === 1,
   );
@@ -23,8 +20,8 @@ test('a safekeeper that joins the cluster leaves the members of timelines as the
 });
 
 test('one safekeeper is a lawful installation, and the cluster says what that means', async () => {
-  await using world = await TestWorld.start(1, place(1));
-  await world.createCluster();
+  const world = new Stage({ safekeepers: 1 });
+  world.createCluster();
   world.startOperator();
   const [timeline] = await world.untilTimelines('Ready', 1, isReady);
   expect(timeline?.status?.redundancy).toBe('1/1');
@@ -33,8 +30,8 @@ test('one safekeeper is a lawful installation, and the cluster says what that me
 });
 
 test('a cluster that lists one of three members is not safe, though the one has everything', async () => {
-  await using world = await TestWorld.start(1, place(2, 'resident_partial'));
-  await world.createCluster({ inventory: { timelines: 'UnderReplicated' } });
+  const world = new Stage({ timelines: 2, generations: 'Everywhere' });
+  world.createCluster({ safekeepers: world.addresses.slice(0, 1), inventory: { timelines: 'UnderReplicated' } });
   world.startOperator();
   const all = await world.untilTimelines('asked about', 2, (skt) => reasonsOf(skt).startsWith('SafekeeperNotFound'));
   expect(all[0]?.status?.message).toMatch(/^Needs you: Safekeeper \d is a member .* add it to the cluster/);

@@ -1,19 +1,22 @@
 import { expect, test } from 'vitest';
-import { isReady, place, reasonsOf, TestWorld } from './test-operator.ts';
+import { NAMESPACE } from '../simulation/machine/kubernetes.ts';
+import { isReady, reasonsOf } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 test('metrics count timelines by reason, and recoveries by result', async () => {
-  await using world = await TestWorld.start(3, place(2));
-  await world.createCluster();
-  await world.createTimeline('2', { recovery: { mode: 'Disabled' } });
+  const world = new Stage({ timelines: 2 });
+  world.createCluster();
+  world.createTimeline(2, { recovery: { mode: 'Disabled' } });
   world.startOperator();
   await world.untilTimelines('Ready', 2, isReady);
-  const labels = `namespace="${world.api.namespace}",cluster="main"`;
-  const metrics = () => world.registry.metrics();
+  const labels = `namespace="${NAMESPACE}",cluster="main"`;
+  const metrics = () => world.operator.metrics();
   expect(await metrics()).toContain(`safekeeper_operator_timelines{${labels},reason="AllReplicasPresent"} 2\n`);
 
-  await world.wipe(3);
-  await world.untilTimeline('1', 'healed', ({ status }) => status?.history?.length === 1);
-  await world.untilTimeline('2', 'refused', (timeline) => reasonsOf(timeline).endsWith('/RecoveryDisabled'));
+  world.wipe(3);
+  await world.untilTimeline(1, 'healed', ({ status }) => status?.history?.length === 1);
+  await world.untilTimeline(2, 'refused', (timeline) => reasonsOf(timeline).endsWith('/RecoveryDisabled'));
+  await world.pass(1);
   const text = await metrics();
   expect(text).toContain(`safekeeper_operator_timelines{${labels},reason="AllReplicasPresent"} 1\n`);
   expect(text).toContain(`safekeeper_operator_timelines{${labels},reason="ReplicaLost"} 1\n`);

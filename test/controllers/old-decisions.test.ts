@@ -1,61 +1,56 @@
 import { expect, test } from 'vitest';
 import { TIMELINE_RESOURCE } from '../../src/api/names.ts';
 import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import { isReady, place, reasonsOf, TestWorld } from './test-operator.ts';
+import { isReady, reasonsOf } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 const APPROVE = 'safekeeper.dev/approve';
 const FORCE_DONOR = 'safekeeper.dev/force-donor';
 
 /** Replaces the timeline's object by one from Git or a backup, which has its annotations and no status. */
-async function restoreObject(world: TestWorld, annotations: Record<string, string>): Promise<void> {
-  const { metadata, spec, apiVersion, kind } = await world.timeline('1');
+function restoreObject(world: Stage, annotations: Record<string, string>): void {
+  const { metadata, spec, apiVersion, kind } = world.timeline(1);
   const { name, namespace, labels } = metadata;
-  await world.deleteTimeline('1');
+  world.deleteTimeline(1);
   const object = { apiVersion, kind, spec, metadata: { name, namespace, labels, annotations } };
-  await world.client.create(TIMELINE_RESOURCE, object as unknown as SafekeeperTimeline, AbortSignal.timeout(60_000));
+  world.kubernetes.put(TIMELINE_RESOURCE.plural, object);
 }
 
 test('an accepted loss does not accept the next one when the object was restored without its status', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  await world.createCluster({ recovery: { maxLost: '100%' } });
-  const operator = world.startOperator();
-  await world.untilTimelines('Ready', 1, isReady);
+  const world = await Stage.ready({}, { recovery: { maxLost: '100%' } });
   const isLost = (timeline: SafekeeperTimeline) =>
     reasonsOf(timeline) === 'QuorumLost/-/QuorumLost' && timeline.status?.proposal !== undefined;
-  await Promise.all([world.wipe(2), world.wipe(3)]);
-  const { id } = (await world.untilTimeline('1', 'a lost quorum', isLost)).status!.proposal!;
-  await world.annotate('1', { [FORCE_DONOR]: id });
-  await world.untilTimeline('1', 'healed', isReady);
+  world.wipe(2, 3);
+  const { id } = (await world.untilTimeline(1, 'a lost quorum', isLost)).status!.proposal!;
+  world.annotate(1, { [FORCE_DONOR]: id });
+  await world.untilTimeline(1, 'healed', isReady);
 
-  await operator.stop();
-  await restoreObject(world, { [FORCE_DONOR]: id });
-  await Promise.all([world.wipe(2), world.wipe(3)]);
+  await world.stopOperator();
+  restoreObject(world, { [FORCE_DONOR]: id });
+  world.wipe(2, 3);
   const before = world.pulls().length;
   world.startOperator();
-  const again = await world.untilTimeline('1', 'the same loss', isLost);
+  const again = await world.untilTimeline(1, 'the same loss', isLost);
   expect(again.status).toMatchObject({ proposal: { id }, lastHandledForceDonor: id });
   expect(again.status?.message).toContain('remove it and set it again');
   await world.pass(40);
   expect(world.pulls()).toHaveLength(before);
 
-  await world.annotate('1', { [FORCE_DONOR]: null });
-  await world.untilTimeline('1', 'forgotten', ({ status }) => status?.lastHandledForceDonor === undefined);
-  await world.annotate('1', { [FORCE_DONOR]: id });
-  await world.untilTimeline('1', 'healed again', isReady);
+  world.annotate(1, { [FORCE_DONOR]: null });
+  await world.untilTimeline(1, 'forgotten', ({ status }) => status?.lastHandledForceDonor === undefined);
+  world.annotate(1, { [FORCE_DONOR]: id });
+  await world.untilTimeline(1, 'healed again', isReady);
 });
 
 test('an approval in an object that replaces the one of the inventory counts as handled', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  await world.createCluster({ recovery: { mode: 'Propose' } });
-  world.startOperator();
-  await world.untilTimelines('Ready', 1, isReady);
-  await world.wipe(2);
+  const world = await Stage.ready({}, { recovery: { mode: 'Propose' } });
+  world.wipe(2);
   const isProposed = (timeline: SafekeeperTimeline) => reasonsOf(timeline) === 'ReplicaLost/-/ApprovalNeeded';
-  const { id } = (await world.untilTimeline('1', 'a proposal', isProposed)).status!.proposal!;
+  const { id } = (await world.untilTimeline(1, 'a proposal', isProposed)).status!.proposal!;
 
-  await world.createTimeline('1', {}, { [APPROVE]: id });
+  world.createTimeline(1, {}, { [APPROVE]: id });
   const refused = await world.untilTimeline(
-    '1',
+    1,
     'a proposal in the new object',
     (timeline) => timeline.metadata.name === 'timeline-1' && isProposed(timeline),
   );

@@ -1,119 +1,91 @@
 import { expect, test } from 'vitest';
-import { CLUSTER_RESOURCE } from '../../src/api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../src/api/resources.ts';
 import { findOlderCluster } from '../../src/controllers/cluster/older-cluster.ts';
-import { eventually } from '../support/eventually.ts';
-import { createPod, deletePod, LABELS, PodNetwork } from './pod-network.ts';
-import { conditionOf, isReady, place, stateOf, TestWorld } from './test-operator.ts';
+import { NAMESPACE } from '../simulation/machine/kubernetes.ts';
+import { conditionOf, isReady, stateOf } from './conditions.ts';
+import { createPod, deletePod, DISCOVERY, LABELS } from './pods.ts';
+import { Stage } from './stage.ts';
 
 const POD_NAME_LABEL = 'statefulset.kubernetes.io/pod-name';
-const never = new AbortController().signal;
 
 test('a cluster with the safekeepers of an older one waits until that is deleted, so a pause of it holds', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  await world.createCluster({ paused: true });
-  const { metadata, spec } = await world.cluster();
-  const at = { namespace: metadata.namespace, name: 'renamed' };
-  const renamed = { apiVersion: 'safekeeper.dev/v1alpha1', kind: 'SafekeeperCluster', metadata: at, spec };
-  await world.client.create(
-    CLUSTER_RESOURCE,
-    { ...renamed, spec: { ...spec, paused: false } } as SafekeeperCluster,
-    never,
-  );
+  const world = new Stage();
+  // The referee knows only the cluster that is deleted.
+  world.waive('a copy ignores a pause or the mode');
+  world.createCluster({ paused: true });
+  world.createCluster({}, 'renamed');
   world.startOperator();
   await world.untilTimelines('Ready', 1, isReady);
-  await world.wipe(2);
+  world.wipe(2);
   await world.untilTimelines('lost', 1, (timeline) => stateOf(timeline, 2) === 'Lost');
   await world.pass(30);
   expect(world.pulls()).toEqual([]);
-  const waiting = await world.client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, never);
+  const waiting = world.cluster('renamed');
   expect(conditionOf(waiting, 'Ready')).toMatchObject({ status: 'False', reason: 'Duplicate' });
   expect(waiting.status?.message).toContain('SafekeeperCluster main is older');
 
-  await world.client.delete(CLUSTER_RESOURCE, metadata, {}, never);
-  // Only some API servers collect the objects of the deleted cluster.
+  world.deleteCluster();
   const isRestored = (timeline: SafekeeperTimeline) => timeline.spec.clusterRef.name === 'renamed' && isReady(timeline);
-  await eventually('taken over and restored', async () => (await world.timelines()).some(isRestored));
+  await world.until('taken over and restored', () => world.timelines().some(isRestored));
   expect(world.pulls()).toHaveLength(1);
 });
 
-const LISTED = [1, 2, 3].map((id) => ({ id, url: `http://sk-${id}.safekeepers.NAMESPACE.svc:7676` }));
+const LISTED = [1, 2, 3].map((id) => ({ id, url: `http://sk-${id}.safekeepers.${NAMESPACE}.svc:7676` }));
 const BY_NAME = {
   pods: { selector: { matchLabels: LABELS }, host: '{pod}.safekeepers.{namespace}.svc.cluster.local' },
 };
-const BY_ADDRESS = { pods: { selector: { matchLabels: LABELS } } };
 
 test.each([
-  ['found by address', 'found by name', { discovery: BY_ADDRESS }, { discovery: BY_NAME }],
-  ['found by address', 'listed', { discovery: BY_ADDRESS }, { safekeepers: LISTED }],
-  ['listed', 'found by address', { safekeepers: LISTED }, { discovery: BY_ADDRESS }],
+  ['found by address', 'found by name', { discovery: DISCOVERY }, { discovery: BY_NAME }],
+  ['found by address', 'listed', { discovery: DISCOVERY }, { safekeepers: LISTED }],
+  ['listed', 'found by address', { safekeepers: LISTED }, { discovery: DISCOVERY }],
   ['listed', 'found by name', { safekeepers: LISTED }, { discovery: BY_NAME }],
 ])('safekeepers that an older cluster has %s are the same when they are %s', async (_, _other, older, newer) => {
-  const network = new PodNetwork();
-  await using world = await TestWorld.start(3, place(1), { http: network.openHttp({}) });
-  const { namespace } = world.api;
-  for (const { id, proxy } of world.safekeepers) {
-    const host = `sk-${id}.safekeepers.${namespace}.svc`;
-    for (const address of [`10.0.0.${id}`, host, `${host}.cluster.local`]) network.route(address, proxy.url);
-    await createPod(world, `sk-${id}`, `10.0.0.${id}`, { [POD_NAME_LABEL]: `sk-${id}` });
+  const world = new Stage();
+  for (const { id } of world.addresses) {
+    const host = `sk-${id}.safekeepers.${NAMESPACE}.svc`;
+    for (const address of [`10.0.0.${id}`, host, `${host}.cluster.local`]) world.route(address, id);
+    createPod(world, `sk-${id}`, `10.0.0.${id}`, { [POD_NAME_LABEL]: `sk-${id}` });
   }
-  const specOf = (source: object) => JSON.parse(JSON.stringify(source).replaceAll('NAMESPACE', namespace)) as object;
-  await world.createCluster({ safekeepers: undefined, ...specOf(older) });
-  world.startOperator({ openHttp: network.openHttp });
+  world.createCluster(older);
+  world.startOperator();
   await world.untilCluster('Ready', isReady);
-  const at = { namespace, name: 'newer' };
-  const object = {
-    apiVersion: 'safekeeper.dev/v1alpha1',
-    kind: 'SafekeeperCluster',
-    metadata: at,
-    spec: specOf(newer),
-  };
-  await world.client.create(CLUSTER_RESOURCE, object as unknown as SafekeeperCluster, never);
-  const read = () => world.client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, never);
-  const judged = await eventually('judged', async () => conditionOf(await read(), 'Ready'));
+  world.createCluster(newer, 'newer');
+  const judged = await world.until('judged', () => conditionOf(world.cluster('newer'), 'Ready'));
   expect(judged.reason).toBe('Duplicate');
-  expect(isReady(await world.cluster())).toBe(true);
+  expect(isReady(world.cluster())).toBe(true);
 });
 
 test('an address that another cluster had before makes no duplicate, whichever of them is older', async () => {
-  const network = new PodNetwork();
-  await using world = await TestWorld.start(2, place(1), { http: network.openHttp({}) });
-  const [first, second] = world.safekeepers.map(({ proxy }) => proxy.url);
+  const world = new Stage({ safekeepers: 2 });
+
   const discover = (app: string) => ({ pods: { selector: { matchLabels: { app } } } });
-  const move = async (pod: string, ip: string, url: string | undefined) => {
-    network.route(ip, url);
-    await createPod(world, pod, ip, { app: pod });
+  const move = (pod: string, ip: string, id: number) => {
+    world.route(ip, id);
+    createPod(world, pod, ip, { app: pod });
   };
-  await move('older', '10.0.0.1', first);
-  await world.createCluster({ safekeepers: undefined, discovery: discover('older') });
-  world.startOperator({ openHttp: network.openHttp });
+  move('older', '10.0.0.1', 1);
+  world.createCluster({ discovery: discover('older') });
+  world.startOperator();
   await world.untilCluster('found', ({ status }) => status?.safekeepers?.[0]?.reachable === true);
 
   // The pod of the older cluster is gone, and one of the newer cluster gets its address.
-  await deletePod(world, 'older');
-  network.route('10.0.0.1', undefined);
+  deletePod(world, 'older');
+  world.route('10.0.0.1', undefined);
   await world.untilCluster('gone', ({ status }) => status?.safekeepers?.[0]?.reachable === false);
-  await move('newer', '10.0.0.1', second);
-  const { metadata, spec } = await world.cluster();
-  const at = { namespace: metadata.namespace, name: 'newer' };
-  const newer = { apiVersion: 'safekeeper.dev/v1alpha1', kind: 'SafekeeperCluster', metadata: at };
-  await world.client.create(
-    CLUSTER_RESOURCE,
-    { ...newer, spec: { ...spec, discovery: discover('newer') } } as unknown as SafekeeperCluster,
-    never,
-  );
-  const read = () => world.client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, never);
-  const isReachable = async (expected: boolean) => (await read()).status?.safekeepers?.[0]?.reachable === expected;
-  await eventually('the newer one is used', () => isReachable(true));
+  move('newer', '10.0.0.1', 2);
+  world.createCluster({ discovery: discover('newer') }, 'newer');
+  const isReachable = (expected: boolean) => world.cluster('newer').status?.safekeepers?.[0]?.reachable === expected;
+  await world.until('the newer one is used', () => isReachable(true));
 
   // And the other way round.
-  await deletePod(world, 'newer');
-  network.route('10.0.0.1', undefined);
-  await eventually('gone', () => isReachable(false));
-  await move('older', '10.0.0.1', first);
+  deletePod(world, 'newer');
+  world.route('10.0.0.1', undefined);
+  await world.until('gone', () => isReachable(false));
+  move('older', '10.0.0.1', 1);
   await world.untilCluster('back', ({ status }) => status?.safekeepers?.[0]?.reachable === true);
   await world.pass(20);
-  expect(conditionOf(await read(), 'Ready')?.reason).not.toBe('Duplicate');
+  expect(conditionOf(world.cluster('newer'), 'Ready')?.reason).not.toBe('Duplicate');
 });
 
 test('only a cluster that is older, in the same namespace and not being deleted counts', () => {

@@ -1,11 +1,7 @@
 import type { LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { expect, test } from 'vitest';
-import { listNamedPods } from '../../src/controllers/cluster/connection/named-pods.ts';
 import { PodAddresses } from '../../src/controllers/cluster/connection/pod-addresses.ts';
-
-import { createPod } from './pod-network.ts';
-import { place, TestWorld } from './test-operator.ts';
 
 const pod = (ip: string) => ({ url: 'http://sk-1.neon.svc:7676', ip });
 
@@ -48,23 +44,4 @@ test('a new pod whose name DNS does not know yet is unreachable, and nothing els
   addresses.update([pod('10.0.0.1')]);
   const resolving = new Promise((_, failed) => addresses.lookup('sk-1.neon.svc', {}, failed));
   await expect(resolving).rejects.toBe(problem);
-});
-
-test('listed safekeepers are found by the names of their pods', async () => {
-  await using world = await TestWorld.start(0, place(0));
-  const { namespace } = world.api;
-  const named = (name: string) => createPod(world, name, '10.0.0.1', { 'statefulset.kubernetes.io/pod-name': name });
-  await Promise.all([named('sk-1'), named('compute-1')]);
-  const urls = [
-    `http://sk-1.safekeepers.${namespace}.svc:7676`,
-    `https://sk-2.safekeepers.${namespace}.svc.cluster.local:7676`,
-    `http://balancer.${namespace}.svc:7676`,
-    'http://sk-1.safekeepers.elsewhere.svc:7676',
-    'http://10.0.0.9:7676',
-  ];
-  const [first = '', second = ''] = urls;
-  expect(await listNamedPods(world.client, namespace, urls, new AbortController().signal)).toEqual([
-    { url: first, name: 'sk-1', uid: expect.any(String), ip: '10.0.0.1' },
-    { url: second, name: 'sk-2', uid: undefined, ip: undefined },
-  ]);
 });

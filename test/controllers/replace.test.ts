@@ -1,26 +1,24 @@
 import { expect, test } from 'vitest';
-import { PATIENCE_MS } from '../support/eventually.ts';
-import { isReady, place, reasonsOf, stateOf, TestWorld } from './test-operator.ts';
+import { isReady, reasonsOf, stateOf } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 /** Two timelines on safekeepers 1, 2 and 3, and an empty fourth one. */
-async function startWorld(): Promise<TestWorld> {
-  const world = await TestWorld.start(4, async (dataDirectory, id) => {
-    if (id < 4) await place(2)(dataDirectory);
-  });
-  const safekeepers = world.safekeepers.map(({ id, proxy }) => ({ id, url: proxy.url }));
-  await world.createCluster({ safekeepers: safekeepers.slice(0, 3), recovery: { unknownTimeout: '30s' } });
+async function startWorld(): Promise<Stage> {
+  const world = new Stage({ safekeepers: 4, timelines: 2 });
+  const safekeepers = world.addresses;
+  world.createCluster({ safekeepers: safekeepers.slice(0, 3), recovery: { unknownTimeout: '30s' } });
   world.startOperator();
   await world.untilTimelines('Ready', 2, isReady);
-  await world.patch('cluster', { spec: { safekeepers } });
+  world.patch('cluster', { spec: { safekeepers } });
   return world;
 }
 
 const REPLACE = { spec: { replace: [{ safekeeper: 3, by: 4 }] } };
 
 test('a safekeeper that is gone for good gets a successor under another id, and must not return', async () => {
-  await using world = await startWorld();
-  await world.safekeeper(3).stop();
-  await world.patch('cluster', REPLACE);
+  const world = await startWorld();
+  world.stop(3);
+  world.patch('cluster', REPLACE);
   const moved = await world.untilTimelines('all have moved', 2, (skt) => isReady(skt) && stateOf(skt, 4) === 'Present');
   for (const { status } of moved) {
     expect(status?.members).toEqual([1, 2, 4]);
@@ -33,47 +31,45 @@ test('a safekeeper that is gone for good gets a successor under another id, and 
   expect(done.status?.replacements).toEqual([progress]);
   expect(done.status?.maintenance).toMatchObject({ allowed: true });
 
-  await world.safekeeper(3).start();
-  const alarm = await world.untilTimeline('1', 'it is noticed', (skt) =>
+  world.start(3);
+  const alarm = await world.untilTimeline(1, 'it is noticed', (skt) =>
     reasonsOf(skt).startsWith('ReplacedSafekeeperRuns/'),
   );
   expect(alarm.status?.message).toContain('Safekeeper 3 was replaced, but answers');
-  await world.safekeeper(3).stop();
+  world.stop(3);
   await world.untilTimelines('it is stopped', 2, isReady);
 });
 
 test('a safekeeper that runs is not replaced, and its entry can be taken back', async () => {
-  await using world = await startWorld();
-  await world.patch('cluster', REPLACE);
+  const world = await startWorld();
+  world.patch('cluster', REPLACE);
   await world.settles();
-  await world.safekeeper(3).stop();
-  await world.untilTimeline('1', 'it is missed', (skt) => stateOf(skt, 4) === 'Lost');
-  await world.safekeeper(3).start();
+  world.stop(3);
+  await world.untilTimeline(1, 'it is missed', (skt) => stateOf(skt, 4) === 'Lost');
+  world.start(3);
   await world.untilTimelines('it is back', 2, (skt) => isReady(skt) && stateOf(skt, 3) === 'Present');
-  await world.patch('cluster', { spec: { replace: null } });
+  world.patch('cluster', { spec: { replace: null } });
   await world.settles();
-  expect((await world.timeline('1')).status).toMatchObject({ members: [1, 2, 3] });
+  expect(world.timeline(1).status).toMatchObject({ members: [1, 2, 3] });
   expect(world.pulls()).toEqual([]);
 });
 
 test('one that was silent for long and answers right before the copy keeps its timelines', async () => {
-  await using world = await startWorld();
-  const { proxy } = world.safekeeper(3);
+  const world = await startWorld();
+  const proxy = world.proxy(3);
   const isFenced = () => [1, 2].some((id) => world.askedFor(id, /term_bump$/) > 0);
   proxy.react = () => (isFenced() ? undefined : { kind: 'Delay', delayMs: 20_000 });
-  await world.patch('cluster', REPLACE);
-  await expect.poll(isFenced, { timeout: PATIENCE_MS }).toBe(true);
+  world.patch('cluster', REPLACE);
+  await world.until('fenced', isFenced);
   await world.untilTimelines('it is still a member', 2, (skt) => isReady(skt) && stateOf(skt, 3) === 'Present');
   expect(world.pulls()).toEqual([]);
 });
 
 test('timelines without an object get their successor, too, also from an operator that never saw the old one', async () => {
-  await using world = await TestWorld.start(4, async (dataDirectory, id) => {
-    if (id < 4) await place(2)(dataDirectory);
-  });
-  await world.safekeeper(3).stop();
+  const world = new Stage({ safekeepers: 4, timelines: 2 });
+  world.stop(3);
   const inventory = { timelines: 'UnderReplicated' };
-  await world.createCluster({ ...REPLACE.spec, inventory, recovery: { unknownTimeout: '30s' } });
+  world.createCluster({ ...REPLACE.spec, inventory, recovery: { unknownTimeout: '30s' } });
   world.startOperator();
   await world.untilTimelines('all have moved', 2, (skt) => isReady(skt) && stateOf(skt, 4) === 'Present');
   await world.untilCluster('it is safe', isReady);
@@ -81,33 +77,30 @@ test('timelines without an object get their successor, too, also from an operato
 });
 
 test('a successor that has a timeline keeps it when another one is named', async () => {
-  await using world = await TestWorld.start(5, async (dataDirectory, id) => {
-    if (id < 4) await place(2)(dataDirectory);
-  });
-  const safekeepers = world.safekeepers.map(({ id, proxy }) => ({ id, url: proxy.url }));
-  await world.createCluster({ safekeepers: safekeepers.slice(0, 3), recovery: { unknownTimeout: '30s' } });
+  const world = new Stage({ safekeepers: 5, timelines: 2 });
+  const safekeepers = world.addresses;
+  world.createCluster({ safekeepers: safekeepers.slice(0, 3), recovery: { unknownTimeout: '30s' } });
   world.startOperator();
   await world.untilTimelines('Ready', 2, isReady);
-  await world.patch('1', { spec: { members: [1, 2, 3] } });
-  await world.patch('cluster', { spec: { safekeepers } });
-  await world.safekeeper(3).stop();
-  await world.patch('cluster', REPLACE);
+  world.patch(1, { spec: { members: [1, 2, 3] } });
+  world.patch('cluster', { spec: { safekeepers } });
+  world.stop(3);
+  world.patch('cluster', REPLACE);
   await world.untilTimelines('all have moved', 2, (skt) => isReady(skt) && stateOf(skt, 4) === 'Present');
 
-  await world.patch('cluster', { spec: { replace: [{ safekeeper: 3, by: 5 }] } });
-  const unsure = await world.untilTimeline('1', 'a person is asked', (skt) =>
+  world.patch('cluster', { spec: { replace: [{ safekeeper: 3, by: 5 }] } });
+  const unsure = await world.untilTimeline(1, 'a person is asked', (skt) =>
     reasonsOf(skt).startsWith('MembersUnknown/'),
   );
   expect(unsure.status?.message).toContain('set spec.members to [1, 2, 4]');
   await world.settles();
-  await world.patch('cluster', { spec: { replace: null } });
-  world.safekeeper(3).wipe();
-  await world.safekeeper(3).start();
+  world.patch('cluster', { spec: { replace: null } });
+  world.wipe(3);
   await world.settles();
-  expect(reasonsOf(await world.timeline('1'))).toMatch(/^MembersUnknown/);
-  await world.patch('1', { spec: { members: [1, 2, 4] } });
-  await world.untilTimeline('1', 'it is safe', (skt) => isReady(skt) && skt.spec.members?.includes(4) === true);
-  const timelines = await world.timelines();
+  expect(reasonsOf(world.timeline(1))).toMatch(/^MembersUnknown/);
+  world.patch(1, { spec: { members: [1, 2, 4] } });
+  await world.untilTimeline(1, 'it is safe', (skt) => isReady(skt) && skt.spec.members?.includes(4) === true);
+  const timelines = world.timelines();
   expect(timelines.map(({ status }) => status?.members)).toEqual([
     [1, 2, 4],
     [1, 2, 4],

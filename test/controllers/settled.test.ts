@@ -1,43 +1,31 @@
 import { expect, test } from 'vitest';
-import { TENANT } from '../agent/test-agent.ts';
-import { onRequest } from './proxy.ts';
-import { conditionOf, isReady, place, reasonsOf, TestWorld, timelineId } from './test-operator.ts';
-import { SafekeeperClient } from '../../src/safekeeper/http-api/client.ts';
-import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
-import { term } from '../../src/domain/term.ts';
+import { onRequest } from '../simulation/machine/proxy.ts';
+import { timelineId } from '../simulation/neon/timeline.ts';
+import { conditionOf, isReady, reasonsOf } from './conditions.ts';
+import { createPods, DISCOVERY } from './pods.ts';
+import { Stage } from './stage.ts';
 
 test('a settled cluster is written once and then never again, though its WAL and terms move', async () => {
-  await using world = await TestWorld.start(3, place(3));
-  await world.createCluster({ inventory: { verifyInterval: '10s' } });
+  const world = new Stage({ timelines: 3 });
+  world.createCluster({ inventory: { verifyInterval: '10s' } });
   world.startOperator();
   await world.untilTimelines('all are Ready', 3, isReady);
   const cluster = await world.untilCluster(
     'the cluster is Ready and surveyed',
     (skc) => isReady(skc) && skc.status?.protection?.findings.length === 1,
   );
-  const versions = async () => [
-    (await world.cluster()).metadata.resourceVersion,
-    ...(await world.timelines()).map(({ metadata }) => metadata.resourceVersion),
+  const versions = () => [
+    world.cluster().metadata.resourceVersion,
+    ...world.timelines().map(({ metadata }) => metadata.resourceVersion),
   ];
-  const before = await versions();
-  const tenantId = parseTenantId(TENANT)!;
-  for (const { proxy } of world.safekeepers) {
-    const client = new SafekeeperClient({ http: world.http, url: proxy.url });
-    await client.termBump(
-      { tenantId, timelineId: parseTimelineId(timelineId('1'))! },
-      term(77n),
-      AbortSignal.timeout(60_000),
-    );
-  }
-  const asked = world.safekeeper(1).proxy.requests.length;
-  const readsOf = (path: string) =>
-    world
-      .safekeeper(1)
-      .proxy.requests.slice(asked)
-      .filter((request) => request.path.endsWith(path)).length;
-  await expect.poll(() => readsOf('/v1/tenant/timeline')).toBeGreaterThan(5);
-  await expect.poll(() => readsOf(timelineId('1'))).toBeGreaterThanOrEqual(3);
-  expect(await versions()).toEqual(before);
+  const before = versions();
+  for (const id of [1, 2, 3]) world.replica(id).term = 77;
+  await world.startCompute(2);
+  world.proxy(1).requests.length = 0;
+  await world.pass(120);
+  expect(world.askedFor(1, /\/v1\/tenant\/timeline$/)).toBeGreaterThan(5);
+  expect(world.askedFor(1, new RegExp(`${timelineId(1)}$`))).toBeGreaterThanOrEqual(3);
+  expect(versions()).toEqual(before);
   expect(cluster.status?.timelines).toMatchObject({ total: 3, redundant: 3, degraded: 0 });
   expect(cluster.status?.conditions?.map(({ type }) => type)).toEqual([
     'Ready',
@@ -48,19 +36,19 @@ test('a settled cluster is written once and then never again, though its WAL and
     'Available',
     'Protected',
   ]);
-  expect(await world.eventReasons()).toEqual([]);
+  expect(world.eventReasons()).toEqual([]);
 });
 
 test('the annotation reconcile-at starts a read and writes its result', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  await world.createCluster();
+  const world = new Stage();
+  world.createCluster();
   world.startOperator();
   const [before] = await world.untilTimelines('Ready', 1, isReady);
   // Times have whole seconds.
   await world.pass(2);
-  await world.annotate('1', { 'safekeeper.dev/reconcile-at': 'now' });
+  world.annotate(1, { 'safekeeper.dev/reconcile-at': 'now' });
   const after = await world.untilTimeline(
-    '1',
+    1,
     'it was handled',
     ({ status }) => status?.lastHandledReconcileAt === 'now',
   );
@@ -69,23 +57,18 @@ test('the annotation reconcile-at starts a read and writes its result', async ()
 });
 
 test('a timeline reports Observing when the first scan of its cluster takes long', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  let release = () => {};
-  const until = new Promise<void>((resolve) => {
-    release = resolve;
-  });
-  for (const { proxy } of world.safekeepers) {
-    proxy.react = onRequest(/^GET \/v1\/tenant\/timeline$/, { kind: 'Hold', until });
-  }
-  await world.createCluster();
-  await world.createTimeline('1');
+  const world = new Stage();
+  createPods(world);
+  world.api.react = onRequest(/^GET .*\/pods$/, { kind: 'Delay', delayMs: 20_000 }, 1);
+  world.createCluster({ discovery: DISCOVERY });
+  world.createTimeline(1);
   world.startOperator();
   const timeline = await world.untilTimeline(
-    '1',
+    1,
     'conditions are written',
     ({ status }) => status?.conditions !== undefined,
   );
   expect(reasonsOf(timeline)).toBe('Observing/Observing/-');
-  release();
-  await world.untilTimeline('1', 'Ready in the end', isReady);
+
+  await world.untilTimeline(1, 'Ready in the end', isReady);
 });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Reaction } from './proxy.ts';
-import { isReady, place, reasonsOf, TestWorld } from './test-operator.ts';
+import type { Reaction } from '../simulation/machine/proxy.ts';
+import { isReady, reasonsOf } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 const STATUS = /^GET \/v1\/tenant\/\w+\/timeline\/\w+$/;
 
@@ -12,20 +13,17 @@ function asAhead(body: string): string {
 }
 
 /** Changes the statuses that these safekeepers report. */
-function putAhead(world: TestWorld, ids: readonly number[]): void {
+function putAhead(world: Stage, ids: readonly number[]): void {
   for (const id of ids) {
-    world.safekeeper(id).proxy.react = ({ method, path }): Reaction | undefined =>
+    world.proxy(id).react = ({ method, path }): Reaction | undefined =>
       STATUS.test(`${method} ${path}`) ? { kind: 'Rewrite', rewrite: asAhead } : undefined;
   }
 }
 
 test('a safekeeper that answers but takes no WAL is reported, until it goes on', async () => {
-  await using world = await TestWorld.start(3, place(1));
-  await world.createCluster({ inventory: { verifyInterval: '10s' }, recovery: { unknownTimeout: '5s' } });
-  world.startOperator();
-  await world.untilTimelines('Ready', 1, isReady);
+  const world = await Stage.ready({}, { inventory: { verifyInterval: '10s' }, recovery: { unknownTimeout: '5s' } });
   putAhead(world, [1, 3]);
-  const stuck = await world.untilTimeline('1', 'reported', (skt) => reasonsOf(skt) === 'ReplicaStuck/-/ReplicaStuck');
+  const stuck = await world.untilTimeline(1, 'reported', (skt) => reasonsOf(skt) === 'ReplicaStuck/-/ReplicaStuck');
   expect(stuck.status?.message).toContain('Safekeeper 2 answers, but has taken no WAL for');
   const cluster = await world.untilCluster('its cluster says so', ({ status }) => status?.timelines?.blocked === 1);
   // Without another one commits would stop.
@@ -36,14 +34,14 @@ test('a safekeeper that answers but takes no WAL is reported, until it goes on',
 });
 
 test('the cluster reports it when timelines have no objects', async () => {
-  await using world = await TestWorld.start(3, place(1));
+  const world = new Stage();
   const inventory = { timelines: 'None', verifyInterval: '10s' };
-  await world.createCluster({ inventory, recovery: { unknownTimeout: '30s' } });
+  world.createCluster({ inventory, recovery: { unknownTimeout: '30s' } });
   world.startOperator();
   await world.untilCluster('Ready', isReady);
   putAhead(world, [1, 3]);
   await world.untilCluster('reported', (skc) => reasonsOf(skc) === 'ReplicaStuck/-/ReplicaStuck');
   putAhead(world, [2]);
   await world.untilCluster('Ready again', isReady);
-  expect(await world.timelines()).toEqual([]);
+  expect(world.timelines()).toEqual([]);
 });

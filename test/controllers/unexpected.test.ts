@@ -10,7 +10,7 @@ import { createOperatorMetrics } from '../../src/observability/operator-metrics.
 import { FakeClock } from '../support/fake-clock.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import { ClusterController } from './cluster-controller.ts';
-import { conditionOf } from './test-operator.ts';
+import { conditionOf } from './conditions.ts';
 
 const KEY = 'default/main' as ObjectKey;
 const never = new AbortController().signal;

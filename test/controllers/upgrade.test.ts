@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperTimelineStatus } from '../../src/api/timeline-status.ts';
-import { TENANT } from '../agent/test-agent.ts';
+import { prefixOf } from '../simulation/neon/log.ts';
 import { expectFence } from '../support/fences.ts';
 import { readJsonFixture } from '../support/fixtures.ts';
-import { SimulatedCompute } from './simulated-compute.ts';
-import { isReady, place, TestWorld, timelineId } from './test-operator.ts';
+import { isReady } from './conditions.ts';
+import { Stage } from './stage.ts';
 
 /**
  * Statuses as versions without `status.fence` left them when they were stopped in the middle of a third attempt to restore
@@ -12,23 +12,23 @@ import { isReady, place, TestWorld, timelineId } from './test-operator.ts';
  */
 test.each(['fenced-by-terms', 'fenced-by-grace'])('an upgrade in the middle of a recovery: %s', async (name) => {
   const before = readJsonFixture('stored-statuses', `${name}.json`) as SafekeeperTimelineStatus;
-  await using world = await TestWorld.start(3, place(1));
-  const safekeepers = world.safekeepers.map(({ id, proxy, url }) => ({ id, url: proxy.url, peerUrl: url }));
+  const world = new Stage();
+  // As far as the stored replicas: 0/4800030.
+  const log = (world.truth(1).acknowledged = prefixOf(world.replica(1).log, 897));
   // `WhenIdle` was the default of those versions, which their objects hold.
-  await world.createCluster({ safekeepers, recovery: { fencing: 'WhenIdle' } });
-  await world.createTimeline('1');
-  await world.writeStatus('1', before);
-  for (const { safekeeperId, term } of before.replicas ?? []) {
-    const url = `${world.safekeeper(safekeeperId).url}/v1/tenant/${TENANT}/timeline/${timelineId('1')}/term_bump`;
-    const headers = { 'content-type': 'application/json' };
-    await fetch(url, { method: 'POST', headers, body: JSON.stringify({ term: Number(term ?? 0) }) });
-  }
-  await world.wipe(2);
-  const compute = new SimulatedCompute(world);
+  world.createCluster({ recovery: { fencing: 'WhenIdle' } });
+  world.createTimeline(1);
+  world.patch(1, { status: before });
+  for (const { safekeeperId, term = 1 } of before.replicas ?? [])
+    Object.assign(world.replica(safekeeperId), { term: Number(term), log, commit: log.end });
+  const compute = await world.startCompute(1);
+  // Or it would create the replica again.
+  compute.cutOffFrom = [2];
+  world.wipe(2);
   world.startOperator();
-  const { status } = await world.untilTimeline('1', 'healed', isReady);
+  const { status } = await world.untilTimeline(1, 'healed', isReady);
   expect(status?.history).toMatchObject([{ outcome: 'Recovered', fencing: 'ByTerms' }, ...(before.history ?? [])]);
   expect(status?.recovery).toBeUndefined();
-  expectFence(BigInt(status?.fencedTerm ?? 0), world.clock.wallTimeMs());
-  expect([world.pulls().length, compute.elections]).toEqual([1, 1]);
+  expectFence(BigInt(status?.fencedTerm ?? 0), world.neon.time.wallMs);
+  expect([world.pulls().length, compute.elections]).toEqual([1, 2]);
 });

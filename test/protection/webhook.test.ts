@@ -5,7 +5,7 @@ import { SECRETS } from '../../src/controllers/cluster/connection/core-objects.t
 import { ensureCertificate } from '../../src/controllers/protection/webhook/certificate.ts';
 import { admissionHandler } from '../../src/controllers/protection/webhook/handler.ts';
 import { listen } from '../../src/http/server.ts';
-import { place, TestWorld } from '../controllers/test-operator.ts';
+import { place, TestWorld } from '../controllers/sockets/test-operator.ts';
 import { pod } from './views.ts';
 
 const never = new AbortController().signal;

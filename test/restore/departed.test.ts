@@ -11,7 +11,7 @@ import type { RestoreOptions } from '../../src/restore/restore-options.ts';
 import { membershipToJson } from '../../src/safekeeper/control-file/shared-json.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
 import { agentOptions } from '../agent/test-agent.ts';
-import { onRequest, type Proxy, startProxy } from '../controllers/proxy.ts';
+import { onRequest, type Proxy, startProxy } from '../controllers/sockets/proxy.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { TestStorageController } from '../support/storage-controller.ts';

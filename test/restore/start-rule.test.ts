@@ -8,7 +8,7 @@ import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { verdictOf } from '../../src/restore/outcome.ts';
 import { NO_LISTENER, Tally } from '../../src/restore/tally.ts';
 import { agentOptions, safekeeperId } from '../agent/test-agent.ts';
-import { onRequest, startProxy } from '../controllers/proxy.ts';
+import { onRequest, startProxy } from '../controllers/sockets/proxy.ts';
 import { freePort } from '../support/free-port.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import {

@@ -1,153 +1,39 @@
 import { type Answer, error, type ManagedTimeline } from './controller-answer.ts';
 
-/** Where a migration breaks off, like the real one. */
-export type Obstacle =
-  /** The control plane does not answer: the change is stored, but no safekeeper was told. */
-  | 'NotTold'
-  /** The request is broken off when two safekeepers have been told, and no new one has the timeline. */
-  | 'HalfTold'
-  /** The new members have not reached the position of the old ones. */
-  | 'NotLevel'
-  /** The new member takes longer to copy the timeline than the controller waits. */
-  | 'SlowPull'
-  /** The last step fails: the members are changed, but computes do not know it. */
-  | 'NoNotice'
-  /** It ends when the new members know the last configuration, and the old one still has its replica. */
-  | 'NotExcluded'
-  /** The same as `NoNotice`, but safekeepers know the new members. */
-  | 'ComputeNotTold'
-  /** Two migrations meet in the database. */
-  | 'Collision';
-
 const OK: Answer = { status: 200, body: null };
-const NOT_NOTIFIED = 'failed to notify cplane about safekeeper membership change: Control plane tenant busy';
-const PULL_TIMED_OUT = 'request timed out: safekeeper operation timed out';
 
-/**
- * Migrations of a storage controller, carried out on real safekeepers: the joint configuration, the copy, the final
- * configuration. Answers are those of the real one.
- */
+/** Migrations of a storage controller whose safekeepers are all unreachable. Answers are those of the real one. */
 export class TestMigrations {
-  /** Address by id of every registered safekeeper. */
-  readonly safekeepers = new Map<number, string>();
-  /** Obstacles of the next requests, in order. */
-  readonly obstacles: Obstacle[] = [];
-  /** The safekeepers that the compute of each timeline was told last. */
-  readonly told = new Map<string, readonly number[]>();
-  /** Largest number of migrations that ran at once. */
-  mostAtOnce = 0;
-  private running = 0;
+  /** The registered ones. */
+  readonly safekeepers = new Set<number>();
   private readonly managed: ReadonlyMap<string, ManagedTimeline>;
 
   constructor(managed: ReadonlyMap<string, ManagedTimeline>) {
     this.managed = managed;
   }
 
-  async migrate(tenant: string, timeline: string, body: string): Promise<Answer> {
+  migrate(tenant: string, timeline: string, body: string): Answer {
     const { new_sk_set: set } = JSON.parse(body) as { readonly new_sk_set: readonly number[] };
     const unknown = set.find((id) => !this.safekeepers.has(id));
     if (unknown !== undefined) return error(400, `"safekeeper ${unknown} does not exist"`);
-    if (set.length < 3) return error(400, '"new safekeeper set must have at least 3 safekeepers"');
     const found = this.managed.get(timeline);
     if (found === undefined) return notThere(tenant, timeline);
     if (found.newMembers !== undefined && found.newMembers.join() !== set.join()) {
       const other = found.newMembers.join(', ');
       return error(409, `Conflict: the timeline is already migrating to a different safekeeper set: [${other}]`);
     }
-    this.mostAtOnce = Math.max(this.mostAtOnce, ++this.running);
-    try {
-      return await this.carryOut(`tenant/${tenant}/timeline/${timeline}`, timeline, found, set);
-    } finally {
-      this.running--;
-    }
+    if (found.newMembers === undefined) found.generation++;
+    found.newMembers = set;
+    const counts = `0 of ${(found.members.length >> 1) + 1} of total ${found.members.length}`;
+    return error(500, `not enough successful reconciliations to reach quorum size: ${counts}`);
   }
 
-  async abort(tenant: string, timeline: string): Promise<Answer> {
+  abort(tenant: string, timeline: string): Answer {
     const found = this.managed.get(timeline);
     if (found === undefined) return notThere(tenant, timeline);
-    if (found.newMembers === undefined) return OK;
-    const added = found.newMembers.filter((id) => !found.members.includes(id));
+    if (found.newMembers !== undefined) found.generation++;
     delete found.newMembers;
-    found.generation++;
-    await this.finish(`tenant/${tenant}/timeline/${timeline}`, found, added);
-    this.told.set(timeline, found.members);
     return OK;
-  }
-
-  private async carryOut(
-    path: string,
-    timeline: string,
-    found: ManagedTimeline,
-    set: readonly number[],
-  ): Promise<Answer> {
-    const obstacle = this.obstacles.shift();
-    if (obstacle === 'Collision') return error(500, 'could not serialize access due to concurrent update');
-    const before = found.members;
-    if (before.join() !== set.join()) {
-      if (found.newMembers === undefined) found.generation++;
-      found.newMembers = set;
-      if (obstacle === 'NotTold') return error(500, NOT_NOTIFIED);
-      const joint = this.configuration(found);
-      if (obstacle === 'HalfTold') {
-        await this.send(before.slice(0, 2), 'PUT', `${path}/membership`, joint);
-        return error(500, 'request was dropped before completing');
-      }
-      const reached = await this.send(before, 'PUT', `${path}/membership`, joint);
-      if (reached * 2 < before.length) {
-        const quorum = Math.floor(before.length / 2) + 1;
-        const counts = `${reached} of ${quorum} of total ${before.length}`;
-        return error(500, `not enough successful reconciliations to reach quorum size: ${counts}`);
-      }
-      const [tenant_id, timeline_id] = [path.split('/')[1], timeline];
-      const http_hosts = before.map((id) => this.safekeepers.get(id));
-      for (const id of set.filter((each) => !before.includes(each))) {
-        const hasIt = (await this.send([id], 'GET', path)) === 1;
-        if (!hasIt && obstacle === 'SlowPull') return error(500, `pull_timeline to ${id} failed: ${PULL_TIMED_OUT}`);
-        const request = { tenant_id, timeline_id, http_hosts, mconf: joint };
-        if ((await this.send([id], 'POST', 'pull_timeline', request)) === 0)
-          return error(500, `pull_timeline to ${id} failed: safekeeper API: no answer`);
-      }
-      if (obstacle === 'NotLevel') return error(500, 'not enough successful reconciliations to reach quorum size');
-      found.members = set;
-      delete found.newMembers;
-      found.generation++;
-    }
-    if (obstacle === 'NoNotice') return error(500, 'Control plane tenant busy');
-    const left = before.filter((id) => !set.includes(id));
-    await this.finish(path, found, obstacle === 'NotExcluded' ? [] : left);
-    if (obstacle === 'NotExcluded') return error(500, 'the storage controller was ended');
-    if (obstacle === 'ComputeNotTold') return error(500, NOT_NOTIFIED);
-    this.told.set(timeline, found.members);
-    return OK;
-  }
-
-  private async finish(path: string, found: ManagedTimeline, left: readonly number[]): Promise<void> {
-    const final = this.configuration(found);
-    await this.send(found.members, 'PUT', `${path}/membership`, final);
-    await this.send(left, 'PUT', `${path}/exclude`, final);
-  }
-
-  private configuration({ generation, members, newMembers }: ManagedTimeline): unknown {
-    const toMembers = (ids: readonly number[]) => ids.map((id) => ({ id, host: `sk-${id}`, pg_port: 5454 }));
-    return {
-      generation,
-      members: toMembers(members),
-      new_members: newMembers === undefined ? null : toMembers(newMembers),
-    };
-  }
-
-  /** Number of safekeepers that answered 200. */
-  private async send(ids: readonly number[], method: string, path: string, body?: unknown): Promise<number> {
-    const answers = await Promise.all(
-      ids.map(async (id) => {
-        const json = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
-        const url = `${this.safekeepers.get(id)}/v1/${path}`;
-        const response = await fetch(url, { method, ...(body === undefined ? {} : json) }).catch(() => undefined);
-        await response?.text().catch(() => '');
-        return response?.status === 200;
-      }),
-    );
-    return answers.filter(Boolean).length;
   }
 }
 

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Their helpers replace the timers, or they fill the heap. */
-const FOLDERS = /^test\/(simulation|fuzz|model)\//;
+/** They fill the heap. */
+const FOLDERS = /^test\/(simulation\/seeds\.|fuzz\/|model\/)/;
 
 /** Signs that a file changes or measures what belongs to the whole process. A comment `@own-process` says it, too. */
 const PROCESS_WIDE = [

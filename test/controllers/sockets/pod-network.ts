@@ -1,6 +1,11 @@
-import { type Pod, PODS } from '../../src/controllers/cluster/connection/core-objects.ts';
-import { type DownloadRequest, HttpClient, type HttpClientOptions, type HttpRequest } from '../../src/http/client.ts';
-import { REFUSING_URL } from '../support/refusing-url.ts';
+import { type Pod, PODS } from '../../../src/controllers/cluster/connection/core-objects.ts';
+import {
+  type DownloadRequest,
+  HttpClient,
+  type HttpClientOptions,
+  type HttpRequest,
+} from '../../../src/http/client.ts';
+import { REFUSING_URL } from '../../support/refusing-url.ts';
 import type { TestWorld } from './test-operator.ts';
 
 const never = new AbortController().signal;
@@ -42,8 +47,4 @@ export async function createPod(world: TestWorld, name: string, podIP: string | 
   await world.client.create<Pod>(PODS, pod, never);
   const status = { podIP, podIPs: podIP === undefined ? undefined : [{ ip: podIP }] };
   await world.client.patchStatus(PODS, metadata, { status }, never);
-}
-
-export async function deletePod(world: TestWorld, name: string): Promise<void> {
-  await world.client.delete(PODS, { namespace: world.api.namespace, name }, {}, never);
 }

@@ -2,22 +2,21 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { type AgentOptions, type RunningAgent, startAgent } from '../../src/agent/agent.ts';
-import { API_VERSION, CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../src/api/names.ts';
-import type { SafekeeperCluster, SafekeeperTimeline } from '../../src/api/resources.ts';
-import type { Clock } from '../../src/base/clock.ts';
-import type { LogLevel } from '../../src/base/log.ts';
-import { runControllers } from '../../src/controllers/run-controllers.ts';
-import { HttpClient, type HttpClientOptions } from '../../src/http/client.ts';
-import type { OpenHttp } from '../../src/http/renewable-client.ts';
-import { EVENTS, EventRecorder, type KubeEvent } from '../../src/kube/reporting/events.ts';
-import { fixedAccess } from '../../src/kube/access/kube-access.ts';
-import { KubeClient } from '../../src/kube/kube-client.ts';
-import { createRegistry, createRuntimeMetrics } from '../../src/observability/metrics.ts';
-import { type ApiServer, openApi } from '../api-server/api-server.ts';
-import { agentOptions, placeTimeline, safekeeperId, TENANT } from '../agent/test-agent.ts';
-import { PATIENCE_MS } from '../support/eventually.ts';
-import { fastClock } from '../support/fast-clock.ts';
+import { type AgentOptions, type RunningAgent, startAgent } from '../../../src/agent/agent.ts';
+import { API_VERSION, CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../../src/api/names.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../../src/api/resources.ts';
+import type { Clock } from '../../../src/base/clock.ts';
+import { runControllers } from '../../../src/controllers/run-controllers.ts';
+import { HttpClient, type HttpClientOptions } from '../../../src/http/client.ts';
+import type { OpenHttp } from '../../../src/http/renewable-client.ts';
+import { EVENTS, EventRecorder, type KubeEvent } from '../../../src/kube/reporting/events.ts';
+import { fixedAccess } from '../../../src/kube/access/kube-access.ts';
+import { KubeClient } from '../../../src/kube/kube-client.ts';
+import { createRegistry, createRuntimeMetrics } from '../../../src/observability/metrics.ts';
+import { type ApiServer, openApi } from '../../api-server/api-server.ts';
+import { agentOptions, placeTimeline, safekeeperId, TENANT } from '../../agent/test-agent.ts';
+import { PATIENCE_MS } from '../../support/eventually.ts';
+import { fastClock } from '../../support/fast-clock.ts';
 import { type Proxy, startProxy } from './proxy.ts';
 import { TimelineHistory } from './timeline-history.ts';
 
@@ -40,30 +39,24 @@ export interface TestSafekeeper {
 }
 
 export interface OperatorOptions {
-  readonly level?: LogLevel;
-  /** Receives all log lines instead of standard error. */
+  /** Receives all log lines. */
   readonly logTo?: { write(line: string): void };
   /** Opens connections to safekeepers. */
   readonly openHttp?: OpenHttp;
-  /** How much later than the timelines the clusters are listed. */
-  readonly slowClusterListMs?: number;
-  /** By default always true. */
-  readonly isLeading?: () => boolean;
 }
 
 /** A Kubernetes API, a KubeClient, and agents; without an operator. */
 export class TestWorld implements AsyncDisposable {
   readonly api: ApiServer;
   readonly client: KubeClient;
-  readonly http = new HttpClient();
+
   readonly clock: Clock = fastClock(SPEED);
   readonly safekeepers: TestSafekeeper[] = [];
-  /** Metrics of the last started operator. */
-  registry = createRegistry();
+
   private readonly never = new AbortController().signal;
   private readonly watching = new AbortController();
   private readonly history: TimelineHistory;
-  private readonly logged: Array<{ readonly msg: string }> = [];
+
   private readonly disposals: Array<() => Promise<void> | void> = [];
 
   static async start(
@@ -88,26 +81,23 @@ export class TestWorld implements AsyncDisposable {
 
   private constructor(api: ApiServer) {
     this.api = api;
-    const runtime = this.runtime('silent');
+    const runtime = this.runtime();
     const access = { server: api.url, headers: {}, tls: { verify: true }, namespace: undefined };
     this.client = new KubeClient(fixedAccess(access), runtime);
     this.history = new TimelineHistory(this.client, this.api.namespace, this.watching.signal);
   }
 
-  private runtime(level: LogLevel, logTo: OperatorOptions['logTo'] = pino.destination(2)) {
+  private runtime(logTo?: OperatorOptions['logTo']) {
     const metrics = createRuntimeMetrics(createRegistry());
-    const kept = { write: (line: string) => void this.logged.push(JSON.parse(line) as { msg: string }) };
-    const log = level === 'silent' ? pino({ level: 'warn' }, kept) : pino({ level }, logTo);
+    const log = logTo === undefined ? pino({ level: 'silent' }) : pino({ level: 'trace' }, logTo);
     return { clock: this.clock, random: Math.random, log, metrics };
   }
 
   /** Starts the controllers in this process. Disposing the world, or calling `stop`, stops them. */
   startOperator(operator: OperatorOptions = {}): { stop(): Promise<void> } {
-    const { level = 'silent', logTo, slowClusterListMs = 0 } = operator;
     const openHttp = operator.openHttp ?? ((http: HttpClientOptions) => new HttpClient(http));
-    this.registry = createRegistry();
-    const runtime = this.runtime(logTo === undefined ? level : 'trace', logTo);
-    const client = withSlowClusterList(this.client, slowClusterListMs);
+    const runtime = this.runtime(operator.logTo);
+
     const drain = new AbortController();
     const events = new EventRecorder({
       client: this.client,
@@ -117,12 +107,12 @@ export class TestWorld implements AsyncDisposable {
     });
     const sending = events.run(drain.signal);
     const options = {
-      client,
+      client: this.client,
       events,
       runtime,
       openHttp,
-      isLeading: operator.isLeading ?? (() => true),
-      registry: this.registry,
+      isLeading: () => true,
+      registry: createRegistry(),
       namespace: this.api.namespace,
     };
     const running = runControllers(options, drain.signal, this.never);
@@ -178,12 +168,6 @@ export class TestWorld implements AsyncDisposable {
     await this.client.mergePatch(TIMELINE_RESOURCE, { namespace: this.api.namespace, name }, patch, this.never);
   }
 
-  /** Writes to a timeline's status, like another operator. */
-  async writeStatus(digit: string, status: Record<string, unknown>): Promise<void> {
-    const { name } = (await this.timeline(digit)).metadata;
-    await this.client.patchStatus(TIMELINE_RESOURCE, { namespace: this.api.namespace, name }, { status }, this.never);
-  }
-
   async annotate(what: string, annotations: Record<string, string | null>): Promise<void> {
     await this.patch(what, { metadata: { annotations } });
   }
@@ -231,11 +215,6 @@ export class TestWorld implements AsyncDisposable {
   /** Lets this many seconds of operator time pass. */
   async pass(seconds: number): Promise<void> {
     await this.clock.sleep(seconds * 1_000, this.never);
-  }
-
-  /** Messages of all warnings and errors in the operator's log, each once. */
-  complaints(): string[] {
-    return [...new Set(this.logged.map(({ msg }) => msg))].sort();
   }
 
   /** Waits until nothing was written for 30 seconds of operator time. */
@@ -332,30 +311,9 @@ export class TestWorld implements AsyncDisposable {
     this.watching.abort();
     for (const dispose of this.disposals) await dispose();
     await this.client[Symbol.asyncDispose]();
-    await this.http[Symbol.asyncDispose]();
+
     await this.api[Symbol.asyncDispose]();
   }
-}
-
-export function conditionOf({ status }: SafekeeperTimeline | SafekeeperCluster, type: string) {
-  return status?.conditions?.find((condition) => condition.type === type);
-}
-
-export function isReady(object: SafekeeperTimeline | SafekeeperCluster): boolean {
-  return conditionOf(object, 'Ready')?.status === 'True';
-}
-
-/** Reasons of `Ready/Reconciling/Stalled`, each only when the condition is abnormal. */
-export function reasonsOf(object: SafekeeperTimeline | SafekeeperCluster): string {
-  const shown = (type: string) => {
-    const condition = conditionOf(object, type);
-    return condition?.status === 'True' || type === 'Ready' ? (condition?.reason ?? '') : '-';
-  };
-  return ['Ready', 'Reconciling', 'Stalled'].map(shown).join('/');
-}
-
-export function stateOf({ status }: SafekeeperTimeline, id: number): string | undefined {
-  return status?.replicas?.find(({ safekeeperId: replica }) => replica === id)?.state;
 }
 
 export function timelineId(digit: string): string {
@@ -369,15 +327,6 @@ export function place(count: number, snapshot = 'gen0_v9'): (dataDirectory: stri
       await placeTimeline(dataDirectory, { snapshot, tenantId: TENANT, timelineId: timelineId(String(digit)) });
     }
   };
-}
-
-function withSlowClusterList(client: KubeClient, delayMs: number): KubeClient {
-  const slow: KubeClient = Object.create(client) as KubeClient;
-  slow.list = async (type, ...rest) => {
-    if (type.plural === CLUSTER_RESOURCE.plural) await new Promise((resolve) => setTimeout(resolve, delayMs));
-    return await client.list(type, ...rest);
-  };
-  return slow;
 }
 
 async function poll<Value>(

@@ -4,13 +4,14 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { CLUSTER_RESOURCE } from '../../src/api/names.ts';
-import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
-import { conditionOf, isReady, place, reasonsOf, stateOf, TestWorld } from './test-operator.ts';
+import { CLUSTER_RESOURCE } from '../../../src/api/names.ts';
+import type { SafekeeperTimeline } from '../../../src/api/resources.ts';
+import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { conditionOf, isReady, reasonsOf, stateOf } from '../conditions.ts';
+import { place, TestWorld } from './test-operator.ts';
 
 const never = new AbortController().signal;
-const PAGE = readFileSync(resolve(import.meta.dirname, '../../docs/guides/cluster.md'), 'utf8');
+const PAGE = readFileSync(resolve(import.meta.dirname, '../../../docs/guides/cluster.md'), 'utf8');
 
 const tools = [spawnSync('kubectl', ['version', '--client']), spawnSync('jq', ['--version'])];
 const hasTools = tools.every(({ status }) => status === 0);

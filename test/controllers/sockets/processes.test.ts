@@ -1,16 +1,17 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import type { SafekeeperCluster } from '../../src/api/resources.ts';
-import { complaints, type OperatorProcess, startOperatorProcess } from '../deploy/operator-process.ts';
-import { eventually, PATIENCE_MS } from '../support/eventually.ts';
+import type { SafekeeperCluster } from '../../../src/api/resources.ts';
+import { complaints, type OperatorProcess, startOperatorProcess } from '../../deploy/operator-process.ts';
+import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
+import { conditionOf, isReady } from '../conditions.ts';
 import { onRequest } from './proxy.ts';
-import { conditionOf, isReady, place, TestWorld } from './test-operator.ts';
+import { place, TestWorld } from './test-operator.ts';
 
 // Operators in separate processes, in real time. A lease lasts 15 s, and so does the shortest grace period, so the
 // tests run at the same time.
 
-const PROGRAM = ['node', resolve(import.meta.dirname, '../../dist/safekeeper-operator.js')];
+const PROGRAM = ['node', resolve(import.meta.dirname, '../../../dist/safekeeper-operator.js')];
 const WAIT_MS = PATIENCE_MS;
 
 async function startOperator(world: TestWorld, name: string, namespace = world.api.namespace) {

@@ -1,16 +1,19 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../src/base/clock.ts';
-import { createLogger } from '../../src/base/log.ts';
-import { CONFIG_MAPS, SECRETS } from '../../src/controllers/cluster/connection/core-objects.ts';
-import { HttpClient } from '../../src/http/client.ts';
-import type { CredentialSource } from '../../src/http/reloaded.ts';
-import { openServerTls } from '../../src/http/tls.ts';
-import { fixedToken } from '../../src/http/token-file.ts';
-import { openPublicKeys, TokenVerifier } from '../../src/http/token-verifier.ts';
-import { readFixture } from '../support/fixtures.ts';
-import { tokenIssuer } from '../support/tokens.ts';
+import { systemClock } from '../../../src/base/clock.ts';
+import { createLogger } from '../../../src/base/log.ts';
+import { CONFIG_MAPS, SECRETS } from '../../../src/controllers/cluster/connection/core-objects.ts';
+import { HttpClient } from '../../../src/http/client.ts';
+import type { CredentialSource } from '../../../src/http/reloaded.ts';
+import { openServerTls } from '../../../src/http/tls.ts';
+import { fixedToken } from '../../../src/http/token-file.ts';
+import { openPublicKeys, TokenVerifier } from '../../../src/http/token-verifier.ts';
+import { TENANT } from '../../agent/test-agent.ts';
+import { readFixture } from '../../support/fixtures.ts';
+import { startHttpStub } from '../../support/http-stub.ts';
+import { tokenIssuer } from '../../support/tokens.ts';
+import { conditionOf, isReady, reasonsOf } from '../conditions.ts';
 import { onRequest } from './proxy.ts';
-import { isReady, place, reasonsOf, TestWorld } from './test-operator.ts';
+import { place, TestWorld, timelineId } from './test-operator.ts';
 
 const never = new AbortController().signal;
 const TOKEN_REF = { auth: { tokenSecretRef: { name: 'safekeeper-token' } } };
@@ -172,4 +175,26 @@ test('authorities, client certificate and server name are used, and certificates
     expect(firstLine.length).toBeGreaterThan(40);
     expect(published).not.toContain(firstLine);
   }
+});
+
+test('the token of the storage controller comes from its own Secret, and a refusal is reported', async () => {
+  await using controller = await startHttpStub(({ headers }, response) => {
+    const isKnown = headers.authorization === 'Bearer controller-token';
+    const timelines = [{ tenant_id: TENANT, timeline_id: timelineId('1') }];
+    response.writeHead(isKnown ? 200 : 401, { 'content-type': 'application/json' });
+    response.end(JSON.stringify(isKnown ? { timelines } : { msg: 'who?' }));
+  });
+  await using world = await TestWorld.start(3, place(1));
+  await world.createCluster({
+    storageController: { url: controller.url, tokenSecretRef: { name: 'controller', key: 'jwt' } },
+  });
+  await putSecret(world, 'controller', { jwt: 'another-token' });
+  world.startOperator();
+  const cluster = await world.untilCluster(
+    'refused',
+    (skc) => conditionOf(skc, 'Ready')?.reason === 'CredentialsInvalid',
+  );
+  expect(cluster.status?.message).toContain('spec.storageController.tokenSecretRef');
+  await putSecret(world, 'controller', { jwt: 'controller-token' });
+  await world.untilCluster('accepted', isReady);
 });

@@ -1,10 +1,10 @@
 import { pino } from 'pino';
-import { TIMELINE_RESOURCE } from '../../src/api/names.ts';
-import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import { systemClock } from '../../src/base/clock.ts';
-import type { KubeClient } from '../../src/kube/kube-client.ts';
-import { Reflector } from '../../src/kube/watching/reflector.ts';
-import { createRegistry, createRuntimeMetrics } from '../../src/observability/metrics.ts';
+import { TIMELINE_RESOURCE } from '../../../src/api/names.ts';
+import type { SafekeeperTimeline } from '../../../src/api/resources.ts';
+import { systemClock } from '../../../src/base/clock.ts';
+import type { KubeClient } from '../../../src/kube/kube-client.ts';
+import { Reflector } from '../../../src/kube/watching/reflector.ts';
+import { createRegistry, createRuntimeMetrics } from '../../../src/observability/metrics.ts';
 
 /** Every version of every timeline object, in order, so that tests also see states that lasted a moment. */
 export class TimelineHistory {

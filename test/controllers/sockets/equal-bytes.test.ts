@@ -1,9 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { TENANT } from '../agent/test-agent.ts';
+import { TENANT } from '../../agent/test-agent.ts';
+import { isReady, stateOf } from '../conditions.ts';
 import { onRequest } from './proxy.ts';
-import { isReady, place, stateOf, TestWorld, timelineId } from './test-operator.ts';
+import { place, TestWorld, timelineId } from './test-operator.ts';
 
 const SEGMENT = '000000010000000000000047';
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { eventually } from '../support/eventually.ts';
-import { isReady, place, TestWorld } from './test-operator.ts';
+import { eventually } from '../../support/eventually.ts';
+import { isReady } from '../conditions.ts';
+import { place, TestWorld } from './test-operator.ts';
 
 test('timelines that go with their cluster raise no alarm', async () => {
   await using world = await TestWorld.start(3, place(2));
