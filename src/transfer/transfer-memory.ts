@@ -4,6 +4,8 @@ import { allocateAligned } from '../disk/direct-writes.ts';
 const READ_BYTES = 512 * 1024;
 const WRITE_BYTES = 512 * 1024;
 const KEPT_MAX = 16;
+/** Nobody writes to it, so all of its pages map to the kernel's single page of zeros. */
+const ZEROS = Buffer.alloc(16 * 1024 * 1024);
 
 /** Memory shared by all transfers of a data directory. */
 export class TransferMemory {
@@ -11,6 +13,8 @@ export class TransferMemory {
   readonly readBuffers = new BufferPool(READ_BYTES, KEPT_MAX);
   /** For writing segments that are received. */
   readonly writeBuffers = new BufferPool(WRITE_BYTES, KEPT_MAX, allocateAligned);
-  /** Nobody writes to it, so all of its pages map to the kernel's single page of zeros. */
-  readonly zeros = Buffer.alloc(1024 * 1024);
+  /** For zeros that are sent or compared. */
+  readonly zeros = ZEROS.subarray(0, 1024 * 1024);
+  /** For zeros that become holes: the unused rest of a segment passes as one piece. */
+  readonly holeZeros = ZEROS;
 }

@@ -172,24 +172,20 @@ async function* write(
   flushLsn: Lsn,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { walSegmentSize } = controlFile.server;
-  using archive = new TarWriter();
-  const bytes = encodeControlFile(controlFile);
-  archive.beginEntry({ name: CONTROL_FILE_NAME, sizeBytes: bytes.length, modifiedMs: 0 });
-  yield* archive.write(bytes);
-  archive.endEntry();
+  const archive = new TarWriter();
+  yield archive.file(CONTROL_FILE_NAME, encodeControlFile(controlFile));
   for (const segment of segmentsOf(range)) {
     const isWhole = segmentStart((segment + 1n) as SegmentNumber, walSegmentSize) <= flushLsn;
     const name = (isWhole ? segmentFileName : partialSegmentFileName)(segment, walSegmentSize);
-    archive.beginEntry({ name, sizeBytes: walSegmentSize, modifiedMs: 0 });
+    yield archive.begin({ name, sizeBytes: walSegmentSize, modifiedMs: 0 });
     for (let position = 0; position < walSegmentSize; position += PIECE_BYTES) {
       const piece = Buffer.alloc(Math.min(PIECE_BYTES, walSegmentSize - position));
       // The rest of a partial segment is zeros, as on a disk.
       piece.set(await objects.read(segment, position, piece.length));
-      yield* archive.write(piece);
+      yield piece;
     }
-    archive.endEntry();
   }
-  yield* archive.finish();
+  yield archive.finish();
 }
 
 /** A timeline may begin in the middle of its first segment, so the newest one is asked first. */

@@ -4,7 +4,8 @@ import { pipeline } from 'node:stream/promises';
 import { extract, type Header } from 'tar-stream';
 import { describeError } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { type ArchiveReader, BLOCK_BYTES, explainOtherFormat, type TarMember } from '../stream/tar-reader.ts';
+import { BLOCK_BYTES } from '../stream/tar-header.ts';
+import { type ArchiveReader, explainOtherFormat, type TarMember } from '../stream/tar-reader.ts';
 import { invalidSnapshot } from '../transfer-failure.ts';
 
 /** What macOS adds to a directory and its archive. */

@@ -51,15 +51,13 @@ export async function* donate(
   const context = await startSnapshot(timeline, options, signal);
   const controlFile = encodeControlFile(context.controlFile);
   options.meter.expect(snapshotSizeBytes(context, controlFile.length));
-  using archive = new TarWriter();
-  archive.beginEntry({ name: CONTROL_FILE_NAME, sizeBytes: controlFile.length, modifiedMs: 0 });
-  yield* archive.write(controlFile);
+  const archive = new TarWriter();
+  yield archive.file(CONTROL_FILE_NAME, controlFile);
   options.meter.addBytes(controlFile.length);
 
   // Safekeepers refuse at this point, too: after the control file and before its padding.
   requireBoundedSegments(context.segments);
   using _hold = context.controlFile.eviction.kind === 'Offloaded' ? undefined : timeline.holdWalRemoval();
-  archive.endEntry();
   await options.afterList?.(context, signal);
   const buffers = new ReadBuffers(options.memory.readBuffers);
   for (const segment of context.segments === undefined ? [] : segmentsOf(context.segments)) {
@@ -67,7 +65,7 @@ export async function* donate(
     options.meter.addSegment();
   }
   finishSnapshot(context);
-  yield* archive.finish();
+  yield archive.finish();
   // The pieces of the last segment were sent two pieces ago. On every other way out its last bytes may still be on
   // their way to the client, and must not be overwritten with another tenant's.
   buffers.giveBack();
@@ -86,7 +84,7 @@ async function* donateSegment(
   await using file = opened;
   const { sizeBytes, modifiedMs } = await file.status();
   if (sizeBytes !== walSegmentSize) throw segmentDamaged(name, `has ${sizeBytes} of ${walSegmentSize} bytes`);
-  archive.beginEntry({ name, sizeBytes, modifiedMs });
+  yield archive.begin({ name, sizeBytes, modifiedMs });
   for (let position = 0; position < sizeBytes; ) {
     const { kind, end } = await file.extentAt(position);
     const extentEnd = Math.min(end, sizeBytes);
@@ -99,12 +97,11 @@ async function* donateSegment(
       if (kind === 'Data' && (await file.readAt(piece, position)) < piece.length) {
         throw segmentDamaged(name, 'became shorter meanwhile');
       }
-      yield* archive.write(piece);
+      yield piece;
       options.meter.addBytes(piece.length);
       position += piece.length;
     }
   }
-  archive.endEntry();
 }
 
 /**

@@ -37,18 +37,7 @@ function isAllElsewhere({ port, controlFile, flushLsn }: WalServiceView, endLsn:
 }
 
 async function* archive(controlFile: ControlFile): AsyncGenerator<Uint8Array, void, undefined> {
-  using writer = new TarWriter();
-  yield* writeControlFile(writer, controlFile);
-  yield* writer.finish();
-}
-
-/** The first entry of every archive. */
-export async function* writeControlFile(
-  archive: TarWriter,
-  controlFile: ControlFile,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  const content = encodeControlFile(controlFile);
-  archive.beginEntry({ name: CONTROL_FILE_NAME, sizeBytes: content.length, modifiedMs: 0 });
-  yield* archive.write(content);
-  archive.endEntry();
+  const writer = new TarWriter();
+  yield writer.file(CONTROL_FILE_NAME, encodeControlFile(controlFile));
+  yield writer.finish();
 }

@@ -130,7 +130,7 @@ export async function pullFrom(
   transfer.meter.expect(expectedBytes(donor.status));
   await using temp = await map.createTempDirectory(id);
   const { stallTimeoutMs, rate, witnesses, replacing } = options;
-  const walCopy = { services: map.walServices, zeros: memory.zeros, rate, clock: map.clock };
+  const walCopy = { services: map.walServices, zeros: memory.holeZeros, rate, clock: map.clock };
   const body =
     (await openControlFileCopy(id, donor, signal)) ??
     (await openWalCopy(id, donor, walCopy, signal)) ??
@@ -169,7 +169,7 @@ async function openSnapshot(
   await requireSendable(donor, id, signal);
   const { body, isCoded } = await donor.client.snapshot(id, safekeeperId, signal, ZERO_RUNS);
   const sent = rate === undefined ? body : countBytes(body, rate);
-  return isCoded ? decodeZeroRuns(sent, memory.zeros) : sent;
+  return isCoded ? decodeZeroRuns(sent, memory.holeZeros) : sent;
 }
 
 /** Throws a Failure `TooManySegments` for a safekeeper's timeline that is too long for a snapshot. Agents send it. */

@@ -8,6 +8,7 @@ import type { TenantTimelineId } from '../../domain/ids.ts';
 import { type Lsn, maxLsn } from '../../domain/lsn.ts';
 import type { ByteConnection } from '../../http/start-tls.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
+import { CONTROL_FILE_NAME, encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';
 import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import { OPEN_TIMEOUT_MS } from '../../safekeeper/http-api/wal-client.ts';
 import type { WalServiceView } from '../../safekeeper/http-api/wal-service.ts';
@@ -25,7 +26,6 @@ import type { PeerStatus } from '../peer-statuses.ts';
 import { TarWriter } from '../stream/tar-writer.ts';
 import { generatedBody, type SnapshotBody } from '../stream/watched-body.ts';
 import type { WalServices } from '../wal-services.ts';
-import { writeControlFile } from './control-file-copy.ts';
 
 export interface WalCopyOptions {
   readonly services: WalServices;
@@ -185,15 +185,15 @@ async function* generate(
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { reader, stream, controlFile, segments, endLsn, isListed } = source;
   using _reader = reader;
-  using archive = new TarWriter();
+  const archive = new TarWriter();
   const { walSegmentSize } = controlFile.server;
-  yield* writeControlFile(archive, controlFile);
+  yield archive.file(CONTROL_FILE_NAME, encodeControlFile(controlFile));
   const proof = isListed ? undefined : new WalProof(source);
   let rest: Uint8Array = new Uint8Array(0);
   for (const segment of segmentsOf(segments)) {
     const usedBytes = Math.min(walSegmentSize, Number(endLsn - segmentStart(segment, walSegmentSize)));
     const nameOf = usedBytes < walSegmentSize ? partialSegmentFileName : segmentFileName;
-    archive.beginEntry({ name: nameOf(segment, walSegmentSize), sizeBytes: walSegmentSize, modifiedMs: 0 });
+    yield archive.begin({ name: nameOf(segment, walSegmentSize), sizeBytes: walSegmentSize, modifiedMs: 0 });
     for (let at = 0; at < usedBytes; ) {
       if (rest.length === 0) {
         rest = await stream.read();
@@ -202,21 +202,20 @@ async function* generate(
       const piece = rest.subarray(0, usedBytes - at);
       rest = rest.subarray(piece.length);
       proof?.add(piece);
-      yield* archive.write(piece);
+      yield piece;
       at += piece.length;
     }
     for (let at = usedBytes; at < walSegmentSize; ) {
       const piece = zeros.subarray(0, walSegmentSize - at);
-      yield* archive.write(piece);
+      yield piece;
       at += piece.length;
     }
-    archive.endEntry();
   }
   await requireSameHistory(source, stopped);
   if (proof !== undefined && !(await proof.isGiven(stopped))) {
     throw new Failure('SnapshotBroken', 'the WAL service at that address has other WAL than the donor');
   }
-  yield* archive.finish();
+  yield archive.finish();
 }
 
 /** A new leader's history replaces the old one as soon as WAL may be replaced. */

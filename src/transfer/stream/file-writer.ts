@@ -33,10 +33,15 @@ export class WriteBuffers implements AsyncDisposable {
     return this.pool.sizeBytes;
   }
 
+  /** Parts of the shared zero buffer need no comparison. */
+  isKnownZero(bytes: Uint8Array): boolean {
+    return bytes.buffer === this.zeros.buffer;
+  }
+
   /** Compares at most {@link HOLE_BYTES}. */
   isZero(bytes: Uint8Array, from: number, to: number): boolean {
-    // Parts of the shared zero buffer need no comparison.
-    return bytes.buffer === this.zeros.buffer || this.zeros.compare(bytes, from, to, 0, to - from) === 0;
+    // Most blocks of WAL are told by one byte.
+    return bytes[from] === 0 && this.zeros.compare(bytes, from, to, 0, to - from) === 0;
   }
 
   get current(): Buffer {
@@ -134,6 +139,7 @@ export class FileWriter implements AsyncDisposable {
 
   /** End of the run of blocks from `piece[at]` on that are all zero, or all not. */
   private endOfRun(piece: Uint8Array, at: number, isZero: boolean): number {
+    if (this.buffers.isKnownZero(piece)) return isZero ? piece.length : at;
     let end = at;
     while (end < piece.length) {
       const next = Math.min(piece.length, end + HOLE_BYTES - ((this.position + end - at) % HOLE_BYTES));

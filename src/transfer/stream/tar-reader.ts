@@ -1,17 +1,9 @@
 import { limits } from '../../base/limits.ts';
 import { invalidSnapshot } from '../transfer-failure.ts';
 import { explainCompression } from './compression.ts';
+import { BLOCK_BYTES, checksum, DIRECTORY, FIELDS, MAGIC, paddingOf, REGULAR_FILE } from './tar-header.ts';
 
-export const BLOCK_BYTES = 512;
-const NAME_BYTES = 100;
-const TYPE_AT = 156;
-const MAGIC_AT = 257;
-const MAGIC = 'ustar';
-const DIRECTORY = 0x35;
-const CHECKSUM_AT = 148;
-const CHECKSUM_BYTES = 8;
-const SIZE_AT = 124;
-const SIZE_BYTES = 12;
+const ZERO_BLOCK = Buffer.alloc(BLOCK_BYTES);
 
 /** Header of an entry. Its content must be read to its end before the next header. */
 export interface TarMember {
@@ -60,7 +52,7 @@ export class TarReader implements ArchiveReader {
     }
     const member = parseHeader(header);
     this.contentLeft = member.sizeBytes;
-    this.paddingLeft = (BLOCK_BYTES - (member.sizeBytes % BLOCK_BYTES)) % BLOCK_BYTES;
+    this.paddingLeft = paddingOf(member.sizeBytes);
     return member;
   }
 
@@ -130,40 +122,38 @@ export function explainOtherFormat(block: Buffer): string | undefined {
 }
 
 function magicOf(header: Buffer): string {
-  return header.toString('latin1', MAGIC_AT, MAGIC_AT + MAGIC.length);
+  return header.toString('latin1', FIELDS.magic.at, FIELDS.magic.at + MAGIC.length);
 }
 
 function parseHeader(header: Buffer): TarMember {
-  const stored = parseOctal(header.subarray(CHECKSUM_AT, CHECKSUM_AT + CHECKSUM_BYTES));
+  const stored = parseOctal(header, FIELDS.checksum);
   if (stored !== checksum(header)) throw invalidSnapshot('the checksum of a header is wrong');
-  const end = header.subarray(0, NAME_BYTES).indexOf(0);
-  const name = header.toString('latin1', 0, end === -1 ? NAME_BYTES : end);
+  const end = header.subarray(0, FIELDS.name.bytes).indexOf(0);
+  const name = header.toString('latin1', 0, end === -1 ? FIELDS.name.bytes : end);
   const shown = JSON.stringify(name);
   if (magicOf(header) !== MAGIC) throw invalidSnapshot(`${shown} has no ustar header`);
-  const type = header[TYPE_AT];
-  if (type !== 0 && type !== 0x30) {
+  const type = header[FIELDS.type.at];
+  if (type !== 0 && type !== REGULAR_FILE) {
     const remedy = type === DIRECTORY ? ': the files of the timeline must be at the top of the archive' : '';
     throw invalidSnapshot(`${shown} is not a regular file${remedy}`);
   }
-  const sizeBytes = parseOctal(header.subarray(SIZE_AT, SIZE_AT + SIZE_BYTES));
+  const sizeBytes = parseOctal(header, FIELDS.size);
   if (sizeBytes === undefined) throw invalidSnapshot(`the size of ${shown} is not an octal number`);
   return { name, sizeBytes };
 }
 
-/** Sum of all bytes, with the checksum field counted as spaces. */
-function checksum(header: Buffer): number {
-  let sum = CHECKSUM_BYTES * 0x20;
-  for (const [at, byte] of header.entries()) {
-    if (at < CHECKSUM_AT || at >= CHECKSUM_AT + CHECKSUM_BYTES) sum += byte;
-  }
-  return sum;
-}
-
-function parseOctal(field: Buffer): number | undefined {
-  const match = /^ *([0-7]+)[ \0]*$/.exec(field.toString('latin1'));
+function parseOctal(
+  header: Buffer,
+  { at, bytes }: { readonly at: number; readonly bytes: number },
+): number | undefined {
+  const match = /^ *([0-7]+)[ \0]*$/.exec(header.toString('latin1', at, at + bytes));
   return match?.[1] === undefined ? undefined : Number.parseInt(match[1], 8);
 }
 
 function isZero(bytes: Uint8Array): boolean {
-  return bytes.every((byte) => byte === 0);
+  for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
+    const end = Math.min(bytes.length, at + BLOCK_BYTES);
+    if (ZERO_BLOCK.compare(bytes, at, end, 0, end - at) !== 0) return false;
+  }
+  return true;
 }

@@ -1,58 +1,52 @@
-import { type Pack, pack } from 'tar-stream';
 import { assert } from '../../base/assert.ts';
+import { BLOCK_BYTES, checksum, FIELDS, MAGIC, paddingOf, REGULAR_FILE } from './tar-header.ts';
 
 /** A regular file with mode 0644. */
 export interface TarEntry {
   /** Without directories; at most 100 ASCII characters. */
   readonly name: string;
+  /** Less than 8 GiB. */
   readonly sizeBytes: number;
   readonly modifiedMs: number;
 }
 
 /**
- * Generates a tar archive. Everything written is returned before anything more is accepted, so at most one buffer is
- * held, and the archive stops where its caller stops. Disposing it drops what was not returned yet.
+ * Makes the bytes of a tar archive around the content of its files, which the caller sends as it is. Padding comes with
+ * the bytes that follow it, so an archive that stops behind its control file does not look complete.
  */
-export class TarWriter implements Disposable {
-  private readonly archive = pack();
-  private readonly pieces = this.archive[Symbol.asyncIterator]() as AsyncIterator<Uint8Array>;
-  private entry: ReturnType<Pack['entry']> | undefined;
+export class TarWriter {
+  private paddingBytes = 0;
 
-  /** The header is returned together with the first bytes of content. */
-  beginEntry({ name, sizeBytes, modifiedMs }: TarEntry): void {
-    assert(this.entry === undefined, 'one entry at a time');
-    this.entry = this.archive.entry({ name, size: sizeBytes, mode: 0o644, mtime: new Date(modifiedMs) });
+  /** The header. Exactly `sizeBytes` of content must follow. */
+  begin({ name, sizeBytes, modifiedMs }: TarEntry): Buffer {
+    assert(name.length <= FIELDS.name.bytes && sizeBytes < 8 ** 11, 'an entry fits a ustar header');
+    const bytes = Buffer.alloc(this.paddingBytes + BLOCK_BYTES);
+    const header = bytes.subarray(this.paddingBytes);
+    this.paddingBytes = paddingOf(sizeBytes);
+    header.write(name, FIELDS.name.at, 'latin1');
+    header.write(`${octal(0o644, 6)}\0${octal(0, 6)}\0${octal(0, 6)}\0`, FIELDS.modeAndOwners.at, 'latin1');
+    header.write(octal(sizeBytes, 11), FIELDS.size.at, 'latin1');
+    header.write(octal(modifiedMs / 1000, 11), FIELDS.modified.at, 'latin1');
+    header[FIELDS.type.at] = REGULAR_FILE;
+    header.write(`${MAGIC}\u000000`, FIELDS.magic.at, 'latin1');
+    header.write(`${octal(0, 6)}\0${octal(0, 6)}`, FIELDS.device.at, 'latin1');
+    header.write(octal(checksum(header), 6), FIELDS.checksum.at, 'latin1');
+    return bytes;
   }
 
-  /** Returns everything up to and including `content`, which must not be empty and is not copied. */
-  async *write(content: Uint8Array): AsyncGenerator<Uint8Array, void, undefined> {
-    assert(this.entry !== undefined && content.length > 0, 'content belongs to an entry');
-    this.entry.write(content);
-    for (let piece = await this.next(); ; piece = await this.next()) {
-      assert(piece !== undefined, 'written bytes must be read before more are written');
-      yield piece;
-      if (piece === content) return;
-    }
+  /** The header and the content of a small file. */
+  file(name: string, content: Uint8Array): Buffer {
+    return Buffer.concat([this.begin({ name, sizeBytes: content.length, modifiedMs: 0 }), content]);
   }
 
-  /** The entry must be complete. Its padding is returned with the next bytes. */
-  endEntry(): void {
-    this.entry?.end(null);
-    this.entry = undefined;
+  /** The end-of-archive marker. */
+  finish(): Buffer {
+    return Buffer.alloc(this.paddingBytes + 2 * BLOCK_BYTES);
   }
+}
 
-  /** Returns the rest, with the end-of-archive marker. */
-  async *finish(): AsyncGenerator<Uint8Array, void, undefined> {
-    this.archive.finalize();
-    for (let piece = await this.next(); piece !== undefined; piece = await this.next()) yield piece;
-  }
-
-  [Symbol.dispose](): void {
-    this.archive.destroy();
-  }
-
-  private async next(): Promise<Uint8Array | undefined> {
-    const step = await this.pieces.next();
-    return step.done === true ? undefined : step.value;
-  }
+/** A time that does not fit becomes the nearest one that does. */
+function octal(value: number, digits: number): string {
+  const fitting = Math.min(Math.max(0, Math.floor(value)), 8 ** digits - 1);
+  return `${fitting.toString(8).padStart(digits, '0')} `;
 }

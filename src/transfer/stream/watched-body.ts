@@ -1,7 +1,8 @@
 import { describeError, Failure } from '../../base/failure.ts';
 import type { RateLimit } from '../../base/rate-limit.ts';
 
-const NOT_READ = 'the snapshot is not read any further';
+/** Every body ends with it, and a new error each time would collect a stack that nobody reads. */
+const NOT_READ = new Error('the snapshot is not read any further');
 
 /**
  * A snapshot body that is still arriving. Its iteration must throw when the connection breaks. A chunk is valid until
@@ -20,7 +21,7 @@ export function generatedBody(
   const pieces = generate(stop.signal);
   return {
     [Symbol.asyncIterator]: () => pieces,
-    destroy: (reason = new Error(NOT_READ)) => {
+    destroy: (reason = NOT_READ) => {
       stop.abort(reason);
       // Only the caller that waits for a piece needs the error.
       pieces.return().catch(() => undefined);
@@ -87,7 +88,7 @@ export class WatchedBody implements AsyncIterableIterator<Uint8Array>, Disposabl
     try {
       const step = await this.chunks.next();
       // A generated body that is destroyed in the middle of a piece may end as if it were whole.
-      if (step.done === true && this.isStopped) throw new Error(NOT_READ);
+      if (step.done === true && this.isStopped) throw NOT_READ;
       return step;
     } catch (cause) {
       throw this.describe(cause);
@@ -104,7 +105,7 @@ export class WatchedBody implements AsyncIterableIterator<Uint8Array>, Disposabl
 
   private readonly stop = (): void => {
     this.isStopped = true;
-    this.body.destroy(new Error(NOT_READ));
+    this.body.destroy(NOT_READ);
   };
 
   private readonly onTimeout = (): void => {

@@ -13,6 +13,8 @@ const RUN = 2 ** 31;
 const HEADER_BYTES = 4;
 /** Zeros are searched in blocks. Other data costs only a look at the first bytes of each block. */
 const BLOCK_BYTES = 16 * 1024;
+/** Up to this size a copy behind the header costs less than another write to the socket. */
+const JOINED_BYTES_MAX = 32 * 1024;
 
 /**
  * Turns blocks of zeros into runs; parts of `zeros`, which has at least one block, are not even compared. The generator
@@ -31,8 +33,9 @@ export async function* encodeZeroRuns(
       if (isZero(piece, at, Math.min(end, at + BLOCK_BYTES), zeros) && run + end - at < RUN) {
         run += end - at;
       } else {
-        yield headerOf(run, end - at);
-        yield piece.subarray(at, end);
+        const parts = [headerOf(run, end - at), piece.subarray(at, end)];
+        if (end - at <= JOINED_BYTES_MAX) yield Buffer.concat(parts);
+        else yield* parts;
         run = 0;
       }
       at = end;
