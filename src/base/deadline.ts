@@ -6,6 +6,14 @@ import { startTimer, type Timer } from './timers.ts';
 /** Node 20 warns of more than ten listeners, newer versions do not. */
 const MAY_WARN = getMaxListeners(new AbortController().signal) !== 0;
 
+/** The part of an AbortSignal that a wait needs. */
+export interface Abortable {
+  readonly aborted: boolean;
+  readonly reason: unknown;
+  addEventListener(type: 'abort', listener: () => void, options: { readonly once: true }): void;
+  removeEventListener(type: 'abort', listener: () => void): void;
+}
+
 /** A signal that aborts with its parent or after `timeoutMs`, whichever comes first. Dispose it when the work is done. */
 export interface Deadline extends Disposable {
   readonly signal: AbortSignal;
@@ -20,12 +28,11 @@ export interface Deadline extends Disposable {
  */
 export function startDeadline(timeoutMs: number, what: string, parent: AbortSignal): Deadline {
   const controller = new AbortController();
-  // Many deadlines may share a parent, and each removes its listener again: this is no leak.
-  if (MAY_WARN) setMaxListeners(0, parent, controller.signal);
+  allowManyListeners(parent);
+  allowManyListeners(controller.signal);
   let over = false;
   const onParentAbort = () => controller.abort(parent.reason);
-  const onTimeout = () =>
-    controller.abort(new Failure('DeadlineExceeded', `${what} took longer than ${formatSeconds(timeoutMs)}`));
+  const onTimeout = () => controller.abort(deadlineExceeded(what, timeoutMs));
   const timer = startTimer(Math.min(timeoutMs, TIMER_MS_MAX), onTimeout);
   if (parent.aborted) onParentAbort();
   else parent.addEventListener('abort', onParentAbort, { once: true });
@@ -41,6 +48,15 @@ export function startDeadline(timeoutMs: number, what: string, parent: AbortSign
       parent.removeEventListener('abort', onParentAbort);
     },
   };
+}
+
+/** Many deadlines may share a parent, and each removes its listener again: this is no leak. */
+export function allowManyListeners(signal: AbortSignal): void {
+  if (MAY_WARN) setMaxListeners(0, signal);
+}
+
+export function deadlineExceeded(what: string, timeoutMs: number): Failure {
+  return new Failure('DeadlineExceeded', `${what} took longer than ${formatSeconds(timeoutMs)}`);
 }
 
 /** A signal that aborts `delayMs` after its parent, for the same reason. Dispose it when the work is done. */
@@ -62,9 +78,9 @@ export function abortLater(parent: AbortSignal, delayMs: number): Disposable & {
 }
 
 /** Settles like the promise, or rejects with the signal's reason. The work behind the promise continues. */
-export function untilAborted<Value>(promise: Promise<Value>, signal: AbortSignal): Promise<Value> {
+export function untilAborted<Value>(promise: Promise<Value>, signal: Abortable): Promise<Value> {
   return new Promise((resolve, reject) => {
-    const onAbort = () => reject(signal.reason as Error);
+    const onAbort = () => reject(signal.reason);
     if (signal.aborted) onAbort();
     else signal.addEventListener('abort', onAbort, { once: true });
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));

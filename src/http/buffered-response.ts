@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Dispatcher } from 'undici';
+import type { Abortable } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 
@@ -27,7 +28,7 @@ export function requestBuffered(
   request: Dispatcher.DispatchOptions,
   bodyBytesMax: number,
   collecting: Collecting,
-  signal: AbortSignal,
+  signal: Abortable,
 ): Promise<BufferedResponse> {
   return new Promise((resolve, reject) => {
     const collector = new Collector(bodyBytesMax, collecting, signal, resolve, reject);
@@ -38,7 +39,7 @@ export function requestBuffered(
 class Collector implements Dispatcher.DispatchHandler {
   private readonly bodyBytesMax: number;
   private readonly collecting: Collecting;
-  private readonly signal: AbortSignal;
+  private readonly signal: Abortable;
   private readonly resolve: (answer: BufferedResponse) => void;
   private readonly reject: (error: unknown) => void;
   /** Set when the request has a connection. */
@@ -53,7 +54,7 @@ class Collector implements Dispatcher.DispatchHandler {
   constructor(
     bodyBytesMax: number,
     collecting: Collecting,
-    signal: AbortSignal,
+    signal: Abortable,
     resolve: (answer: BufferedResponse) => void,
     reject: (error: unknown) => void,
   ) {

@@ -1,5 +1,5 @@
 import type { Dispatcher } from 'undici';
-import { startDeadline, untilAborted } from '../base/deadline.ts';
+import { type Abortable, startDeadline, untilAborted } from '../base/deadline.ts';
 import { describeError, errorCode, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { type ConnectionOptions, Connections } from './connections.ts';
@@ -7,6 +7,7 @@ import { type Download, download, hostOf } from './download.ts';
 import { explainConnection } from './explain-connection.ts';
 import { redactResponse, redactStream, rememberCredentials } from './quoted-token.ts';
 import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
+import { RequestDeadline } from './request-deadline.ts';
 import { SocketReaders } from './socket-reader.ts';
 import { type ByteConnection, startTls, type TlsPrelude } from './start-tls.ts';
 import { requestBuffered } from './buffered-response.ts';
@@ -100,7 +101,7 @@ export class HttpClient implements AsyncDisposable {
   }
 
   async request(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
-    using deadline = startDeadline(request.timeoutMs, `${request.method} ${request.url}`, signal);
+    using deadline = new RequestDeadline(request.timeoutMs, `${request.method} ${request.url}`, signal);
     try {
       const bodyBytesMax = request.bodyBytesMax ?? limits.statusBodyBytesMax;
       const attempt = (token: string | undefined) =>
@@ -108,14 +109,14 @@ export class HttpClient implements AsyncDisposable {
           .send(
             request.method,
             (dispatcher) =>
-              requestBuffered(dispatcher, optionsOf(request, token), bodyBytesMax, this.collecting, deadline.signal),
-            deadline.signal,
+              requestBuffered(dispatcher, optionsOf(request, token), bodyBytesMax, this.collecting, deadline),
+            deadline,
           )
           .then((response) => redactResponse(response, token));
-      if (request.isSentOnce === true) return await attempt(await this.currentToken(deadline.signal));
-      return await this.withToken(attempt, () => undefined, deadline.signal);
+      if (request.isSentOnce === true) return await attempt(await this.currentToken(deadline));
+      return await this.withToken(attempt, () => undefined, deadline);
     } catch (cause) {
-      throw this.asFailure(request, cause, deadline.signal);
+      throw this.asFailure(request, cause, deadline);
     }
   }
 
@@ -222,14 +223,14 @@ export class HttpClient implements AsyncDisposable {
     return await this.withToken(attempt, ({ body }) => body.dump(), signal);
   }
 
-  private async currentToken(signal: AbortSignal): Promise<string | undefined> {
+  private async currentToken(signal: Abortable): Promise<string | undefined> {
     return this.token === undefined ? undefined : await untilAborted(this.token.current(), signal);
   }
 
   private async withToken<Answer extends { readonly status: number }>(
     attempt: (token: string | undefined) => Promise<Answer>,
     drop: (answer: Answer) => Promise<void> | undefined,
-    signal: AbortSignal,
+    signal: Abortable,
   ): Promise<Answer> {
     const token = await this.currentToken(signal);
     const answer = await attempt(token);
@@ -240,7 +241,7 @@ export class HttpClient implements AsyncDisposable {
     return await attempt(fresh);
   }
 
-  private asFailure({ method, url }: HttpRequest, cause: unknown, signal: AbortSignal): unknown {
+  private asFailure({ method, url }: HttpRequest, cause: unknown, signal: Abortable): unknown {
     if (signal.aborted) return signal.reason;
     if (cause instanceof Failure) return cause;
     const explanation = explainConnection(url, cause, this.settings?.ca);

@@ -2,6 +2,7 @@ import type { LookupFunction, Socket } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { callbackify } from 'node:util';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
+import type { Abortable } from '../base/deadline.ts';
 import { limits } from '../base/limits.ts';
 import { normalizePem } from './pem.ts';
 import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
@@ -54,7 +55,7 @@ export class Connections {
   async send<Answer>(
     method: string,
     request: (dispatcher: Dispatcher) => Promise<Answer>,
-    signal: AbortSignal,
+    signal: Abortable,
   ): Promise<Answer> {
     for (let tries = 1; ; tries++) {
       try {
