@@ -13,7 +13,6 @@ import {
   parseResponse,
   safekeeperIdField,
   serverInfo,
-  termField,
   termHistory,
 } from './wire.ts';
 
@@ -143,12 +142,13 @@ export interface TermBump {
   readonly currentTerm: Term;
 }
 
-const termBumpSchema = z
-  .object({ previous_term: termField, current_term: termField })
-  .transform((bump): TermBump => ({ previousTerm: bump.previous_term, currentTerm: bump.current_term }));
+const termBump = record<TermBump>((field) => ({
+  previousTerm: field('previous_term', term),
+  currentTerm: field('current_term', term),
+}));
 
 export function parseTermBump(text: string): TermBump {
-  return parseResponse(termBumpSchema, 'term bump', text);
+  return decodeResponse(termBump, 'term bump', text);
 }
 
 /** `GET /v1/debug/filesystem_usage`: the file system of the data directory, in bytes. */

@@ -2,15 +2,8 @@ import * as z from 'zod';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { Lsn } from '../../domain/lsn.ts';
 import { type SegmentNumber, segmentStart } from '../wal/wal-segment.ts';
-import {
-  listField,
-  lsnField,
-  parseResponse,
-  serverInfoField,
-  tenantIdField,
-  timelineIdField,
-  u64Field,
-} from './wire.ts';
+import { list, optional, record, text } from './decode.ts';
+import { decodeResponse, decoders, eviction, parseResponse, serverInfo } from './wire.ts';
 
 /** Location of a timeline's WAL, from `GET /v1/debug_dump`, which does not read the timeline's files. */
 export interface WalPlacement {
@@ -39,51 +32,43 @@ export function walPlacementQuery({ tenantId, timelineId }: TenantTimelineId): s
   return [...parts, `tenant_id=${tenantId}`, `timeline_id=${timelineId}`].join('&');
 }
 
-const dumpSchema = z.object({
-  timelines: listField(
-    z.object({
-      tenant_id: tenantIdField,
-      timeline_id: timelineIdField,
-      control_file: z.object({
-        server: serverInfoField,
-        timeline_start_lsn: lsnField,
-        local_start_lsn: lsnField,
-        backup_lsn: lsnField,
-        partial_backup: z
-          .object({ segments: listField(z.object({ status: z.string(), name: z.string() })) })
-          .default({ segments: [] }),
-        eviction_state: z.union([z.literal('Present'), z.object({ Offloaded: lsnField })]),
-      }),
-      memory: z.object({ flush_lsn: lsnField, last_removed_segno: u64Field.default(0n) }),
-    }),
-  ),
+const { lsn, u64 } = decoders;
+
+const upload = record((field) => ({ status: field('status', text), name: field('name', text) }));
+const uploads = record((field) => field('segments', list(upload)));
+const controlFile = record((field) => ({
+  walSegmentSize: field('server', serverInfo).walSegmentSize,
+  timelineStartLsn: field('timeline_start_lsn', lsn),
+  localStartLsn: field('local_start_lsn', lsn),
+  backupLsn: field('backup_lsn', lsn),
+  uploadedPartial: field('partial_backup', optional(uploads, [])).find(({ status }) => status === 'Uploaded')?.name,
+  isOffloaded: field('eviction_state', eviction).kind === 'Offloaded',
+}));
+const memory = record((field) => ({
+  flushLsn: field('flush_lsn', lsn),
+  lastRemoved: field('last_removed_segno', optional(u64, 0n)),
+}));
+const timeline = record((field) => {
+  const tenantId = field('tenant_id', decoders.tenantId);
+  const timelineId = field('timeline_id', decoders.timelineId);
+  const stored = field('control_file', controlFile);
+  const { flushLsn, lastRemoved } = field('memory', memory);
+  const removedBeforeLsn = segmentStart((lastRemoved + 1n) as SegmentNumber, stored.walSegmentSize);
+  return { tenantId, timelineId, placement: { ...stored, flushLsn, removedBeforeLsn } };
 });
+const dump = record((field) => field('timelines', list(timeline)));
 
 /**
  * Undefined when the safekeeper does not have the timeline. Throws a Failure `UnexpectedAnswer` that names the field.
  */
-export function parseWalPlacement({ tenantId, timelineId }: TenantTimelineId, text: string): WalPlacement | undefined {
-  const { timelines } = parseResponse(dumpSchema, 'debug dump', text);
-  const dump = timelines.find((entry) => entry.tenant_id === tenantId && entry.timeline_id === timelineId);
-  if (dump === undefined) return undefined;
-  const { control_file: controlFile, memory } = dump;
-  const { walSegmentSize } = controlFile.server;
-  const firstKept = (memory.last_removed_segno + 1n) as SegmentNumber;
-  return {
-    isOffloaded: controlFile.eviction_state !== 'Present',
-    timelineStartLsn: controlFile.timeline_start_lsn,
-    localStartLsn: controlFile.local_start_lsn,
-    backupLsn: controlFile.backup_lsn,
-    flushLsn: memory.flush_lsn,
-    removedBeforeLsn: segmentStart(firstKept, walSegmentSize),
-    walSegmentSize,
-    uploadedPartial: controlFile.partial_backup.segments.find(({ status }) => status === 'Uploaded')?.name,
-  };
+export function parseWalPlacement({ tenantId, timelineId }: TenantTimelineId, body: string): WalPlacement | undefined {
+  const timelines = decodeResponse(dump, 'debug dump', body);
+  return timelines.find((entry) => entry.tenantId === tenantId && entry.timelineId === timelineId)?.placement;
 }
 
 const configSchema = z.object({ config: z.object({ workdir: z.string().max(1024) }) });
 
 /** Throws a Failure `UnexpectedAnswer` that names the field. */
-export function parseDataDirectory(text: string): string {
-  return parseResponse(configSchema, 'debug dump', text).config.workdir;
+export function parseDataDirectory(body: string): string {
+  return parseResponse(configSchema, 'debug dump', body).config.workdir;
 }

@@ -1,8 +1,8 @@
-import * as z from 'zod';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import type { HttpResponse } from '../../http/client.ts';
 import { parseErrorMessage } from './api.ts';
-import { parseResponse } from './wire.ts';
+import { record, text } from './decode.ts';
+import { decodeResponse } from './wire.ts';
 
 /** WAL from `from` up to, but not including, `until`. */
 export interface WalRange {
@@ -26,7 +26,7 @@ export type WalDigest =
 const UNREADABLE =
   /WAL segment is not found|timeline is offloaded, can't get a guard|Failed to open WAL segment download stream|early eof|Input\/output error \(os error 5\)/;
 
-const digestSchema = z.object({ sha256: z.string() });
+const digest = record((field) => field('sha256', text));
 
 export function walDigestQuery({ from, until }: WalRange): string {
   return `from_lsn=${formatLsn(from)}&until_lsn=${formatLsn(until)}`;
@@ -38,8 +38,7 @@ export function walDigestQuery({ from, until }: WalRange): string {
  */
 export function parseWalDigest(response: HttpResponse): WalDigest | undefined {
   if (response.status === 200) {
-    const { sha256 } = parseResponse(digestSchema, 'digest', response.text);
-    return { kind: 'Read', sha256 };
+    return { kind: 'Read', sha256: decodeResponse(digest, 'digest', response.text) };
   }
   const message = parseErrorMessage(response.text);
   if (response.status === 404 && message === undefined) return { kind: 'NotOffered' };

@@ -1,20 +1,8 @@
-import * as z from 'zod';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { Lsn } from '../../domain/lsn.ts';
 import type { ControlFile } from '../control-file/control-file.ts';
-import {
-  listField,
-  lsnField,
-  membershipField,
-  parseResponse,
-  serverInfoField,
-  tenantIdField,
-  termField,
-  termHistoryField,
-  timelineIdField,
-  u32Field,
-  u64Field,
-} from './wire.ts';
+import { type Decode, list, Misfit, optional, record, scalar, text } from './decode.ts';
+import { decodeResponse, decoders, eviction, membership, serverInfo, termHistory } from './wire.ts';
 
 /** What a copy of a timeline through the safekeeper's WAL service needs, from `GET /v1/debug_dump`. */
 export interface WalServiceView {
@@ -32,88 +20,71 @@ export function walServiceQuery({ tenantId, timelineId }: TenantTimelineId): str
   return [...parts, `tenant_id=${tenantId}`, `timeline_id=${timelineId}`].join('&');
 }
 
-const controlFileSchema = z
-  .object({
-    tenant_id: tenantIdField,
-    timeline_id: timelineIdField,
-    mconf: membershipField,
-    acceptor_state: z.object({ term: termField, term_history: termHistoryField }),
-    server: serverInfoField,
-    proposer_uuid: z.string().regex(/^[0-9a-f]{32}$/),
-    timeline_start_lsn: lsnField,
-    local_start_lsn: lsnField,
-    commit_lsn: lsnField,
-    backup_lsn: lsnField,
-    peer_horizon_lsn: lsnField,
-    remote_consistent_lsn: lsnField,
-    eviction_state: z.union([z.literal('Present'), z.object({ Offloaded: lsnField })]),
-    creation_ts: z.object({ secs_since_epoch: u64Field, nanos_since_epoch: u32Field }),
-  })
-  .transform(
-    (file): ControlFile => ({
-      tenantId: file.tenant_id,
-      timelineId: file.timeline_id,
-      membership: file.mconf,
-      term: file.acceptor_state.term,
-      termHistory: file.acceptor_state.term_history,
-      server: file.server,
-      proposerUuid: file.proposer_uuid,
-      timelineStartLsn: file.timeline_start_lsn,
-      localStartLsn: file.local_start_lsn,
-      commitLsn: file.commit_lsn,
-      backupLsn: file.backup_lsn,
-      peerHorizonLsn: file.peer_horizon_lsn,
-      remoteConsistentLsn: file.remote_consistent_lsn,
-      partialBackup: [],
-      eviction:
-        file.eviction_state === 'Present'
-          ? { kind: 'Present' }
-          : { kind: 'Offloaded', flushLsn: file.eviction_state.Offloaded },
-      creation: { seconds: file.creation_ts.secs_since_epoch, nanoseconds: file.creation_ts.nanos_since_epoch },
-    }),
-  );
+const { lsn, term, u32, u64 } = decoders;
+
+const uuid = scalar('32 hex digits', (json) =>
+  typeof json === 'string' && /^[0-9a-f]{32}$/.test(json) ? json : undefined,
+);
+const votes = record((field) => ({ term: field('term', term), termHistory: field('term_history', termHistory) }));
+const creation = record((field) => ({
+  seconds: field('secs_since_epoch', u64),
+  nanoseconds: field('nanos_since_epoch', u32),
+}));
+const controlFile = record<ControlFile>((field) => ({
+  tenantId: field('tenant_id', decoders.tenantId),
+  timelineId: field('timeline_id', decoders.timelineId),
+  membership: field('mconf', membership),
+  ...field('acceptor_state', votes),
+  server: field('server', serverInfo),
+  proposerUuid: field('proposer_uuid', uuid),
+  timelineStartLsn: field('timeline_start_lsn', lsn),
+  localStartLsn: field('local_start_lsn', lsn),
+  commitLsn: field('commit_lsn', lsn),
+  backupLsn: field('backup_lsn', lsn),
+  peerHorizonLsn: field('peer_horizon_lsn', lsn),
+  remoteConsistentLsn: field('remote_consistent_lsn', lsn),
+  partialBackup: [],
+  eviction: field('eviction_state', eviction),
+  creation: field('creation_ts', creation),
+}));
 
 /** A client with IPv4, as a service that listens on an IPv6 address sees it: `[::ffff:10.0.0.1]:50000`. */
 const MAPPED_IPV4 = /^\[::ffff:([0-9.]+)\]/;
 
-const readerSchema = z.union([
-  z.object({
-    Vanilla: z.object({
-      addr: z.string().transform((address) => address.replace(MAPPED_IPV4, '$1')),
-      appname: z.string().nullish(),
-    }),
-  }),
-  z.unknown().transform(() => undefined),
-]);
+const connection = record((field) => ({
+  address: field('addr', text).replace(MAPPED_IPV4, '$1'),
+  application: field('appname', optional(text, '')),
+}));
+const vanilla = record((field) => field('Vanilla', optional(connection, undefined)));
 
-const dumpSchema = z.object({
-  timelines: listField(
-    z.object({
-      control_file: controlFileSchema,
-      memory: z.object({ flush_lsn: lsnField, walsenders: listField(readerSchema) }),
-    }),
-  ),
-  config: z.object({ listen_pg_addr: z.string() }),
-});
+/** Pageservers' readers, and those of an unknown form, are left out. */
+const reader: Decode<WalServiceView['readers']> = (json) => {
+  try {
+    return [vanilla(json) ?? []].flat();
+  } catch (error) {
+    if (error instanceof Misfit) return [];
+    throw error;
+  }
+};
+
+const memory = record((field) => ({
+  flushLsn: field('flush_lsn', lsn),
+  readers: field('walsenders', list(reader)).flat(),
+}));
+const timeline = record((field) => ({ controlFile: field('control_file', controlFile), ...field('memory', memory) }));
+const config = record((field) => field('listen_pg_addr', text));
+const dump = record((field) => ({ timelines: field('timelines', list(timeline)), address: field('config', config) }));
 
 /**
  * Undefined when the safekeeper does not have the timeline. Throws a Failure `UnexpectedAnswer` that names the field.
  */
 export function parseWalServiceView(
   { tenantId, timelineId }: TenantTimelineId,
-  text: string,
+  body: string,
 ): WalServiceView | undefined {
-  const { timelines, config } = parseResponse(dumpSchema, 'debug dump', text);
-  const dump = timelines.find(({ control_file: file }) => file.tenantId === tenantId && file.timelineId === timelineId);
-  if (dump === undefined) return undefined;
-  const { control_file: controlFile, memory } = dump;
-  const port = Number(/:([0-9]{1,5})$/.exec(config.listen_pg_addr)?.[1]);
-  return {
-    port: port > 0 && port < 65_536 ? port : undefined,
-    controlFile,
-    flushLsn: memory.flush_lsn,
-    readers: memory.walsenders.flatMap((reader) =>
-      reader === undefined ? [] : [{ address: reader.Vanilla.addr, application: reader.Vanilla.appname ?? '' }],
-    ),
-  };
+  const { timelines, address } = decodeResponse(dump, 'debug dump', body);
+  const found = timelines.find(({ controlFile: file }) => file.tenantId === tenantId && file.timelineId === timelineId);
+  if (found === undefined) return undefined;
+  const port = Number(/:([0-9]{1,5})$/.exec(address)?.[1]);
+  return { port: port > 0 && port < 65_536 ? port : undefined, ...found };
 }

@@ -5,7 +5,7 @@ import { type Lsn, parseLsn } from '../../domain/lsn.ts';
 import { generation, type Member, type Membership } from '../../domain/membership.ts';
 import { type Term, term, type TermLsn } from '../../domain/term.ts';
 import { parseLosslessJson } from '../../http/json.ts';
-import type { ServerInfo } from '../control-file/control-file.ts';
+import type { ControlFile, ServerInfo } from '../control-file/control-file.ts';
 import { isWalSegmentSize } from '../wal/wal-segment.ts';
 import { type Decode, list, Misfit, optional, record, scalar, text } from './decode.ts';
 
@@ -78,6 +78,14 @@ export const membership = record<Membership>((field) => ({
   newMembers: field('new_members', optional(members, null)),
 }));
 
+const offloadedAt = record((field) => field('Offloaded', lsn));
+
+export const eviction: Decode<ControlFile['eviction']> = (json) => {
+  if (json === 'Present') return { kind: 'Present' };
+  if (typeof json === 'string') throw new Misfit('must be Present, or Offloaded with an LSN');
+  return { kind: 'Offloaded', flushLsn: offloadedAt(json) };
+};
+
 /** The zod schema of a decoder. */
 function schemaOf<Value>(decode: Decode<Value>) {
   return z.unknown().transform((value, context): Value => {
@@ -103,8 +111,6 @@ export const u32Field = schemaOf(u32);
 export const u64Field = schemaOf(u64);
 export const termField = schemaOf(termValue);
 export const safekeeperIdField = schemaOf(safekeeperId);
-export const serverInfoField = schemaOf(serverInfo);
-export const termHistoryField = schemaOf(termHistory);
 export const membershipField = schemaOf(membership);
 /** A size or a count. Values from 2^53 on are refused, no disk is that large. */
 export const countField = wire('a non-negative integer below 2^53', (value) => {
