@@ -20,14 +20,11 @@ import { asRefusal, interrupted } from './process/refusals.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { addRestoreOptions, peerUrlsOf, type RestoreFlags } from './restore/options.ts';
 import { describeDeparted, exitCodeOf, summaryJson, summaryLines } from './restore/summary.ts';
-import { openPeerClaims } from './restore/peer-claims.ts';
 import { followRoster } from './restore/follow-roster.ts';
 import { BY_FLAGS, type Placement } from './restore/placement.ts';
 import { PodReport } from './restore/pod-report.ts';
 import { prepareVolume } from './restore/pod-volume.ts';
 import { startCommand } from './restore/start-command.ts';
-import { startTextfile } from './restore/textfile.ts';
-import { readTimelinesFile } from './restore/timelines-file.ts';
 import { createRestoreView, type RestoreView } from './restore/view.ts';
 import { keepHeapSmall, optimizeLater } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';
@@ -40,6 +37,13 @@ const SPARE_CONNECTIONS = 4;
 
 /** What the check of a disk may add to each start of a safekeeper. */
 const CHECK_TIMEOUT_MS = 750;
+
+/** Each brings libraries that only its option needs, and the safekeeper waits while they are loaded. */
+const onDemand = {
+  textfile: () => import('./restore/textfile.ts'),
+  peerClaims: () => import('./restore/peer-claims.ts'),
+  timelinesFile: () => import('./restore/timelines-file.ts'),
+};
 
 /** `restore`: refills a data directory from its peers before its safekeeper starts. */
 export function restoreCommand(): Command {
@@ -76,7 +80,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   const textfile =
     flags.textfile === undefined
       ? undefined
-      : startTextfile({ path: flags.textfile, files: nodeFileSystem, tally, ...common });
+      : (await onDemand.textfile()).startTextfile({ path: flags.textfile, files: nodeFileSystem, tally, ...common });
   const { tlsCert, tlsKey } = flags;
   const ownTls = { ...(tlsCert === undefined ? {} : { tlsCert }), ...(tlsKey === undefined ? {} : { tlsKey }) };
   const connect = async ({ connection }: Placement) => {
@@ -90,7 +94,8 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       flags.remoteStorage === undefined ? undefined : openRemoteStorage(flags.remoteStorage, randomName);
 
     const { peerClaim: template, ownUrl } = flags;
-    await using claims = template === undefined ? undefined : openPeerClaims({ template, ownUrl, log });
+    await using claims =
+      template === undefined ? undefined : (await onDemand.peerClaims()).openPeerClaims({ template, ownUrl, log });
     const options: RestoreOptions = {
       dataDirectory,
       safekeeperId: flags.id,
@@ -106,7 +111,9 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
           ? undefined
           : new StorageControllerClient({ http: controllerHttp, url: controllerUrl ?? '' }),
       readList:
-        timelinesFile === undefined ? undefined : (signal) => readTimelinesFile(timelinesFile, flags.timeout, signal),
+        timelinesFile === undefined
+          ? undefined
+          : async (signal) => (await onDemand.timelinesFile()).readTimelinesFile(timelinesFile, flags.timeout, signal),
       declared: flags.members,
       fencing: flags.fencing,
       concurrencyMax: flags.concurrency,

@@ -1,6 +1,5 @@
-import { constants, type Dirent, type Stats } from 'node:fs';
-import { lstat, mkdir, readdir, rename, rm } from 'node:fs/promises';
-import { errorCode } from '../base/failure.ts';
+import { constants, type Dirent, lstat, type Stats } from 'node:fs';
+import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { DirectWrites } from './direct-writes.ts';
 import * as descriptor from './descriptor.ts';
 import { HoleFinder } from './holes.ts';
@@ -28,14 +27,7 @@ function createFileSystem(ownership?: Ownership): FileSystem {
   return {
     open: async (path, mode) =>
       new NodeFile(await openOwned(path, OPEN_FLAGS[mode], mode === 'Read' ? undefined : ownership)),
-    status: async (path) => {
-      try {
-        return toStatus(await lstat(path));
-      } catch (error) {
-        if (errorCode(error) === 'ENOENT') return undefined;
-        throw error;
-      }
-    },
+    status: readStatus,
     list: async (path) =>
       (await readdir(path, { withFileTypes: true })).map((entry) => ({ name: entry.name, kind: entryKind(entry) })),
     makeDirectory: async (path) => {
@@ -133,7 +125,7 @@ class NodeFile implements OpenFile {
   }
 
   private async close(): Promise<void> {
-    await Promise.allSettled(this.underWay);
+    if (this.underWay.size > 0) await Promise.allSettled(this.underWay);
     try {
       await this.directWrites[Symbol.asyncDispose]();
     } finally {
@@ -154,6 +146,17 @@ function withoutFirstBytes(buffers: readonly Uint8Array[], count: number): Uint8
     }
   }
   return rest;
+}
+
+/** Most paths that are asked for do not exist, and the promise of `lstat` would collect a stack for each. */
+function readStatus(path: string): Promise<FileStatus | undefined> {
+  return new Promise((resolve, reject) =>
+    lstat(path, (error, stats) => {
+      if (error === null) resolve(toStatus(stats));
+      else if (error.code === 'ENOENT') resolve(undefined);
+      else reject(error);
+    }),
+  );
 }
 
 function toStatus(stats: Stats): FileStatus {

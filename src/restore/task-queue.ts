@@ -6,6 +6,12 @@ export type Again = number | undefined;
 /** Waits end in steps of this, because thousands of tasks may wait for the same time. */
 const STEP_MS = 250;
 
+/** Emptied when its task starts, so that a finished task is not kept in memory. */
+interface Entry<Task> {
+  task: Task | undefined;
+  readonly size: number;
+}
+
 /**
  * Runs tasks in the order in which they were added, with a bounded number at once. One place is reserved for the
  * largest remaining task, because as the last one it would delay the end. A task that has to wait frees its place, and
@@ -15,10 +21,10 @@ export class TaskQueue<Task> {
   private readonly clock: Clock;
   private readonly sizeOf: (task: Task) => number;
   /** In order from `next` on, without those that were started as the largest. */
-  private readonly ready: Task[] = [];
+  private readonly ready: Entry<Task>[] = [];
   /** The same tasks, the largest last. */
-  private bySize: Task[] = [];
-  private readonly begun = new Set<Task>();
+  private bySize: Entry<Task>[] = [];
+  private begunCount = 0;
   /** The running task that was started as the largest. */
   private large: Task | undefined;
   private readonly due: Task[] = [];
@@ -37,13 +43,14 @@ export class TaskQueue<Task> {
   /** Number of tasks that are neither running nor done. */
   get pendingCount(): number {
     const waiting = [...this.waiting.values()].reduce((sum, tasks) => sum + tasks.length, 0);
-    return this.ready.length - this.begun.size + this.due.length + waiting;
+    return this.ready.length - this.begunCount + this.due.length + waiting;
   }
 
   add(tasks: readonly Task[]): void {
-    for (const task of tasks) this.ready.push(task);
+    const entries = tasks.map((task) => ({ task, size: this.sizeOf(task) }));
+    for (const entry of entries) this.ready.push(entry);
     // Among equals the first one is taken first.
-    this.bySize = [...tasks.toReversed(), ...this.bySize].sort((a, b) => this.sizeOf(a) - this.sizeOf(b));
+    this.bySize = [...entries.toReversed(), ...this.bySize].sort((a, b) => a.size - b.size);
     this.wake();
   }
 
@@ -109,15 +116,17 @@ export class TaskQueue<Task> {
     return this.large;
   }
 
-  private inOrder(): Task | undefined {
+  private inOrder(): Entry<Task> | undefined {
     return this.next < this.ready.length ? this.ready[this.next++] : undefined;
   }
 
   /** Starts the first task that was not started yet. */
-  private begin(next: () => Task | undefined): Task | undefined {
-    for (let task = next(); task !== undefined; task = next()) {
-      if (this.begun.has(task)) continue;
-      this.begun.add(task);
+  private begin(next: () => Entry<Task> | undefined): Task | undefined {
+    for (let entry = next(); entry !== undefined; entry = next()) {
+      const { task } = entry;
+      if (task === undefined) continue;
+      entry.task = undefined;
+      this.begunCount++;
       return task;
     }
     return undefined;
