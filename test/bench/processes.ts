@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { CERTIFICATES } from './certificates.ts';
 
 const PROGRAM = resolve(import.meta.dirname, '../../dist/safekeeper-operator.js');
 /** The kernel reports a process's peak memory only while it runs. */
@@ -20,6 +21,7 @@ export interface ServerProcess extends AsyncDisposable {
 export interface AgentProcessOptions {
   /** 0 lets the system choose. */
   readonly port?: number;
+  readonly hasTls?: boolean;
   /** Called with each line of its log, from level info on. Otherwise warnings appear on standard error. */
   readonly onLogLine?: (line: string) => void;
 }
@@ -28,11 +30,12 @@ export interface AgentProcessOptions {
 export function startAgentProcess(
   dataDirectory: string,
   id: number,
-  { port = 0, onLogLine }: AgentProcessOptions = {},
+  { port = 0, hasTls = false, onLogLine }: AgentProcessOptions = {},
 ): Promise<ServerProcess> {
   const where = ['--data-dir', dataDirectory, '--listen', `127.0.0.1:${port}`];
   const level = onLogLine === undefined ? 'warn' : 'info';
-  return startServer(PROGRAM, ['agent', ...where, '--id', String(id), '--log-level', level], onLogLine);
+  const tls = hasTls ? ['--tls-cert', CERTIFICATES.cert, '--tls-key', CERTIFICATES.key] : [];
+  return startServer(PROGRAM, ['agent', ...where, ...tls, '--id', String(id), '--log-level', level], onLogLine);
 }
 
 /** A plain file server for one file. */
@@ -91,7 +94,9 @@ export function missingCommands(commands: readonly string[]): string[] {
 
 /** Runs lines of shell. A failure of any command, also in a pipe, is an error. */
 export async function runShell(lines: string): Promise<void> {
-  const child = spawn('bash', ['-c', `set -e -o pipefail\n${lines}`], { stdio: ['ignore', 'ignore', 'inherit'] });
+  // An argument may have 128 KiB at most. The braces make the shell read everything before a command can.
+  const child = spawn('bash', { stdio: ['pipe', 'ignore', 'inherit'] });
+  child.stdin.end(`set -e -o pipefail\n{\n${lines}\n}`);
   const [code] = (await once(child, 'exit')) as [number | null];
   if (code !== 0) throw new Error(`a baseline failed with ${code}:\n${lines}`);
 }
@@ -114,10 +119,20 @@ export function writtenBytes({ pid }: ServerProcess): Promise<number> {
 }
 
 /** CPU time that the process has used so far, in seconds. */
-export async function cpuSeconds({ pid }: Pick<ServerProcess, 'pid'>): Promise<number> {
+export function cpuSeconds({ pid }: Pick<ServerProcess, 'pid'>): Promise<number> {
+  return readCpuSeconds(pid, 11);
+}
+
+/** CPU time of all children of this process that have ended, in seconds. */
+export function childrenCpuSeconds(): Promise<number> {
+  return readCpuSeconds(process.pid, 13);
+}
+
+/** User time is at `field`, counted behind the name of the process, and system time follows it. */
+async function readCpuSeconds(pid: number, field: number): Promise<number> {
   const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND;
+  return (Number(fields[field]) + Number(fields[field + 1])) / CLOCK_TICKS_PER_SECOND;
 }
 
 /** Bytes that the process has read from files so far, whether from the disk or from the page cache. */

@@ -1,10 +1,11 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePort } from '../support/free-port.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { type ServerProcess, startAgentProcess, startServer } from './processes.ts';
+import { CERTIFICATES } from './certificates.ts';
+import { type AgentProcessOptions, type ServerProcess, startAgentProcess, startServer } from './processes.ts';
 
 /**
  * `Real`: Neon's program, named by the environment variable SAFEKEEPER.
@@ -25,11 +26,21 @@ export function donorKind(args: readonly string[]): SafekeeperKind {
   return SAFEKEEPER === undefined ? 'Whole' : 'Real';
 }
 
-export function startDonor(kind: SafekeeperKind, dataDirectory: string, id: number): Promise<ServerProcess> {
-  if (kind === 'Real') return startReal(dataDirectory, id);
+/** The commit and the features of the real safekeeper, as it reports them. */
+export function realVersion(): string {
+  return execFileSync(SAFEKEEPER ?? '', ['--version'], { encoding: 'utf8', timeout: START_TIMEOUT_MS }).trim();
+}
+
+export function startDonor(
+  kind: SafekeeperKind,
+  dataDirectory: string,
+  id: number,
+  { hasTls = false }: Pick<AgentProcessOptions, 'hasTls'> = {},
+): Promise<ServerProcess> {
+  if (kind === 'Real') return startReal(dataDirectory, id, { hasTls });
   return kind === 'Whole'
-    ? startServer(WHOLE_DONOR, [dataDirectory, String(id)])
-    : startAgentProcess(dataDirectory, id);
+    ? startServer(WHOLE_DONOR, [dataDirectory, String(id), ...(hasTls ? ['tls'] : [])])
+    : startAgentProcess(dataDirectory, id, { hasTls });
 }
 
 /** A safekeeper that restores its timelines with its own pulls; an agent stands in where no real one is named. */
@@ -39,14 +50,22 @@ export function startPeer(
   id: number,
   port?: number,
 ): Promise<ServerProcess> {
-  if (kind === 'Real') return startReal(dataDirectory, id, port);
-  return startAgentProcess(dataDirectory, id, port === undefined ? {} : { port });
+  return (kind === 'Real' ? startReal : startAgentProcess)(dataDirectory, id, port === undefined ? {} : { port });
 }
 
-async function startReal(dataDirectory: string, id: number, port?: number): Promise<ServerProcess> {
+async function startReal(
+  dataDirectory: string,
+  id: number,
+  { port, hasTls }: AgentProcessOptions,
+): Promise<ServerProcess> {
   const [http, pg] = [port ?? (await freePort()), await freePort()];
+  const https = hasTls === true ? `127.0.0.1:${await freePort()}` : undefined;
   const url = `http://127.0.0.1:${http}`;
   const listen = ['--listen-http', `127.0.0.1:${http}`, '--listen-pg', `127.0.0.1:${pg}`];
+  if (https !== undefined) {
+    const files = ['--ssl-cert-file', CERTIFICATES.cert, '--ssl-key-file', CERTIFICATES.key];
+    listen.push('--listen-https', https, '--enable-tls-wal-service-api', ...files);
+  }
   // No compute and no broker takes part.
   const args = ['-D', dataDirectory, '--id', String(id), ...listen, '--broker-endpoint', REFUSING_URL, '--dev'];
   const child = spawn(SAFEKEEPER ?? '', args, { stdio: 'ignore' });
@@ -63,7 +82,7 @@ async function startReal(dataDirectory: string, id: number, port?: number): Prom
     if (child.exitCode !== null || performance.now() > endMs) throw new Error(`${SAFEKEEPER} did not start`);
     await delay(20);
   }
-  return { url, pid: child.pid ?? 0, [Symbol.asyncDispose]: stop };
+  return { url: https === undefined ? url : `https://${https}`, pid: child.pid ?? 0, [Symbol.asyncDispose]: stop };
 }
 
 async function answers(url: string): Promise<boolean> {

@@ -3,13 +3,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { startAgent } from '../../src/agent/agent.ts';
+import { openIncoming } from '../../src/cli/options/agent-credentials.ts';
 import type { FileSystem } from '../../src/disk/file-system.ts';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
 import { agentOptions, safekeeperId } from '../agent/test-agent.ts';
+import { CERTIFICATES } from './certificates.ts';
 
 // An agent that reads and sends what a real safekeeper does. A snapshot is the whole archive, and reads whole files, also
 // their holes. A dump with the disk's content reads every byte.
-const [dataDirectory = '', id = ''] = process.argv.slice(2);
+const [dataDirectory = '', id = '', tls] = process.argv.slice(2);
 subscribe('http.server.request.start', (message) => {
   const { request } = message as { readonly request: IncomingMessage };
   // Safekeepers do not know the coding in which agents leave out runs of zeros.
@@ -19,7 +21,11 @@ subscribe('http.server.request.start', (message) => {
   if (pathname === '/v1/debug_dump' && hasDiskContent) readFiles(query.get('tenant_id'), query.get('timeline_id'));
 });
 const options = { ...agentOptions(dataDirectory), safekeeperId: safekeeperId(Number(id)), files: withoutHoles() };
-const agent = await startAgent(options, new AbortController().signal);
+const flags = tls === undefined ? {} : { tlsCert: CERTIFICATES.cert, tlsKey: CERTIFICATES.key };
+const agent = await startAgent(
+  { ...options, ...(await openIncoming(flags, options.log)) },
+  new AbortController().signal,
+);
 for (const end of ['SIGTERM', 'disconnect']) process.on(end, () => process.exit());
 process.send?.({ kind: 'listening', url: agent.url });
 
