@@ -37,7 +37,7 @@ spec:
           jsonPath: .status.timelines.recovering
           name: Recovering
           type: integer
-        - description: Timelines that need a person.
+        - description: Timelines that need manual action.
           jsonPath: .status.timelines.blocked
           name: Blocked
           type: integer
@@ -309,9 +309,10 @@ spec:
                   properties:
                     fencing:
                       default: Always
-                      description: "When a recovery may restart a connected compute, which pauses commits for about a second. Always: as soon
-                        as the grace period is over. WhenIdle: in a moment without a compute, or after one more grace
-                        period. Never: lost replicas are restored only while no compute is connected."
+                      description: "When a recovery may restart the walproposer of a connected compute. Postgres keeps running; commits pause
+                        for a second or two. Always: as soon as the grace period is over. WhenIdle: in a moment without
+                        a compute, or after one more grace period. Never: lost replicas are restored only while no
+                        compute is connected."
                       enum:
                         - Always
                         - WhenIdle
@@ -376,8 +377,8 @@ spec:
                             ?[kKMGT]i?|[eE][+]?[0-9]{1,2}))( ?B)?(/s)?$")
                     maxUnavailable:
                       default: 50%
-                      description: "Storm brake: no recovery starts while more than this share of the safekeepers does not answer, because
-                        that looks like a network failure."
+                      description: "Storm brake: no recovery starts while more than this share of the safekeepers is unreachable, because that
+                        looks like a network failure."
                       maxLength: 128
                       pattern: ^(100|[1-9]?[0-9])%$
                       type: string
@@ -386,7 +387,7 @@ spec:
                           rule: self.matches("^(100|[1-9]?[0-9])%$")
                     mode:
                       default: Automatic
-                      description: "Automatic: lost replicas are restored without a person. Propose: status.proposal describes the recovery,
+                      description: "Automatic: lost replicas are restored without approval. Propose: status.proposal describes the recovery,
                         which waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported."
                       enum:
                         - Automatic
@@ -421,8 +422,8 @@ spec:
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     unknownTimeout:
                       default: 5m
-                      description: How long to wait for members that do not answer. After that they are left out if the others are enough;
-                        otherwise recovery stays blocked and the status says so.
+                      description: How long to wait for unreachable members. After that they are left out if the others are enough; otherwise
+                        recovery stays blocked and the status says so.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -435,7 +436,7 @@ spec:
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     witnesses:
                       default: All
-                      description: "Which other members must answer before a replica is restored. All: every member that has not lost the
+                      description: "Which other members must respond before a replica is restored. All: every member that has not lost the
                         timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every
                         acknowledged commit, which is 2 of 3."
                       enum:
@@ -445,7 +446,7 @@ spec:
                   type: object
                 replace:
                   description: Safekeepers that are gone for good. The storage controller moves timelines with a membership configuration,
-                    the operator copies the others. A safekeeper that still answers is not replaced. When absent, none
+                    the operator copies the others. A safekeeper that still responds is not replaced. When absent, none
                     is.
                   items:
                     properties:
@@ -551,8 +552,8 @@ spec:
                     - url
                   type: object
                 tls:
-                  description: How certificates of https:// addresses are verified. The authorities also apply to the storage controller.
-                    When absent, the system's certificate authorities are trusted.
+                  description: How certificates of https:// addresses are verified. The CAs also apply to the storage controller. When
+                    absent, the system's CAs are trusted.
                   properties:
                     caConfigMapRef:
                       description: The ConfigMap to use instead of caSecretRef. When absent, caSecretRef is used.
@@ -578,8 +579,8 @@ spec:
                         - name
                       type: object
                     caSecretRef:
-                      description: The Secret with the certificate authorities of the safekeepers. When it and caConfigMapRef are absent, the
-                        system's are trusted.
+                      description: The Secret with the CA certificates of the safekeepers. When it and caConfigMapRef are absent, the system's
+                        are trusted.
                       properties:
                         key:
                           default: ca.crt
@@ -668,9 +669,9 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 conditions:
-                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
-                    QuorumIntact (False when commits may be lost); Available (False when commits have probably stopped);
-                    on a cluster also Protected (True when a lost disk would be healed).
+                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when manual action is needed);
+                    Paused; QuorumIntact (False when commits may be lost); Available (False when commits have probably
+                    stopped); on a cluster also Protected (True when a lost disk would be healed).
                   items:
                     properties:
                       lastTransitionTime:
@@ -982,7 +983,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           deletedOn:
-                            description: Members that have answered "deleted".
+                            description: Members that have responded "deleted".
                             items:
                               format: int64
                               maximum: 9007199254740991
@@ -1158,7 +1159,7 @@ spec:
                         minimum: 0
                         type: integer
                       lastSeen:
-                        description: When it last answered. Updated only when another field of this entry changes.
+                        description: When it last responded. Updated only when another field of this entry changes.
                         format: date-time
                         maxLength: 64
                         type: string
@@ -1174,10 +1175,10 @@ spec:
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                         type: string
                       reachable:
-                        description: Whether it answered the last scan.
+                        description: Whether it responded to the last scan.
                         type: boolean
                       timelines:
-                        description: Timelines that it listed when it last answered.
+                        description: Timelines that it listed when it last responded.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0
@@ -1205,7 +1206,7 @@ spec:
                   description: Number of timelines by state.
                   properties:
                     blocked:
-                      description: Timelines that need a person.
+                      description: Timelines that need manual action.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0

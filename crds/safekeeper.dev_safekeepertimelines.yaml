@@ -109,10 +109,10 @@ spec:
                   description: Settings for this timeline that differ from the cluster's recovery. When absent, none do.
                   properties:
                     fencing:
-                      description: "When a recovery may restart a connected compute, which pauses commits for about a second. Always: as soon
-                        as the grace period is over. WhenIdle: in a moment without a compute, or after one more grace
-                        period. Never: lost replicas are restored only while no compute is connected. When absent, the
-                        cluster's value applies."
+                      description: "When a recovery may restart the walproposer of a connected compute. Postgres keeps running; commits pause
+                        for a second or two. Always: as soon as the grace period is over. WhenIdle: in a moment without
+                        a compute, or after one more grace period. Never: lost replicas are restored only while no
+                        compute is connected. When absent, the cluster's value applies."
                       enum:
                         - Always
                         - WhenIdle
@@ -133,7 +133,7 @@ spec:
                             duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     mode:
-                      description: "Automatic: lost replicas are restored without a person. Propose: status.proposal describes the recovery,
+                      description: "Automatic: lost replicas are restored without approval. Propose: status.proposal describes the recovery,
                         which waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported. When
                         absent, the cluster's value applies."
                       enum:
@@ -167,9 +167,8 @@ spec:
                             duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     unknownTimeout:
-                      description: How long to wait for members that do not answer. After that they are left out if the others are enough;
-                        otherwise recovery stays blocked and the status says so. When absent, the cluster's value
-                        applies.
+                      description: How long to wait for unreachable members. After that they are left out if the others are enough; otherwise
+                        recovery stays blocked and the status says so. When absent, the cluster's value applies.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string
@@ -181,7 +180,7 @@ spec:
                             duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
                             int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('24h')"
                     witnesses:
-                      description: "Which other members must answer before a replica is restored. All: every member that has not lost the
+                      description: "Which other members must respond before a replica is restored. All: every member that has not lost the
                         timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every
                         acknowledged commit, which is 2 of 3. When absent, the cluster's value applies."
                       enum:
@@ -239,9 +238,9 @@ spec:
                   type: object
                   x-kubernetes-map-type: atomic
                 conditions:
-                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused;
-                    QuorumIntact (False when commits may be lost); Available (False when commits have probably stopped);
-                    on a cluster also Protected (True when a lost disk would be healed).
+                  description: Ready; Reconciling (True while a change is in progress); Stalled (True when manual action is needed);
+                    Paused; QuorumIntact (False when commits may be lost); Available (False when commits have probably
+                    stopped); on a cluster also Protected (True when a lost disk would be healed).
                   items:
                     properties:
                       lastTransitionTime:
@@ -290,7 +289,7 @@ spec:
                     - type
                   x-kubernetes-list-type: map
                 deletedOn:
-                  description: Members that have answered "deleted", which they forget at a restart.
+                  description: Members that have responded "deleted", which they forget at a restart.
                   items:
                     format: int64
                     maximum: 9007199254740991
@@ -306,7 +305,7 @@ spec:
                   minimum: 0
                   type: integer
                 fence:
-                  description: The last fence. Further attempts reuse it, so that a compute is restarted only once.
+                  description: The last fence. Further attempts reuse it, so that a walproposer is restarted only once.
                   properties:
                     decidedAt:
                       description: When it was decided. It is reused for at most 12 hours.
@@ -373,7 +372,7 @@ spec:
                           - ByGrace
                         type: string
                       forced:
-                        description: Whether a person forced this donor.
+                        description: Whether a user forced this donor.
                         type: boolean
                       fromLsn:
                         description: Start of the WAL that was copied.
@@ -466,7 +465,7 @@ spec:
                   type: array
                   x-kubernetes-list-type: atomic
                 message:
-                  description: "One sentence: whether the timeline is safe, at risk or needs a person, why, and what to do."
+                  description: Whether the timeline is safe, at risk or needs manual action, why, and what to do.
                   maxLength: 2048
                   type: string
                 observedGeneration:
@@ -476,7 +475,7 @@ spec:
                   minimum: -1
                   type: integer
                 proposal:
-                  description: A recovery that waits for a person.
+                  description: A recovery that waits for approval.
                   properties:
                     donor:
                       description: The safekeeper to copy from.
@@ -499,7 +498,7 @@ spec:
                       maxLength: 64
                       type: string
                     interrupts:
-                      description: Number of connected computes that it restarts.
+                      description: Number of connected computes whose walproposer it restarts.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -570,7 +569,7 @@ spec:
                         - ByGrace
                       type: string
                     forced:
-                      description: Whether a person forced this donor.
+                      description: Whether a user forced this donor.
                       type: boolean
                     nextAttemptAt:
                       description: "After a failure: when the next attempt starts."
@@ -621,7 +620,7 @@ spec:
                       maxLength: 2048
                       type: string
                     problem:
-                      description: Why the storage controller has not changed the members yet, like its last answer.
+                      description: Why the storage controller has not changed the members yet, like its last response.
                       maxLength: 2048
                       type: string
                     safekeepers:
@@ -693,7 +692,7 @@ spec:
                       state:
                         description: "Present. Lost: the safekeeper does not have the timeline. Hollow: the replica lacks WAL that it had.
                           Damaged: WAL files are missing. Corrupt: the safekeeper cannot load the files. Deleted.
-                          Unreachable. Unknown: the answer was not understood."
+                          Unreachable. Unknown: the response was not understood."
                         enum:
                           - Present
                           - Lost

@@ -19,7 +19,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} have lost their quorum"
-            description: Acknowledged commits may be lost. Nothing is restored until a person decides.
+            description: Acknowledged commits may be lost. Nothing is restored until you decide.
             runbook: docs/runbooks/alerts.md#safekeeperquorumlost
         - alert: SafekeeperNextFailureMayLoseCommits
           # While nothing is known of a cluster, after a missed scrape or a change of the leader, its last state counts.
@@ -55,7 +55,7 @@ spec:
           labels:
             severity: critical
           annotations:
-            summary: "A safekeeper of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has not answered for 15 minutes"
+            summary: "A safekeeper of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} has been unreachable for 15 minutes"
             description: Its timelines have a replica less, and nothing is restored in its place.
             runbook: docs/runbooks/alerts.md#safekeeperdoesnotanswer
         - alert: SafekeeperClusterUnwatched
@@ -91,7 +91,7 @@ spec:
             severity: critical
           annotations:
             summary: "All safekeepers of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} came back empty"
-            description: Acknowledged commits may be lost. Nothing is restored until a person decides.
+            description: Acknowledged commits may be lost. Nothing is restored until you decide.
             runbook: docs/runbooks/alerts.md#safekeeperallreplicaslost
         - alert: SafekeeperClusterNeedsAPerson
           expr: >-
@@ -101,7 +101,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} waits for a person: {{ $labels.reason }}"
+            summary: "{{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} needs manual action: {{ $labels.reason }}"
             description: Until then lost replicas may be neither noticed nor restored.
             runbook: docs/runbooks/alerts.md#safekeeperclusterneedsaperson
         - alert: SafekeeperTimelinesNeedAPerson
@@ -110,7 +110,7 @@ spec:
           labels:
             severity: warning
           annotations:
-            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} wait for a person: {{ $labels.reason }}"
+            summary: "{{ $value }} timelines of {{ or $labels.exported_namespace $labels.namespace }}/{{ $labels.cluster }} need manual action: {{ $labels.reason }}"
             description: The operator does not go on by itself.
             runbook: docs/runbooks/alerts.md#safekeepertimelinesneedaperson
         - alert: SafekeeperReplicaLostForLong

@@ -1,5 +1,5 @@
-# make deploy OVERLAY=one-namespace: an operator for the namespace `neon`, without rights in others.
-# For another namespace change the name here and in rights.yaml. The definitions come first: kubectl apply -k crds/
+# make deploy OVERLAY=one-namespace: an operator for the namespace `neon`, without permissions in others.
+# For another namespace change the name here and in rights.yaml. The CRDs come first: kubectl apply -k crds/
 # Applied for a second namespace it would take the operator of the first one away: install several with Helm (docs/guides/deployment.md).
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -1,4 +1,4 @@
-# Adds rights for safekeepers to the roles `view`, `edit` and `admin` of Kubernetes.
+# Adds permissions for safekeepers to the roles `view`, `edit` and `admin` of Kubernetes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,4 +1,4 @@
-# Only the rights that the operator uses. deploy/one-namespace limits them to one namespace.
+# Only the permissions that the operator uses. deploy/one-namespace limits them to one namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,5 +1,5 @@
 # Safekeepers that the operator finds by the labels of their pods, here those of deploy/restore. With tokens take
-# cluster-discovered-secure.yaml; for certificate authorities see cluster-static-secure.yaml.
+# cluster-discovered-secure.yaml; for CAs see cluster-static-secure.yaml.
 apiVersion: safekeeper.dev/v1alpha1
 kind: SafekeeperCluster
 metadata:

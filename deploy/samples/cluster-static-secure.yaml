@@ -18,7 +18,7 @@ spec:
     tokenSecretRef:
       name: safekeeper-token
       key: token
-  # For https addresses: authorities of the safekeepers' certificates. By default those of the system.
+  # For https addresses: CAs of the safekeepers' certificates. By default those of the system.
   # tls:
   #   caConfigMapRef:
   #     name: safekeeper-authorities

@@ -51,7 +51,7 @@ export async function sendReply(
     case 'stream':
       // Without chunks a cut body would look complete.
       if (request.httpVersion !== '1.1') {
-        const body = { msg: 'this answer is streamed in chunks: ask with HTTP/1.1' };
+        const body = { msg: 'this response is streamed in chunks: use HTTP/1.1' };
         return sendWhole(response, 505, 'application/json', stringifyLosslessJson(body));
       }
       return await sendStream(response, answer, acceptedCoding(request, answer.coding), stallTimeoutMs, signal);
@@ -76,7 +76,7 @@ async function sendStream(
   stallTimeoutMs: number,
   signal: AbortSignal,
 ): Promise<void> {
-  using stall = startDeadline(stallTimeoutMs, 'the next chunk of the answer', signal);
+  using stall = startDeadline(stallTimeoutMs, 'the next chunk of the response', signal);
   response.writeHead(200, {
     'content-type': 'application/octet-stream',
     'transfer-encoding': 'chunked',

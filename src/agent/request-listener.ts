@@ -109,8 +109,8 @@ async function serve(options: DispatcherOptions, exchange: Exchange): Promise<vo
     if (answer.kind !== 'stream' && answer.status >= 500) log.warn({ answer }, 'request failed');
     await sendReply(request, response, answer, options.stallTimeoutMs, gone.signal);
   } catch (error) {
-    if (error instanceof Failure) log.warn({ reason: error.reason, error: describeError(error) }, 'answer cut short');
-    else log.error({ error: describeError(error) }, 'answer cut short');
+    if (error instanceof Failure) log.warn({ reason: error.reason, error: describeError(error) }, 'response cut short');
+    else log.error({ error: describeError(error) }, 'response cut short');
     response.destroy();
   }
 }

@@ -23,7 +23,7 @@ const groupSchema = z.object({
   membersWhenWhole: ids('The members when all of them last had the timelines.'),
   holders: ids('Safekeepers that have had them since then.'),
   isConfigured: flag().describe('Whether they have a membership configuration.').optional(),
-  deletedOn: ids('Members that have answered "deleted".'),
+  deletedOn: ids('Members that have responded "deleted".'),
   hollow: ids('Members that lack their history.'),
   damaged: ids('Members that lack WAL files.'),
   replaced: ids('Members that were replaced, or are being replaced.'),

@@ -135,7 +135,7 @@ const replaceSchema = withRule(
   },
 ).describe(
   'Safekeepers that are gone for good. The storage controller moves timelines with a membership configuration, the ' +
-    'operator copies the others. A safekeeper that still answers is not replaced. When absent, none is.',
+    'operator copies the others. A safekeeper that still responds is not replaced. When absent, none is.',
 );
 
 const drainSchema = withRule(
@@ -163,9 +163,7 @@ export const clusterSpecSchema = withRule(
     discovery: discoverySchema.optional(),
     storageController: storageControllerSchema.optional(),
     auth: authSchema.optional(),
-    tls: tlsSchema
-      .describe(`${tlsSchema.description} When absent, the system's certificate authorities are trusted.`)
-      .optional(),
+    tls: tlsSchema.describe(`${tlsSchema.description} When absent, the system's CAs are trusted.`).optional(),
     inventory: inventorySchema.prefault({}),
     recovery: recoverySchema.describe('How lost replicas are restored.').prefault({}),
     protection: protectionSchema.optional(),

@@ -24,11 +24,11 @@ const safekeeperStatusSchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
   url: z.string().max(bounds.urlLengthMax).describe('Where the operator reaches it.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of its pod, if it was found by that.').optional(),
-  reachable: flag().describe('Whether it answered the last scan.'),
-  timelines: count().describe('Timelines that it listed when it last answered.').optional(),
+  reachable: flag().describe('Whether it responded to the last scan.'),
+  timelines: count().describe('Timelines that it listed when it last responded.').optional(),
   lost: count().describe('Timelines that it has lost.').optional(),
   lastSeen: timestamp()
-    .describe('When it last answered. Updated only when another field of this entry changes.')
+    .describe('When it last responded. Updated only when another field of this entry changes.')
     .optional(),
 });
 
@@ -37,7 +37,7 @@ const timelineCountsSchema = z.object({
   redundant: count().describe('Timelines with all their replicas.'),
   degraded: count().describe('Timelines that lack a replica.'),
   recovering: count().describe('Timelines with a restore under way or about to start.'),
-  blocked: count().describe('Timelines that need a person.'),
+  blocked: count().describe('Timelines that need manual action.'),
   unavailable: count().describe('Timelines without a reachable majority. Absent when there are none.').optional(),
 });
 

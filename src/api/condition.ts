@@ -36,7 +36,7 @@ const conditionSchema = z.object({
 });
 
 export const conditionsSchema = listMap(conditionSchema, 'type', bounds.conditionCountMax).describe(
-  'Ready; Reconciling (True while a change is in progress); Stalled (True when a person is needed); Paused; ' +
+  'Ready; Reconciling (True while a change is in progress); Stalled (True when manual action is needed); Paused; ' +
     'QuorumIntact (False when commits may be lost); Available (False when commits have probably stopped); ' +
     'on a cluster also Protected (True when a lost disk would be healed).',
 );

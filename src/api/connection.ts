@@ -24,7 +24,7 @@ export const tlsSchema = withRule(
     caSecretRef: z
       .object({ name: secretName(), key: key('Key of the PEM bundle in the Secret.', 'ca.crt') })
       .describe(
-        'The Secret with the certificate authorities of the safekeepers. When it and caConfigMapRef are absent, ' +
+        'The Secret with the CA certificates of the safekeepers. When it and caConfigMapRef are absent, ' +
           "the system's are trusted.",
       )
       .optional(),
@@ -52,9 +52,7 @@ export const tlsSchema = withRule(
     holds: (tls) => tls.caSecretRef === undefined || tls.caConfigMapRef === undefined,
     message: 'must have at most one of caSecretRef and caConfigMapRef',
   },
-).describe(
-  'How certificates of https:// addresses are verified. The authorities also apply to the storage controller.',
-);
+).describe('How certificates of https:// addresses are verified. The CAs also apply to the storage controller.');
 
 export const storageControllerSchema = z
   .object({

@@ -54,7 +54,7 @@ export const CLUSTER_COLUMNS: readonly PrinterColumn[] = [
     name: 'Blocked',
     type: 'integer',
     jsonPath: '.status.timelines.blocked',
-    description: 'Timelines that need a person.',
+    description: 'Timelines that need manual action.',
   },
   age,
   message,

@@ -30,7 +30,7 @@ export type RecoveryOverride = {
 };
 
 const mode = choice(RECOVERY_MODES).describe(
-  'Automatic: lost replicas are restored without a person. Propose: status.proposal describes the recovery, which ' +
+  'Automatic: lost replicas are restored without approval. Propose: status.proposal describes the recovery, which ' +
     'waits for the annotation safekeeper.dev/approve. Disabled: losses are only reported.',
 );
 const gracePeriod = duration('15s', '24h').describe(
@@ -38,16 +38,17 @@ const gracePeriod = duration('15s', '24h').describe(
     'with the disk. The clocks of two operators must differ by less than this.',
 );
 const witnesses = choice(WITNESS_POLICIES).describe(
-  'Which other members must answer before a replica is restored. All: every member that has not lost the ' +
+  'Which other members must respond before a replica is restored. All: every member that has not lost the ' +
     'timeline; after unknownTimeout Quorum applies. Quorum: enough members to include every acknowledged commit, ' +
     'which is 2 of 3.',
 );
 const unknownTimeout = duration('1s', '24h').describe(
-  'How long to wait for members that do not answer. After that they are left out if the others are enough; ' +
+  'How long to wait for unreachable members. After that they are left out if the others are enough; ' +
     'otherwise recovery stays blocked and the status says so.',
 );
 const fencing = choice(FENCING_POLICIES).describe(
-  'When a recovery may restart a connected compute, which pauses commits for about a second. Always: ' +
+  'When a recovery may restart the walproposer of a connected compute. Postgres keeps running; ' +
+    'commits pause for a second or two. Always: ' +
     'as soon as the grace period is over. WhenIdle: in a moment without a compute, or after one more grace ' +
     'period. Never: lost replicas are restored only while no compute is connected.',
 );
@@ -76,7 +77,7 @@ export const recoverySchema = z
     stallTimeout: stallTimeout.prefault('60s'),
     maxUnavailable: text(PERCENT_FORM)
       .describe(
-        'Storm brake: no recovery starts while more than this share of the safekeepers does not answer, because ' +
+        'Storm brake: no recovery starts while more than this share of the safekeepers is unreachable, because ' +
           'that looks like a network failure.',
       )
       .prefault('50%'),

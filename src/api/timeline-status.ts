@@ -57,7 +57,7 @@ const replicaSchema = z.object({
   state: choice(REPLICA_STATES).describe(
     'Present. Lost: the safekeeper does not have the timeline. Hollow: the replica lacks WAL that it had. ' +
       'Damaged: WAL files are missing. Corrupt: the safekeeper cannot load the files. Deleted. Unreachable. ' +
-      'Unknown: the answer was not understood.',
+      'Unknown: the response was not understood.',
   ),
   generation: decimal().describe('Generation of its membership configuration.').optional(),
   term: decimal().describe('The highest term that it has voted in.').optional(),
@@ -99,7 +99,7 @@ const proposalSchema = z.object({
   members: memberIds().describe('The members of the timeline.'),
   generation: decimal().describe('Generation of the membership configuration; 0 when there is none.'),
   walLostBytes: count().describe('When forced: committed WAL that the donor is known to lack, in bytes.').optional(),
-  interrupts: count().describe('Number of connected computes that it restarts.').optional(),
+  interrupts: count().describe('Number of connected computes whose walproposer it restarts.').optional(),
 });
 
 const fencingMethod = () =>
@@ -107,7 +107,7 @@ const fencingMethod = () =>
     'How votes of the lost replica were invalidated. ByTerms: by raising the terms of its peers. ByGrace: by ' +
       'waiting, in recoveries that earlier versions recorded.',
   );
-const forced = () => flag().describe('Whether a person forced this donor.');
+const forced = () => flag().describe('Whether a user forced this donor.');
 
 const fenceSchema = z.object({
   term: decimal().describe("The term that the peers' terms are raised to."),
@@ -136,7 +136,7 @@ const replacementSchema = z.object({
         'safekeeper 4 has not advertised yet.',
     ),
   problem: message()
-    .describe('Why the storage controller has not changed the members yet, like its last answer.')
+    .describe('Why the storage controller has not changed the members yet, like its last response.')
     .optional(),
 });
 
@@ -172,7 +172,7 @@ export const timelineStatusSchema = z
     state: statusState(),
     redundancy: z.string().max(16).describe('Replicas present / members, like 2/3.').optional(),
     message: message()
-      .describe('One sentence: whether the timeline is safe, at risk or needs a person, why, and what to do.')
+      .describe('Whether the timeline is safe, at risk or needs manual action, why, and what to do.')
       .optional(),
     members: memberIds().describe('The members of the timeline.').optional(),
     membersWhenWhole: memberIds()
@@ -181,7 +181,9 @@ export const timelineStatusSchema = z
     holders: memberIds()
       .describe('Safekeepers that have had the timeline since then. Absent while just the members have it.')
       .optional(),
-    deletedOn: memberIds().describe('Members that have answered "deleted", which they forget at a restart.').optional(),
+    deletedOn: memberIds()
+      .describe('Members that have responded "deleted", which they forget at a restart.')
+      .optional(),
     remedy: z
       .string()
       .max(64)
@@ -198,7 +200,7 @@ export const timelineStatusSchema = z
     donor: safekeeperId().describe('The safekeeper that a lost replica is, or would be, restored from.').optional(),
     proposal: proposalSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
-      .describe('A recovery that waits for a person.')
+      .describe('A recovery that waits for approval.')
       .optional(),
     recovery: recoverySchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
@@ -211,7 +213,7 @@ export const timelineStatusSchema = z
     fencedTerm: decimal().describe('The highest term that a recovery has fenced with.').optional(),
     fence: fenceSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
-      .describe('The last fence. Further attempts reuse it, so that a compute is restarted only once.')
+      .describe('The last fence. Further attempts reuse it, so that a walproposer is restarted only once.')
       .optional(),
     history: atomicList(historySchema, bounds.historyCountMax)
       .describe('The last recoveries, newest first.')

@@ -33,7 +33,7 @@ function kustomization(files: readonly CrdFile[]): CrdFile {
 /** `crds`: prints the manifests for `kubectl apply -f -`, or writes them to files. */
 export function crdsCommand(): Command {
   const command = new Command('crds')
-    .description('print the custom resource definitions')
+    .description('print the CRDs')
     .option('-o, --output-dir <dir>', 'write one file per kind and a kustomization there, instead of printing')
     .action(async ({ outputDir }: { outputDir?: string }) => {
       const files = crdFiles();
@@ -50,7 +50,7 @@ export function crdsCommand(): Command {
       }
     });
   return withExamples(command, [
-    ['safekeeper-operator crds | kubectl apply -f -', 'install or update the definitions'],
+    ['safekeeper-operator crds | kubectl apply -f -', 'install or update the CRDs'],
     ['safekeeper-operator crds --output-dir crds', 'files for a Git repository'],
   ]);
 }

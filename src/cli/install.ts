@@ -97,10 +97,10 @@ export function installCommand(): Command {
     )
     .option(
       '--all-lost',
-      'install an archive of any age when every member answers that it does not have the timeline any more',
+      'install an archive of any age when every member reports that it does not have the timeline any more',
     )
     .option('--timeline <tenant/timeline>', 'refuse an archive of any other timeline', parseTimelineArgument)
-    .addOption(durationOption('--unknown-timeout', 'how long to wait for peers that do not answer', UNKNOWN_TIMEOUT_MS))
+    .addOption(durationOption('--unknown-timeout', 'how long to wait for unreachable peers', UNKNOWN_TIMEOUT_MS))
     .addOption(fencingOption())
     .addOption(remoteStorageOption());
   return withExamples(addOutgoingOptions(command).action(install), EXAMPLES, EXIT_CODES);
@@ -273,7 +273,7 @@ function report(
 ): void {
   if (outcome.kind === 'Refused') {
     const { silent } = peers;
-    const unanswered = silent.length === 0 ? '' : ` No answer: ${silent.map(describeUnreachablePeer).join('; ')}.`;
+    const unanswered = silent.length === 0 ? '' : ` Unreachable: ${silent.map(describeUnreachablePeer).join('; ')}.`;
     throw new Failure('Refused', `refused: ${outcome.message}${unanswered}`, { retry: 'after-change' });
   }
   const { id, flushLsn, controlFile } = outcome.timeline;

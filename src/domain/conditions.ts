@@ -160,7 +160,7 @@ function verdictOf(outcome: Outcome): OutcomeVerdict {
         reconciling: 'Observing',
         stalled: undefined,
         event: undefined,
-        message: 'Looking at the replicas for the first time.',
+        message: 'Reading the replicas for the first time.',
       };
     case 'Deleting':
       return {

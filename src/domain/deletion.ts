@@ -36,7 +36,7 @@ export function planDeletion(
   // Without known members a minority may be safekeepers that the timeline has left.
   const holderCount = new Set([...deleters, ...left, ...listedBy]).size;
   if (members === undefined && deleters.length < quorumSize(holderCount)) return undefined;
-  const what = `Safekeeper ${deleters[0]} answered that the timeline was deleted, so nothing is restored.`;
+  const what = `Safekeeper ${deleters[0]} reported that the timeline was deleted, so nothing is restored.`;
   if (left.length === 0) return blocked('TimelineDeleted', `${what} You can delete this object.`, 'DeleteObject');
   return blocked(
     'TimelineDeleted',

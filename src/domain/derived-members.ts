@@ -7,7 +7,7 @@ import { answersOf, hasAnswered, type Observation, type Reading } from './observ
 
 // The members of a timeline without a membership configuration.
 
-const NAME_MEMBERS = 'set spec.members to the ids of all safekeepers that have it or have lost it.';
+const NAME_MEMBERS = 'spec.members to the ids of all safekeepers that have it or have lost it.';
 
 export function withoutGeneration(observation: Observation, sources: MemberSources): MemberResolution {
   const answered = answersOf(observation);
@@ -110,7 +110,7 @@ function fromMemory(
   // One or two may have been the survivors of three, before the others were added to the cluster.
   const added = cluster?.find((id) => !lastWhole.includes(id));
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
-    const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before: ${NAME_MEMBERS}`;
+    const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before. Set ${NAME_MEMBERS}`;
     return { kind: 'MembersUnknown', message };
   }
   const unreachable = unlisted.filter((id) => !lastWhole.includes(id));
@@ -147,10 +147,10 @@ function fromCluster(
     message:
       'The timeline has no membership configuration and ' +
       (cluster === undefined
-        ? 'not every safekeeper of its cluster has reported its id: '
+        ? 'not every safekeeper of its cluster has reported its id. Set '
         : stranger === undefined
-          ? `its cluster has ${cluster.length} safekeepers: `
-          : `safekeeper ${stranger}, which is not in its cluster, keeps it, too: add that one to the cluster, or `) +
+          ? `its cluster has ${cluster.length} safekeepers. Set `
+          : `safekeeper ${stranger}, which is not in its cluster, keeps it, too. Add that one to the cluster, or set `) +
       NAME_MEMBERS,
   };
 }

@@ -36,17 +36,17 @@ export function interruption(
 /** Applies `spec.recovery.fencing`. */
 function idleness(input: PlanInput, lost: Replica): Plan | undefined {
   const { policy, nowMs } = input;
-  const what = `Safekeeper ${lost.id} lost its replica; restoring it restarts the connected compute`;
+  const what = `Safekeeper ${lost.id} lost its replica. Restoring it restarts the connected compute's walproposer`;
   switch (policy.fencing) {
     case 'Always':
       return undefined;
     case 'Never':
-      return wait('WaitingForCompute', nowMs + RECHECK_MS, `${what}, so it waits until none is connected.`);
+      return wait('WaitingForCompute', nowMs + RECHECK_MS, `${what}, so it waits until no compute is connected.`);
     case 'WhenIdle': {
       const graceMs = input.ownRecipient === lost.id ? 0 : gracePeriodOf(input);
       const remainingMs = graceMs + gracePeriodOf(input) - lostForMs(input, lost);
       if (remainingMs <= 0) return undefined;
-      const message = `${what}, so it waits for a moment without one, for ${Math.ceil(remainingMs / 1_000)} s at most.`;
+      const message = `${what}, so it waits for a moment without a compute, for ${Math.ceil(remainingMs / 1_000)} s at most.`;
       return wait('WaitingForCompute', nowMs + Math.min(remainingMs, RECHECK_MS), message);
     }
   }

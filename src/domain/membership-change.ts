@@ -76,7 +76,7 @@ export function planPendingMembership(
     const todo =
       missed === undefined
         ? `Finish or repeat the membership change${describeChange(input, members)}.`
-        : `The change is finished, but ${nameAll(missed.missedBy)} missed it: send the configuration of safekeeper ${missed.knownBy.join(' and ')} there with PUT /v1/tenant/TENANT/timeline/TIMELINE/membership.`;
+        : `The change is finished, but ${nameAll(missed.missedBy)} missed it. Send the configuration of safekeeper ${missed.knownBy.join(' and ')} there with PUT /v1/tenant/TENANT/timeline/TIMELINE/membership.`;
     return blocked('GenerationConflict', `${message} ${todo}`, missed === undefined ? undefined : 'SendMembership');
   }
   const due = dueDelivery(input, members, replicas);
@@ -103,7 +103,7 @@ export function planUnfinishedChange(input: PlanInput, members: Members): Plan |
   if (remainingMs > 0) return { kind: 'Settled', untilMs: input.nowMs + remainingMs };
   return blocked(
     'GenerationConflict',
-    `A change of the timeline's safekeepers was not finished, so every commit needs a majority of both the old and the new ones: finish or repeat it${describeChange(input, members)}.`,
+    `A change of the timeline's safekeepers was not finished, so every commit needs a majority of both the old and the new ones. Finish or repeat it${describeChange(input, members)}.`,
   );
 }
 
@@ -115,7 +115,7 @@ function describeChange(input: PlanInput, members: Members): string {
   return (
     ` (from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer): ` +
     `repeat POST /v1/tenant/TENANT/timeline/TIMELINE/safekeeper_migrate {"new_sk_set": [${added.join(', ')}]} at the ` +
-    'storage controller until it answers 200, or take the change back with …/safekeeper_migrate_abort'
+    'storage controller until it returns 200, or abort the change with …/safekeeper_migrate_abort'
   );
 }
 

@@ -16,7 +16,7 @@ export function askController({ evidence: { ownership } }: PlanInput, lost: Repl
   return { kind: 'Inspect', disks: [], processes: [], space: lost.id, ownership: true };
 }
 
-/** Why the storage controller's answer about a lost replica forbids to restore it, if it does. */
+/** Why the storage controller's response about a lost replica forbids to restore it, if it does. */
 export function controllerObjection(
   input: PlanInput,
   members: Members,
@@ -32,13 +32,13 @@ export function controllerObjection(
     case 'NotNamed':
       return blocked(
         'TimelineDeleted',
-        `The storage controller does not name this timeline on safekeeper ${lost.id}: it may be half deleted, so it is not restored; if the deletion is meant, delete this object, otherwise correct the storage controller.`,
+        `The storage controller does not name this timeline on safekeeper ${lost.id}. It may be half deleted, so it is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller.`,
         'DeleteObject',
       );
     case 'Deleted':
       return blocked(
         'TimelineDeleted',
-        'The storage controller answers that the tenant does not have this timeline any more: it is being deleted, so it is not restored; when the other safekeepers have deleted it too, delete this object.',
+        'The storage controller reports that the tenant does not have this timeline any more. It is being deleted, so it is not restored. When the other safekeepers have deleted it too, delete this object.',
         'DeleteObject',
       );
     case 'NoAnswer':
@@ -85,11 +85,11 @@ function objectionByPlacement(
   if (safekeepersOf(placement).includes(lost.id)) return undefined;
   const remedy =
     seen === 0
-      ? `set ${input.sources.declaredIn ?? 'spec.members'} to [${joined(placement.members)}]`
-      : 'repeat the migration that the storage controller did last';
+      ? `Set ${input.sources.declaredIn ?? 'spec.members'} to [${joined(placement.members)}]`
+      : 'Repeat the migration that the storage controller did last';
   return blocked(
     'GenerationConflict',
-    `The storage controller keeps this timeline on safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}: ${remedy}.`,
+    `The storage controller keeps this timeline on safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}. ${remedy}.`,
   );
 }
 

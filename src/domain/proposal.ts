@@ -40,5 +40,5 @@ export function makeProposal(intent: RecoveryIntent, replicas: readonly Replica[
 /** A warning about computes that the decision restarts; empty when none is connected. */
 export function describeInterruption({ interrupts }: Proposal): string {
   if (interrupts === 0) return '';
-  return ` This restarts ${interrupts} connected ${interrupts === 1 ? 'compute' : 'computes'}: commits pause for a few seconds.`;
+  return ` This restarts only the walproposer of ${interrupts} connected ${interrupts === 1 ? 'compute' : 'computes'}. Commits pause briefly.`;
 }

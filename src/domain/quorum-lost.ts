@@ -25,37 +25,37 @@ export function planWithoutDonor(
     if (baseline !== undefined && older.every(({ status }) => isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
-        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/runbooks/lost-timelines.md); if there is none, delete this object, and what there is now counts.`,
+        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/runbooks/lost-timelines.md). If there is none, delete this object to accept the current replicas.`,
       );
     }
     return lost(
       'DeleteObject',
-      `The replicas agree with each other, but are older than they were (${summary(replicas)}): if the disks were taken back on purpose, delete this object, and what there is now counts; otherwise bring the newer disks back.`,
+      `The replicas agree with each other, but are older than they were (${summary(replicas)}). If the disks were rolled back on purpose, delete this object to accept the current replicas. Otherwise bring the newer disks back.`,
     );
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
   if (unreachable.length > 0 && usable.length === 0) {
     return lost(
       'BringBack',
-      `Too few members have their own history (${summary(replicas)}): bring ${nameAll(unreachable)} back first, because the whole timeline may be there.`,
+      `Too few members have their own history (${summary(replicas)}). Bring ${nameAll(unreachable)} back first, because the complete timeline may be there.`,
     );
   }
-  const problem = `Too few members have their own history (${summary(replicas)}): bring a lost disk back, or restore from a backup.`;
+  const problem = `Too few members have their own history (${summary(replicas)}). Bring a lost disk back, or restore from a backup.`;
   if (usable.length > 0) {
     const unusable = replicas.filter(({ state }) => state === 'Hollow' || state === 'Damaged' || state === 'Corrupt');
     const mayGrow = unusable.some(({ state, status }) => state === 'Hollow' && (status?.computes ?? 0) > 0);
     return lost(
       mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
       problem +
-        (mayGrow ? ' As long as hollow replicas grow, a compute refills them: wait, and do not restart it.' : '') +
+        (mayGrow ? ' As long as hollow replicas grow, a compute refills them. Wait, and do not restart it.' : '') +
         ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameAll(unusable)}, move its directory there away, and start ` +
-        `${unusable.length === 1 ? 'that one' : 'these'} again without it: force-donor can then accept what ${nameAll(usable)} has.`,
+        `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameAll(usable)} has.`,
     );
   }
   if (older.length === 0) return lost('BringBack', problem);
   return lost(
     'DeleteObject',
-    `${problem} What ${nameAll(older)} has is older than it was: if that is the best there is, delete this object; then it counts, and force-donor can accept it.`,
+    `${problem} The replica of ${nameAll(older)} is older than it was. If that is the best there is, delete this object. Then force-donor can accept it.`,
   );
 }
 
@@ -69,7 +69,7 @@ export function describeUploaded(replicas: readonly Replica[], { planned }: Reco
 export function describeUnreachable(unreachable: readonly SafekeeperId[]): string {
   if (unreachable.length === 0) return '';
   const [who, they] = unreachable.length === 1 ? ['Safekeeper', 'it'] : ['Safekeepers', 'they'];
-  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may go on with ${they === 'it' ? 'it' : 'them'}: stop ${they === 'it' ? 'it' : 'them'} first; with the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
+  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may go on with ${they === 'it' ? 'it' : 'them'}. Stop ${they === 'it' ? 'it' : 'them'} first. With the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
 }
 
 export function summary(replicas: readonly Replica[]): string {

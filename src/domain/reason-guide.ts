@@ -35,7 +35,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: WATCH,
   },
   ReplicaUnreachable: {
-    todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate. Nothing is restored in its place, because its disk may be whole. If it is gone for good, give a new safekeeper its id and an empty disk.',
+    todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate. Nothing is restored in its place, because its disk may be intact. If it is gone for good, give a new safekeeper its id and an empty disk.',
     commands: DETAILS,
   },
   GracePeriod: { todo: undefined, commands: WATCH },
@@ -44,14 +44,14 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: DETAILS,
   },
   WaitingForCompute: {
-    todo: 'Nothing, unless `spec.recovery.fencing` is Never: then stop the compute for a moment, or allow its restart with Always.',
+    todo: 'Nothing, unless `spec.recovery.fencing` is Never: then stop the compute for a moment, or allow the restart of its walproposer with Always.',
     commands: WATCH,
   },
   Queued: {
     todo: 'Nothing. `spec.recovery.maxConcurrent`, `maxPerRecipient`, `maxPerDonor` and `maxRate` of the cluster limit the copies.',
   },
   Migrating: {
-    todo: 'Nothing. If it lasts, the message has the last answer of the storage controller; until a migration ends, every commit needs a majority of both the old and the new safekeepers.',
+    todo: 'Nothing. If it lasts, the message has the last response of the storage controller; until a migration ends, every commit needs a majority of both the old and the new safekeepers.',
     commands: DETAILS,
   },
   Pulling: { todo: undefined, commands: WATCH },
@@ -88,7 +88,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: DETAILS,
   },
   TimelineDeleted: {
-    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. Objects that the operator has made are removed by themselves, once no safekeeper has the timeline. A copy that was under way during the deletion may be left. The message then names its safekeeper: send that one `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`. If the deletion was a mistake, restart the safekeeper that answers "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline.',
+    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. Objects that the operator has made are removed by themselves, once no safekeeper has the timeline. A copy that was under way during the deletion may be left. The message then names its safekeeper: send that one `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`. If the deletion was a mistake, restart the safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline.',
     commands: ['kubectl delete skt NAME'],
   },
   ReplicaHollow: {
@@ -100,7 +100,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   ReplicaCorrupt: {
-    todo: '[Repair it](../guides/restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If only a copy was broken off, any restart of the safekeeper loads it.',
+    todo: '[Repair it](../guides/restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If only a copy was interrupted, any restart of the safekeeper loads it.',
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   GenerationConflict: {
@@ -143,7 +143,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl edit skc CLUSTER', 'kubectl patch skt NAME --type=merge -p \'{"spec":{"members":[1,2,3]}}\''],
   },
   SafekeeperIdConflict: {
-    todo: 'Give every safekeeper its own id, and its own disk. The message names the addresses that answer with the same one.',
+    todo: 'Give every safekeeper its own id, and its own disk. The message names the addresses that respond with the same one.',
     commands: ['kubectl safekeepers skc/CLUSTER'],
   },
   CredentialsInvalid: {
@@ -157,7 +157,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     ],
   },
   DefinitionsOutdated: {
-    todo: 'Apply the definitions (`crds/`) of the version that the operator has. Timelines are healed without them, but statuses have fewer fields.',
+    todo: 'Apply the CRDs (`crds/`) of the version that the operator has. Timelines are healed without them, but statuses have fewer fields.',
     commands: ['kubectl apply --server-side -k crds/'],
   },
   BeingDeleted: {
@@ -173,7 +173,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.storageController.url}'"],
   },
   ObjectsRefused: {
-    todo: 'The message has the API server’s answer: raise the quota, exempt SafekeeperTimelines from the policy, or give the operator the right to create them. Until then the cluster’s status and events report on its timelines.',
+    todo: 'The message has the API server’s response. Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them. Until then the cluster’s status and events report on its timelines.',
     commands: ['kubectl describe skc CLUSTER', 'kubectl get resourcequota'],
   },
   TermAheadOfClock: {

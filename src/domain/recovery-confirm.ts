@@ -42,7 +42,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const { reads } = recheck;
   const { recipient, fence } = intent;
   const target = reads.get(recipient);
-  if (target?.answer.kind !== 'NotFound') return discarded(`safekeeper ${recipient} no longer answers "not found"`);
+  if (target?.answer.kind !== 'NotFound') return discarded(`safekeeper ${recipient} no longer responds "not found"`);
   if (recheck.process !== (fence.lost.get(recipient) ?? 'NotOffered')) {
     return discarded(`safekeeper ${recipient} has been restarted`);
   }

@@ -57,7 +57,7 @@ function fromGeneration(
       kind: 'GenerationConflict',
       message:
         `${field} is ${formatIds(sources.declared)}, but generation ${generation} of the timeline's own configuration ` +
-        `is ${formatIds(members.all)}, which binds: correct or remove ${field}.`,
+        `is ${formatIds(members.all)}, which is binding. Correct or remove ${field}.`,
     };
   }
   // A safekeeper that left the timeline may keep an older configuration forever.

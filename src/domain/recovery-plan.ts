@@ -102,7 +102,7 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   if (returned !== undefined) {
     return blocked(
       'ReplacedSafekeeperRuns',
-      `Safekeeper ${returned} was replaced, but answers: a compute that still has the old list could commit with it what the new members lack. Stop it, and keep it from starting again.`,
+      `Safekeeper ${returned} was replaced, but still responds. A compute with the old list could commit WAL there that the new members lack. Stop it, and keep it from starting again.`,
     );
   }
   if (replicas.every(isWitness)) {
@@ -116,7 +116,7 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
       input,
       members,
       replicas,
-      'A membership change is pending and too few members answer with their own history.',
+      'A membership change is pending and too few members respond with their own history.',
     );
   }
   // An obstacle for one lost replica must not delay the others.
@@ -180,7 +180,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (replicas.every(({ state }) => state === 'Lost')) {
     return blocked(
       'AllReplicasLost',
-      'No member has this timeline any more: bring a lost disk back, or restore it from a backup; if it was moved or deleted on purpose, delete this object.',
+      'No member has this timeline any more. Bring a lost disk back, or restore it from a backup. If it was moved or deleted on purpose, delete this object.',
       'DeleteObject',
     );
   }
@@ -191,7 +191,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (unreadable.length === replicas.length) {
     return blocked(
       'QuorumLost',
-      'The timeline is offloaded, and no member can read the end of its WAL from remote storage: check that safekeepers reach it, and bring deleted objects back.',
+      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that safekeepers reach it, and bring deleted objects back.',
     );
   }
   const lost = replicas.find(
@@ -219,7 +219,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     reason: 'QuorumLost',
     proposal,
     message:
-      `Too few members have their own history (${summary(replicas)}), so acknowledged commits may be missing from all of them: bring a lost disk back; ` +
+      `Too few members have their own history (${summary(replicas)}), so acknowledged commits may be missing from all of them. Bring a lost disk back, ` +
       `or accept the loss of ${loss} with the annotation safekeeper.dev/force-donor: "${proposal.id}".` +
       describeUploaded(replicas, intent) +
       describeUnreachable(unreachable) +
@@ -239,7 +239,7 @@ function stillRunning({ nowMs }: PlanInput, replicas: readonly Replica[]): Plan 
     untilMs: nowMs + RECHECK_MS,
     message:
       `The accepted loss is not carried out yet: safekeeper ${running.id} still runs (${running.message}), ` +
-      'and a compute may go on with it: stop it.',
+      'and a compute may go on with it. Stop it.',
   };
 }
 
@@ -257,7 +257,7 @@ function planUnreachable(input: PlanInput, members: Members, replicas: readonly 
     ready: 'ReplicaUnreachable',
     stalled: undefined,
     untilMs: input.nowMs + RECHECK_MS,
-    message: `Nothing is known to be lost, but redundancy is unknown without an answer of ${unreachable.join(' and ')}.`,
+    message: `Nothing is known to be lost, but redundancy is unknown without a response from ${unreachable.join(' and ')}.`,
   };
 }
 

@@ -35,7 +35,7 @@ export function waitForWitnesses(
   if (bound && (timedOut || input.policy.witnesses === 'Quorum')) return undefined;
   const who = unreachable
     .map(({ id, state, message }) => {
-      const does = state === 'Unreachable' ? 'does not answer' : 'gives no answer that can be used';
+      const does = state === 'Unreachable' ? 'is unreachable' : 'gives no usable response';
       return `safekeeper ${id} ${does} (${message})`;
     })
     .join('; ');
@@ -48,7 +48,7 @@ export function waitForWitnesses(
     stalled: timedOut ? 'ReplicaUnreachable' : undefined,
     untilMs: input.nowMs + RECHECK_MS,
     message: timedOut
-      ? `${stopped}Too few members answer to restore anything safely: ${who}; bring them back.`
+      ? `${stopped}Too few members are reachable to restore anything safely: ${who}. Bring them back.`
       : `${stopped}Waiting for every member: ${who}.`,
   };
 }
@@ -65,8 +65,8 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
     'GracePeriod',
     input.nowMs + remainingMs,
     lost.message === NOT_ARRIVED
-      ? `Safekeeper ${lost.id} does not have the timeline yet, which is moving there: it is copied when the grace period ends, unless it arrives before.`
-      : `Safekeeper ${lost.id} lost its replica; it is restored when the grace period ends, unless it returns.`,
+      ? `Safekeeper ${lost.id} does not have the timeline yet, which is moving there. It is copied when the grace period ends, unless it arrives before.`
+      : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless it returns.`,
   );
 }
 
@@ -83,7 +83,7 @@ export function silence(input: PlanInput, { former = [] }: Members, lost: Replic
   return wait(
     'GracePeriod',
     nowMs + Math.min(remainingMs, policy.unknownTimeoutMs),
-    `Safekeeper ${lost.id} replaces ${replaced}: it gets its copy when that one has been unreachable for unknownTimeout.`,
+    `Safekeeper ${lost.id} replaces ${replaced}. It gets its copy when that one has been unreachable for unknownTimeout.`,
   );
 }
 
@@ -120,7 +120,7 @@ export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
   if (input.policy.mode === 'Disabled') {
     return blocked(
       'RecoveryDisabled',
-      `Safekeeper ${lost.id} lost its replica, but spec.recovery.mode is Disabled: restore it by hand or change the mode.`,
+      `Safekeeper ${lost.id} lost its replica, but spec.recovery.mode is Disabled. Restore it by hand or change the mode.`,
     );
   }
   return input.brake === undefined ? undefined : blocked('StormBrake', input.brake);
@@ -153,7 +153,7 @@ export function lacksSpace(input: PlanInput, witnesses: readonly Witness[], lost
   if (free >= needed) return undefined;
   return blocked(
     'RecipientDiskFull',
-    `Safekeeper ${lost.id} has ${toMiB(free)} MiB free; restoring here needs ${toMiB(needed)} MiB including a reserve of 10 %: free or add disk space.`,
+    `Safekeeper ${lost.id} has ${toMiB(free)} MiB free, but restoring here needs ${toMiB(needed)} MiB including a reserve of 10 %. Free or add disk space.`,
   );
 }
 
@@ -169,7 +169,7 @@ export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Pla
   return wait(
     'WaitingForWitnesses',
     input.nowMs + RECHECK_MS,
-    `Safekeeper ${donor.id} would send its replica without WAL while its remote_consistent_lsn or backup_lsn is 0; waiting until a pageserver and remote storage have reported a position.`,
+    `Safekeeper ${donor.id} would send its replica without WAL while its remote_consistent_lsn or backup_lsn is 0. Waiting until a pageserver and remote storage have reported a position.`,
   );
 }
 

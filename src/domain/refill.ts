@@ -101,12 +101,12 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
     const isNew = hollow.status?.flushLsn === INVALID_LSN;
     const prevention = 'Let neon.safekeepers of all computes begin with g#N:, so that they create no such replicas.';
     return (
-      `Safekeeper ${hollow.id}: ${hollow.message}; it has no vote, because it lacks the timeline's configuration. It gets ` +
+      `Safekeeper ${hollow.id}: ${hollow.message}. It has no vote, because it lacks the timeline's configuration. It gets ` +
       `that behind a fence, and then the compute refills it: ${missing}.${isNew ? ` ${prevention}` : ''}`
     );
   }
   return (
-    `Safekeeper ${hollow.id}: ${hollow.message}; a compute is connected, which refills it: ${missing}; ` +
-    'until then it votes without its history, which endangers commits.'
+    `Safekeeper ${hollow.id}: ${hollow.message}. A compute is connected, which refills it: ${missing}. ` +
+    'Until then it votes without its history, which endangers commits.'
   );
 }

@@ -47,7 +47,7 @@ export function findTakenPlace(
   );
   if (taker === undefined) return undefined;
   const members = lastKnown.map((id) => replacements.get(id) ?? id).join(', ');
-  return `Safekeeper ${taker} took the place of a replaced one before spec.replace was changed, and computes may use it: set spec.members to [${members}].`;
+  return `Safekeeper ${taker} took the place of a replaced one before spec.replace was changed, and computes may use it. Set spec.members to [${members}].`;
 }
 
 /**
@@ -77,10 +77,10 @@ export function replaceMembers<Some extends Sources>(
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {
-      return `Safekeepers ${id} and ${twin} kept this timeline, and both are to be replaced by ${successor}: name another successor for one of them in spec.replace.`;
+      return `Safekeepers ${id} and ${twin} kept this timeline, and both are to be replaced by ${successor}. Name another successor for one of them in spec.replace.`;
     }
     if (known.includes(successor)) {
-      return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already: set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
+      return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
     }
   }
   // Each entry applies by itself: a member that still runs keeps its place.

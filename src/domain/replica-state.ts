@@ -53,15 +53,15 @@ function judge(
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
   evidence: Pick<Evidence, 'disks'>,
 ): Replica {
-  const answer = observation.get(id)?.answer ?? { kind: 'Unknown', problem: 'it has not answered yet' };
+  const answer = observation.get(id)?.answer ?? { kind: 'Unknown', problem: 'it has not responded yet' };
   const absent = (state: ReplicaStateKind, message: string): Replica => ({ id, state, status: undefined, message });
   switch (answer.kind) {
     case 'NotFound':
-      return absent('Lost', 'the safekeeper answers that it has no such timeline');
+      return absent('Lost', 'the safekeeper reports that it has no such timeline');
     case 'NotLoaded':
       return absent('Corrupt', 'a directory of this timeline is on its disk but could not be loaded');
     case 'Deleted':
-      return absent('Deleted', 'the safekeeper answers that the timeline was deleted');
+      return absent('Deleted', 'the safekeeper reports that the timeline was deleted');
     case 'Unreachable':
       return absent('Unreachable', answer.problem);
     case 'Unknown':

@@ -37,7 +37,7 @@ export function areTooManyAway({
  */
 export function stormBrake(input: StormInput): string | undefined {
   if (areTooManyAway(input)) {
-    return `${input.unreachableCount} of ${input.safekeeperCount} safekeepers do not answer: no recovery is started until they are back.`;
+    return `${input.unreachableCount} of ${input.safekeeperCount} safekeepers are unreachable. No recovery is started until they are back.`;
   }
   const lost = input.lost.toSorted((a, b) => a.sinceMs - b.sinceMs);
   const safekeepers = new Counter();
@@ -55,7 +55,7 @@ export function stormBrake(input: StormInput): string | undefined {
       timelines.remove(formatTenantTimelineId(oldest));
     }
     if (safekeepers.size > 1 && timelines.size > input.timelineCount * input.maxLost) {
-      return `${timelines.size} timelines lost replicas on ${safekeepers.size} safekeepers at once: no recovery is started; check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.`;
+      return `${timelines.size} timelines lost replicas on ${safekeepers.size} safekeepers at once, so no recovery is started. Check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.`;
     }
   }
   return undefined;

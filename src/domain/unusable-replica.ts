@@ -13,11 +13,11 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     const refill = planRefill(input, members, replicas, hollow);
     if (refill !== undefined) return refill;
     const danger = isBarred(hollow, members)
-      ? `it does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote without its history, and no compute refills it now`
-      : 'it votes without its history, which endangers commits';
+      ? `It does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote without its history, and no compute refills it now`
+      : 'It votes without its history, which endangers commits';
     return blocked(
       'ReplicaHollow',
-      `Safekeeper ${hollow.id}: ${hollow.message}; ${danger}: ${repairAdvice(hollow)}${describePrevention(hollow, members)}.`,
+      `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}. Run ${repairAdvice(hollow)}${describePrevention(hollow, members)}.`,
       'ReplaceReplica',
     );
   }
@@ -25,14 +25,14 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
   if (corrupt !== undefined) {
     return blocked(
       'ReplicaCorrupt',
-      `Safekeeper ${corrupt.id}: ${corrupt.message}; nothing overwrites it: restart the safekeeper, which loads it if only a copy was broken off; otherwise ${repairAdvice(corrupt)}.`,
+      `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it. Restart the safekeeper, which loads it if only a copy was interrupted. Otherwise run ${repairAdvice(corrupt)}.`,
     );
   }
   const damaged = first('Damaged');
   if (damaged !== undefined) {
     return blocked(
       'ReplicaDamaged',
-      `Safekeeper ${damaged.id}: ${damaged.message}; it is no donor and no witness: ${repairAdvice(damaged)}.`,
+      `Safekeeper ${damaged.id}: ${damaged.message}. It is no donor and no witness. Run ${repairAdvice(damaged)}.`,
     );
   }
   return undefined;
@@ -52,20 +52,20 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
   if (halfway === undefined) return undefined;
   return blocked(
     'ReplicaCorrupt',
-    `Safekeeper ${halfway.id} does not load its new copy of the timeline, because the request for it was broken off at the wrong moment: restart the safekeeper.`,
+    `Safekeeper ${halfway.id} does not load its new copy of the timeline, because the request for it was interrupted. Restart the safekeeper.`,
     'RestartSafekeeper',
   );
 }
 
 function repairAdvice({ id }: Replica): string {
-  return `run "kubectl safekeepers repair ${id}", or stop it and run restore --repair`;
+  return `"kubectl safekeepers repair ${id}", or stop it and run restore --repair`;
 }
 
 /** Empty when the replica has the timeline's configuration, because then it is an old one that was put back. */
 function describePrevention(hollow: Replica, members: Members): string {
   if (members.membership.generation === 0) {
-    return ', and use membership generations so that computes cannot create timelines';
+    return '. Use membership generations, so that computes cannot create timelines';
   }
   if (!isBarred(hollow, members)) return '';
-  return ', and let neon.safekeepers of all computes begin with g#N: so that computes cannot create timelines';
+  return '. Let neon.safekeepers of all computes begin with g#N: so that computes cannot create timelines';
 }

@@ -117,5 +117,5 @@ export class ChunkedFraming implements BodyFraming {
 }
 
 function invalid(problem: string): Failure {
-  return new Failure('InvalidResponse', `the body of the answer is broken: ${problem}`);
+  return new Failure('InvalidResponse', `the response body is broken: ${problem}`);
 }

@@ -5,7 +5,7 @@ export async function* boundedBody(body: AsyncIterable<Buffer>, bytesMax: number
   let sizeBytes = 0;
   for await (const chunk of body) {
     sizeBytes += chunk.length;
-    if (sizeBytes > bytesMax) throw new Failure('BodyTooLarge', `the answer is larger than ${bytesMax} bytes`);
+    if (sizeBytes > bytesMax) throw new Failure('BodyTooLarge', `the response is larger than ${bytesMax} bytes`);
     yield chunk;
   }
 }

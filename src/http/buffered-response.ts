@@ -85,7 +85,7 @@ class Collector implements Dispatcher.DispatchHandler {
     this.collecting.bytes += chunk.length;
     const togetherMax = Math.max(limits.responsesTogetherBytesMax, 2 * this.bodyBytesMax);
     if (this.sizeBytes > this.bodyBytesMax) {
-      this.fail(new Failure('BodyTooLarge', `the answer is larger than ${this.bodyBytesMax} bytes`));
+      this.fail(new Failure('BodyTooLarge', `the response is larger than ${this.bodyBytesMax} bytes`));
     } else if (this.sizeBytes > ORDINARY_BYTES && this.collecting.bytes > togetherMax) {
       this.fail(new Failure('BodyTooLarge', `concurrent responses are larger than ${togetherMax} bytes together`));
     }

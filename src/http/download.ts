@@ -43,7 +43,8 @@ export async function download(
     if (signal.aborted) stop();
     signal.addEventListener('abort', stop, { once: true });
     reader.whenClosed(() => signal.removeEventListener('abort', stop));
-    const destroy = (error = new Failure('Unreachable', 'the answer is not read any further')) => reader.destroy(error);
+    const destroy = (error = new Failure('Unreachable', 'the response is not read any further')) =>
+      reader.destroy(error);
     return { ...head, body: { [Symbol.asyncIterator]: () => content, destroy } };
   } catch (error) {
     reader[Symbol.dispose]();
@@ -85,7 +86,7 @@ async function readHead(reader: SocketReader): Promise<{ readonly head: Response
   const collector = new ResponseHeadReader();
   for (;;) {
     const bytes = await reader.read();
-    if (bytes === undefined) throw new Failure('Unreachable', 'the connection was closed before the answer');
+    if (bytes === undefined) throw new Failure('Unreachable', 'the connection was closed before the response');
     const found = collector.push(bytes);
     if (found !== undefined) return { head: found.head, rest: bytes.subarray(found.usedBytes) };
   }

@@ -19,12 +19,12 @@ export function explainConnection(url: string, error: unknown, caSetting: string
   const message = error instanceof Error ? error.message : '';
   if (/^http:/i.test(url)) {
     return message.includes('Expected HTTP/')
-      ? 'the answer is not HTTP: the address may have to begin with https://'
+      ? 'the response is not HTTP: the address may have to begin with https://'
       : undefined;
   }
   if (UNTRUSTED.has(code)) {
-    const remedy = caSetting === undefined ? '' : `: name the authority's certificate with ${caSetting}`;
-    return `no authority that is trusted here has signed its certificate${remedy}`;
+    const remedy = caSetting === undefined ? '' : `: name the CA certificate with ${caSetting}`;
+    return `certificate signed by an unknown CA${remedy}`;
   }
   return NO_TLS.test(message) ? 'there is no TLS at this port: the address may have to begin with http://' : undefined;
 }

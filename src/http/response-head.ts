@@ -73,5 +73,5 @@ export function framingOf({ status, headers }: ResponseHead): BodyFraming {
 }
 
 function invalid(problem: string): Failure {
-  return new Failure('InvalidResponse', `not a valid answer: ${problem}`);
+  return new Failure('InvalidResponse', `not a valid response: ${problem}`);
 }

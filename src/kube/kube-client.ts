@@ -298,7 +298,7 @@ function parseObject(response: HttpResponse, what: string): unknown {
   try {
     return parseJson(response.text);
   } catch (cause) {
-    throw new Failure('InvalidJson', `${what}: the answer is not JSON`, { cause });
+    throw new Failure('InvalidJson', `${what}: the response is not JSON`, { cause });
   }
 }
 

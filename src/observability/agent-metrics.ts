@@ -57,13 +57,13 @@ export function createAgentMetrics(registry: Registry, agent: ObservedAgent): Ag
   return {
     requests: new Counter({
       name: `${PREFIX}http_requests_total`,
-      help: 'Answered requests; status "broken" for an answer that did not reach its end.',
+      help: 'Served requests; status "broken" for a response that did not reach its end.',
       labelNames: ['method', 'route', 'status'],
       registers,
     }),
     requestSeconds: new Histogram({
       name: `${PREFIX}http_request_duration_seconds`,
-      help: 'From the headers of a request to the end of its answer.',
+      help: 'From the headers of a request to the end of its response.',
       labelNames: ['method', 'route'],
       buckets: LATENCY_BUCKETS_SECONDS,
       registers,

@@ -51,7 +51,7 @@ export function createRuntimeMetrics(registry: Registry): RuntimeMetrics {
     reconciles: counter('controller_reconcile_total', 'Reconciles by result.', ['controller', 'result']),
     reconcileSeconds: histogram('controller_reconcile_duration_seconds', 'How long reconciles took.', ['controller']),
     activeWorkers: gauge('controller_active_workers', 'Workers that are busy.', ['controller']),
-    apiCalls: counter('kube_api_requests_total', 'Answers of the API server.', ['method', 'code']),
+    apiCalls: counter('kube_api_requests_total', 'Responses of the API server.', ['method', 'code']),
     listSeconds: histogram('reflector_list_duration_seconds', 'How long complete lists took.', ['resource']),
     watchRestarts: counter('reflector_watch_restarts_total', 'Watches that ended.', ['resource', 'reason']),
     watchMalformedLines: counter('reflector_watch_malformed_lines_total', 'Watch lines that could not be parsed.', [

@@ -161,9 +161,14 @@ function registerState(registry: Registry, operator: ObservedOperator): void {
   const timelines = onceATurn(() => tally(operator.timelines()));
   const clusters = () => tally(operator.clusters());
   gauge('timelines', 'Timelines, with or without an object, by the reason of Ready.', timelines, ({ ready }) => ready);
-  gauge('timelines_stalled', 'Timelines that need a person, by reason.', timelines, ({ stalled }) => stalled);
+  gauge('timelines_stalled', 'Timelines that need manual action, by reason.', timelines, ({ stalled }) => stalled);
   gauge('clusters', 'SafekeeperClusters by the reason of Ready.', clusters, ({ ready }) => ready);
-  gauge('clusters_stalled', 'SafekeeperClusters that need a person, by reason.', clusters, ({ stalled }) => stalled);
+  gauge(
+    'clusters_stalled',
+    'SafekeeperClusters that need manual action, by reason.',
+    clusters,
+    ({ stalled }) => stalled,
+  );
   const findings = () =>
     tally(
       [...operator.clusters()].flatMap((cluster) =>

@@ -7,7 +7,7 @@ import type { SafekeeperId, TenantId, TenantTimelineId } from '../domain/ids.ts'
 import type { OwnershipEvidence } from '../domain/observation.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 
-/** Age at which the storage controller's answers no longer permit a restore. */
+/** Age at which the storage controller's responses no longer permit a restore. */
 export const RESPONSE_AGE_MAX_MS = 30_000;
 /** Pause after a failure of the storage controller, however many timelines wait. */
 export const PAUSE_AFTER_FAILURE_MS = 2_000;

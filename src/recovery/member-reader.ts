@@ -82,7 +82,7 @@ export class MemberReader {
     if (id === ownId) return { kind: 'NotFound' };
     const peer = peers.get(id);
     if (peer === undefined) {
-      const problem = peers.silent.length > 0 ? 'no peer has answered with this id yet' : 'it is not among the peers';
+      const problem = peers.silent.length > 0 ? 'no peer has responded with this id yet' : 'it is not among the peers';
       return { kind: 'Unreachable', problem };
     }
     const answer = await peer.client.timelineStatus(timeline, signal);

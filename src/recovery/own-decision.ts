@@ -43,7 +43,7 @@ export function toOwnDecision(
     const message = `Safekeeper ${ownId} is not among the timeline's members (${members.all.join(', ')})`;
     const unheard = describeUnheard(peers, observation);
     if (unheard.length === 0) return { kind: 'NotMember', message: `${message}.` };
-    return waitForWitnesses(`${message}, unless a peer that does not answer knows newer ones: ${unheard.join('; ')}.`);
+    return waitForWitnesses(`${message}, unless an unreachable peer knows newer ones: ${unheard.join('; ')}.`);
   }
   switch (plan.kind) {
     case 'Pull':
@@ -103,14 +103,12 @@ function whoElseHasIt(
 ): Extract<OwnDecision, { kind: 'Refused' }> | OpenWait | undefined {
   const holder = [...observation.values()].find(({ answer }) => answer.kind === 'Status');
   if (holder !== undefined) {
-    const message = `Safekeeper ${holder.id} has the timeline, but is not among the members that were named: correct --members.`;
+    const message = `Safekeeper ${holder.id} has the timeline, but is not among the members that were named. Correct --members.`;
     return { kind: 'Refused', reason: 'MembersUnknown', message };
   }
   const unheard = describeUnheard(peers, observation);
   if (unheard.length === 0) return undefined;
-  return waitForWitnesses(
-    `No member has the timeline, unless a peer that does not answer has it: ${unheard.join('; ')}.`,
-  );
+  return waitForWitnesses(`No member has the timeline, unless an unreachable peer has it: ${unheard.join('; ')}.`);
 }
 
 function askForPeers(unnamed: readonly SafekeeperId[]): string {
@@ -118,5 +116,5 @@ function askForPeers(unnamed: readonly SafekeeperId[]): string {
     unnamed.length === 1
       ? [`Safekeeper ${unnamed[0]} is a member`, 'it']
       : [`Safekeepers ${unnamed.join(', ')} are members`, 'them'];
-  return `${who} but not among the peers, and too few are left without ${them}: name ${them} with --peer.`;
+  return `${who} but not among the peers, and too few are left without ${them}. Name ${them} with --peer.`;
 }

@@ -93,7 +93,7 @@ export class Peers {
         other === undefined
           ? 'the id of this data directory: if that is its own address, leave it out of --peer; otherwise'
           : `like ${other.url}: if both are one safekeeper, name it once; otherwise`;
-      throw new Failure('SafekeeperIdConflict', `${url} answers with id ${id}, ${why} two safekeepers have one id`, {
+      throw new Failure('SafekeeperIdConflict', `${url} responds with id ${id}, ${why} two safekeepers have one id`, {
         retry: 'never',
       });
     }

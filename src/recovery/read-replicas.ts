@@ -74,7 +74,7 @@ async function readIdentified(
   try {
     const node = await source.identify(id, signal);
     if (node === undefined || node.id === id) return await readReplica(source, id, signal);
-    const problem = `${node.url} answers with id ${node.id}`;
+    const problem = `${node.url} responds with id ${node.id}`;
     strays.set(node.id, problem);
     return unread({ kind: 'Unknown', problem });
   } catch (error) {

@@ -61,7 +61,7 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
         const isPart = answer.contentRange?.startsWith(`bytes ${position}-`) === true;
         if (isPart && isWhole(answer.copyStatus)) return await buffer(content).catch(cutOff);
         content.destroy();
-        throw isPart ? unfinishedCopy() : new Error('the answer is no part of an object');
+        throw isPart ? unfinishedCopy() : new Error('the response is no part of an object');
       } catch (error) {
         if (error instanceof RestError && error.statusCode === BEHIND_THE_END) return new Uint8Array(0);
         throw error;
@@ -95,7 +95,7 @@ function isWhole(copyStatus: CopyStatusType | undefined): boolean {
 /** The SDK continues behind the last byte a few times, and then throws an error without a code. */
 function cutOff(cause: unknown): never {
   const options = { code: RestError.REQUEST_SEND_ERROR };
-  throw Object.assign(new RestError('the connection always breaks before the end of the answer', options), { cause });
+  throw Object.assign(new RestError('the connection always breaks before the end of the response', options), { cause });
 }
 
 function unfinishedCopy(): Error {

@@ -37,7 +37,7 @@ export class AzureHttp {
       // Other servers may answer with any status, for example with the page of a login.
       if (answer.status < 400 && headers['x-ms-request-id'] === undefined) {
         answer.readableStreamBody?.destroy();
-        throw new Error('the answer does not come from Azure Blob Storage: is the endpoint right?');
+        throw new Error('the response does not come from Azure Blob Storage: is the endpoint right?');
       }
       const received = request.headers.clone();
       for (const name of received.headerNames()) received.remove(name);

@@ -41,7 +41,7 @@ export function remoteStorageAccessDenied(storage: RemoteStorage, what: string, 
 }
 
 export function remoteStorageUnreachable(storage: RemoteStorage, what: string, cause: unknown): Failure {
-  return new Failure('RemoteStorageUnreachable', `${storage.description} does not answer: ${what}`, { cause });
+  return new Failure('RemoteStorageUnreachable', `${storage.description} is unreachable: ${what}`, { cause });
 }
 
 export function remoteStorageFailed(storage: RemoteStorage, what: string, cause: unknown): Failure {

@@ -66,5 +66,5 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
 
 /** The SDK takes any answer with status 200 for a success, also the page of a console or of a login. */
 function notFromS3(problem: string): Error {
-  return new Error(`the answer ${problem}: is it the address of an S3 service?`);
+  return new Error(`the response ${problem}: is it the address of an S3 service?`);
 }

@@ -104,9 +104,9 @@ async function readPeers(
   const { peerUrls, http, ownId, clock, log } = options;
   const known = new Set(ids.map(formatTenantTimelineId));
   const newest = new Map<string, Placement>();
-  const silent = new Map<string, string>(peerUrls.map((url) => [url, 'it gave no answer']));
+  const silent = new Map<string, string>(peerUrls.map((url) => [url, 'it did not respond']));
   const answered = new Set<string>();
-  using timeout = startDeadline(TIMEOUT_MS, 'the answer of a peer', signal);
+  using timeout = startDeadline(TIMEOUT_MS, 'the response of a peer', signal);
   const ask = async (url: string) => {
     const client = new RestoringPeerClient({ http, url });
     const { id } = await client.nodeStatus(timeout.signal);
@@ -135,7 +135,7 @@ async function readPeers(
   const enough = awaitEnough(options, ids, { newest, silent }, timeout.signal);
   await Promise.race([asking, enough]);
   const unheard = [...silent].map(([url, problem]) => (problem.includes(url) ? problem : `${url}: ${problem}`));
-  timeout.cancel(new Failure('Stopped', 'enough peers have answered'));
+  timeout.cancel(new Failure('Stopped', 'enough peers have responded'));
   // The address must be free again.
   await Promise.all([asking, enough]);
   signal.throwIfAborted();
@@ -189,7 +189,7 @@ async function askController(
   signal: AbortSignal,
 ): Promise<void> {
   if (storageController === undefined || ids.length === 0) return;
-  using timeout = startDeadline(TIMEOUT_MS, "the storage controller's answers", signal);
+  using timeout = startDeadline(TIMEOUT_MS, "the storage controller's responses", signal);
   try {
     await mapBounded(ids, LOCATE_CONCURRENCY, async (id) => {
       const placement = await storageController.locate(id, timeout.signal);

@@ -27,7 +27,7 @@ export interface InstallArchiveOptions extends StageOptions {
   readonly remoteStorage: RemoteStorage | undefined;
   /** Term of an own replica in quarantine, in which it may have voted; otherwise 0. */
   readonly ownTerm: Term;
-  /** Whether a person accepts an archive of any age when every member answers that it has lost the timeline. */
+  /** Whether a person accepts an archive of any age when every member reports that it has lost the timeline. */
   readonly acceptsAllLost: boolean;
   readonly clock: Clock;
 }

@@ -14,7 +14,7 @@ export type TimelineOutcome =
   | { readonly kind: 'Kept' }
   /** This safekeeper is not a member, or the timeline was deleted. */
   | { readonly kind: 'NotOurs' }
-  /** Restoring it would be unsafe; a person has to decide. */
+  /** Restoring it would be unsafe; you have to decide. */
   | { readonly kind: 'Refused'; readonly reason: string; readonly message: string }
   /** All attempts failed. */
   | { readonly kind: 'Failed'; readonly reason: string; readonly message: string };

@@ -112,7 +112,10 @@ async function answerAt(
 ): Promise<AsyncDisposable | undefined> {
   const { hostname, port, protocol } = new URL(address.url);
   if (protocol === 'https:' && address.tls === undefined) {
-    log.warn({ url: address.url }, 'peers that wait for this disk get no answer: that needs --tls-cert and --tls-key');
+    log.warn(
+      { url: address.url },
+      'peers that wait for this disk get no response: that needs --tls-cert and --tls-key',
+    );
     return undefined;
   }
   const options = { port: Number(port || (protocol === 'https:' ? 443 : 80)), ...tlsOf(address) };
@@ -120,7 +123,7 @@ async function answerAt(
   try {
     return await listen(listener, { ...options, host });
   } catch (error) {
-    log.warn({ url: address.url, problem: describeError(error) }, 'peers that wait for this disk get no answer');
+    log.warn({ url: address.url, problem: describeError(error) }, 'peers that wait for this disk get no response');
     return undefined;
   }
 }

@@ -30,7 +30,7 @@ export interface RestoreOptions {
    * Repeats the run until the safekeeper may start, if necessary without timelines that the operator can restore later.
    */
   readonly waitsForStart?: boolean;
-  /** Command by which a person starts the safekeeper without waiting any longer. */
+  /** Command by which a user starts the safekeeper without waiting any longer. */
   readonly startCommand?: string;
   /** Restricts the restore to the timelines that it names ("No resurrection" in docs/internals/safety.md). */
   readonly storageController: StorageControllerClient | undefined;

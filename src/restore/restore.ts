@@ -165,7 +165,7 @@ function notEmpty(dataDirectory: string, names: readonly string[]): Failure {
   const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
   return new Failure(
     'DirectoryNotEmpty',
-    `${dataDirectory} has no timelines but is not empty either: it holds ${names.slice(0, NAMES_SHOWN).join(', ')}${more}, which looks like the data of a safekeeper or a database; check --data-dir, move that away, or restore with --missing`,
+    `${dataDirectory} has no timelines but is not empty either: it holds ${names.slice(0, NAMES_SHOWN).join(', ')}${more}, which looks like the data of a safekeeper or a database. Check --data-dir, move that away, or restore with --missing`,
     { retry: 'after-change' },
   );
 }

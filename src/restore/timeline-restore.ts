@@ -90,7 +90,7 @@ export class TimelineRestore {
     const { map, replaceHollow } = this.context;
     const unloaded = map.unloaded.find(({ id }) => formatTenantTimelineId(id) === formatTenantTimelineId(this.known));
     if (unloaded !== undefined) {
-      const message = `It is on the disk but cannot be loaded (${unloaded.problem}): nothing overwrites it; inspect that directory and move it to quarantine/.`;
+      const message = `It is on the disk but cannot be loaded (${unloaded.problem}). Nothing overwrites it. Inspect that directory and move it to quarantine/.`;
       return ended({ kind: 'Refused', reason: 'ReplicaCorrupt', message });
     }
     const present = this.present();
@@ -165,7 +165,7 @@ export class TimelineRestore {
         return { reason: 'ReplicaHollow', message };
       }
       if (hollow.kind === 'Unknown') {
-        const message = 'It is there, but no peer that may know more than it answers, so that it may be hollow.';
+        const message = 'It is there, but may be hollow: the peers that could tell are unreachable.';
         return { reason: 'WaitingForWitnesses', message };
       }
     }
@@ -199,7 +199,7 @@ export class TimelineRestore {
     // A fence makes the terms equal, so the final read may choose another one of the most advanced peers.
     const isPlanned = confirmed.donor.id === intent.donor;
     using otherPermit = isPlanned ? undefined : permitsOf(confirmed.donor.id).tryAcquire();
-    if (!isPlanned && otherPermit === undefined) return this.discard('another donor has no time');
+    if (!isPlanned && otherPermit === undefined) return this.discard('the new donor is at its concurrency limit');
     try {
       const outcome = await explainDiskFailures('the timeline cannot be written', () => this.pull(confirmed, signal));
       fences.delete(key);

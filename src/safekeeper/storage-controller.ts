@@ -121,7 +121,7 @@ export class StorageControllerClient {
 
   private refusal(response: HttpResponse): Failure {
     const words = parseErrorMessage(response.text) ?? response.text.slice(0, 200);
-    const refusal = `${this.url}: answered ${response.status}${words === '' ? '' : `: ${words}`}`;
+    const refusal = `${this.url}: responded ${response.status}${words === '' ? '' : `: ${words}`}`;
     if (response.status !== 401 && response.status !== 403) return new Failure('StorageControllerRefused', refusal);
     const setting = this.http.settings?.token;
     return new Failure('CredentialsInvalid', setting === undefined ? refusal : `${refusal} (see ${setting})`);

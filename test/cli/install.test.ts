@@ -239,7 +239,7 @@ describe('safety', () => {
     await lose('resident_partial');
     urls[1] = `http://127.0.0.1:${await freePort()}`;
     const ran = await install('--unknown-timeout', '500ms');
-    expectLine(ran, 3, /^refused: No majority .* Too few members answer .*: safekeeper 2 does not answer/m);
+    expectLine(ran, 3, /^refused: No majority .* Too few members are reachable .*: safekeeper 2 is unreachable/m);
     expectNothing();
   });
 
@@ -247,7 +247,7 @@ describe('safety', () => {
     await lose('gen0_v9');
     urls[1] = `http://127.0.0.1:${await freePort()}`;
     const ran = await install('--unknown-timeout', '300ms');
-    expectLine(ran, 3, /^refused: Waiting for the ids of all peers.* No answer: .*ECONNREFUSED.*\.$/m);
+    expectLine(ran, 3, /^refused: Waiting for the ids of all peers.* Unreachable: .*ECONNREFUSED.*\.$/m);
     expectNothing();
   });
 
@@ -375,7 +375,7 @@ describe('bad input is one clear line', () => {
     );
     expectLine(await install('--peer', 'safekeeper-1'), 2, /It must be a URL such as/);
     await startPeer(3, undefined);
-    expectLine(await install(), 3, /answers with id 3, the id of this data directory/m);
+    expectLine(await install(), 3, /responds with id 3, the id of this data directory/m);
     expectNothing();
   });
 
@@ -392,9 +392,9 @@ describe('bad input is one clear line', () => {
     const token = join(directory, 'token');
     writeFileSync(token, await wrong.issue({ scope: 'safekeeperdata' }));
     const argv = ['--auth-token-path', token];
-    expectLine(await install(...argv), 1, /^error: http:.*: answered 403/m);
+    expectLine(await install(...argv), 1, /^error: http:.*: responded 403/m);
     writeFileSync(token, await right.issue({ scope: 'tenant', tenant_id: TENANT }));
-    expectLine(await install(...argv), 1, /^error: http:.*: answered 403/m);
+    expectLine(await install(...argv), 1, /^error: http:.*: responded 403/m);
     expectNothing();
     writeFileSync(token, await right.issue({ scope: 'safekeeperdata' }));
     expect((await install(...argv)).code).toBe(0);

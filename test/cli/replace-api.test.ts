@@ -62,7 +62,7 @@ describe('replace', () => {
   });
 
   test.each<[string, () => Promise<void>, string]>([
-    ['a safekeeper that still answers', () => putCluster({}, false), 'safekeeper 3 still answers'],
+    ['a safekeeper that still answers', () => putCluster({}, false), 'safekeeper 3 still responds'],
     [
       'for a successor that is replaced itself',
       () => putCluster({ replace: [{ safekeeper: 4, by: 1 }] }),

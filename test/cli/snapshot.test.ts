@@ -285,8 +285,8 @@ describe('bad input is one clear line', () => {
     await using agent = await startTestAgent({ tokens, prepare: async (data) => void (await place(data)) });
     const argv = [NAME, '--from', agent.url, '--for', '4', '--to', file];
     const refused = await wrong.issue({ scope: 'safekeeperdata' });
-    await expectLine(argv, 1, /answered 403/, { SAFEKEEPER_AUTH_TOKEN: refused });
-    await expectLine(argv, 1, /answered 401.*\(see --auth-token-path\)/);
+    await expectLine(argv, 1, /responded 403/, { SAFEKEEPER_AUTH_TOKEN: refused });
+    await expectLine(argv, 1, /responded 401.*\(see --auth-token-path\)/);
     const token = join(directory, 'token');
     writeFileSync(token, await right.issue({ scope: 'tenant', tenant_id: TENANT }));
     await expectLine([...argv, '--auth-token-path', token], 0, /snapshot written/);

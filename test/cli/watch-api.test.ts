@@ -128,7 +128,7 @@ test('prints a line for each relevant change without a terminal, also for an out
     await expect.poll(lines).toHaveLength(2);
     expect(lines()[1]).toContain('No news from the API server: ');
   }
-  await expect.poll(lines).toContainEqual(expect.stringContaining('The API server answers again.'));
+  await expect.poll(lines).toContainEqual(expect.stringContaining('The API server responds again.'));
   await world.client.delete(CLUSTER_RESOURCE, { namespace: world.namespace, name: 'main' }, {}, NEVER);
   await expect.poll(() => lines().at(-1)).toMatch(/main {2}deleted$/);
 });

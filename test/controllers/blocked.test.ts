@@ -187,7 +187,7 @@ test('members are never guessed, and a configuration that contradicts the spec i
   world.createTimeline(2, { members: [1, 4] });
   world.startOperator();
   const unknown = await world.untilTimeline(1, 'unknown', becomes('MembersUnknown/-/MembersUnknown'));
-  expect(unknown.status?.message).toContain('set spec.members');
+  expect(unknown.status?.message).toContain('Set spec.members');
   const conflict = await world.untilTimeline(2, 'conflict', becomes('GenerationConflict/-/GenerationConflict'));
   expect(conflict.status?.message).toContain('spec.members');
   world.patch(1, { spec: { members: [1, 2, 3] } });

@@ -129,12 +129,12 @@ test('a changed reference does not use the old token, and the storage controller
   expect(await connection.read(elsewhere, never)).toMatchObject({
     kind: 'Unusable',
     problem: {
-      message: 'spec.auth.tokenSecretRef: Secret tokens has no key nothing: add it or correct the reference',
+      message: 'spec.auth.tokenSecretRef: Secret tokens has no key nothing. Add it or correct the reference',
     },
   });
   state.failure = new KubeApiError(403, 'Forbidden', 'no');
   expect(await connection.read(elsewhere, never)).toMatchObject({
-    problem: { message: expect.stringContaining('allow it to get secrets there') },
+    problem: { message: expect.stringContaining('Give it permission to get secrets there') },
   });
   state.failure = new KubeApiError(500, 'ServerError', 'no');
   await expect(connection.read(elsewhere, never)).rejects.toMatchObject({ reason: 'CredentialsUnread' });

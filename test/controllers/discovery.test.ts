@@ -45,7 +45,7 @@ test('a pod that returns at another address with an empty disk is the same safek
   world.route('10.0.0.2', undefined);
   deletePod(world, 'sk-2');
   const isMissed = ({ status }: SafekeeperCluster) =>
-    status?.message?.includes('no pod answers as safekeeper 2') === true;
+    status?.message?.includes('no pod responds as safekeeper 2') === true;
   await world.untilCluster('it is missed', isMissed);
   await world.untilTimeline(1, 'it is missed', (skt) => stateOf(skt, 2) === 'Unreachable');
 
@@ -89,7 +89,7 @@ test('a second pod with the same id is reported, and neither is used while both 
   createPod(world, 'sk-2-again', '10.0.0.7');
   const conflict = 'SafekeeperIdConflict/-/SafekeeperIdConflict';
   const cluster = await world.untilCluster('it is reported', (skc) => reasonsOf(skc) === conflict);
-  expect(cluster.status?.message).toContain('http://10.0.0.2:7676 and http://10.0.0.7:7676 both answer with id 2');
+  expect(cluster.status?.message).toContain('http://10.0.0.2:7676 and http://10.0.0.7:7676 both respond with id 2');
   const timeline = await world.untilTimeline(1, 'it is not used', (skt) => stateOf(skt, 2) === 'Unknown');
   expect(reasonsOf(timeline)).toBe(conflict);
   world.wipe(3);
@@ -106,7 +106,7 @@ test('a pod that changes its id is not used under either one', async () => {
   const cluster = await world.untilCluster('it is reported', (skc) =>
     reasonsOf(skc).startsWith('SafekeeperIdConflict/'),
   );
-  expect(cluster.status?.message).toContain('answers with id 9, not 2');
+  expect(cluster.status?.message).toContain('responds with id 9, not 2');
   world.proxy(2).react = () => undefined;
   await world.untilCluster('it is itself again', isReady);
 });
@@ -116,7 +116,7 @@ test('a pod that does not answer yet is reported, and members are not guessed me
   expect(urlsOf(world)?.[0]).toEqual([1, 'http://sk-1.safekeepers.default.svc:7676', true]);
   createPod(world, 'sk-4', '10.0.0.4');
   const cluster = await world.untilCluster('it is missed', (skc) => reasonsOf(skc).startsWith('ReplicaUnreachable/'));
-  expect(cluster.status?.message).toContain('pod sk-4 does not answer');
+  expect(cluster.status?.message).toContain('pod sk-4 is unreachable');
   world.wipe(3);
   await world.untilTimeline(1, 'members unknown', (skt) => reasonsOf(skt).startsWith('MembersUnknown/'));
   expect(world.pulls()).toEqual([]);
@@ -160,7 +160,9 @@ test('an operator without the right to list pods continues with the known ones, 
   const body = { kind: 'Status', apiVersion: 'v1', status: 'Failure', reason: 'Forbidden', code: 403 };
   world.api.react = ({ path }) => (/\/pods\b/.test(path) ? { kind: 'Answer', status: 403, body } : undefined);
   const cluster = await world.untilCluster('it is said', (skc) => reasonsOf(skc) === 'InvalidSpec/-/InvalidSpec');
-  expect(cluster.status?.message).toContain('allow it to list pods there; until then the pods of before stay in use');
+  expect(cluster.status?.message).toContain(
+    'Give it permission to list pods there. Until then the known pods stay in use',
+  );
   world.wipe(2);
   await world.untilTimelines('restored', 1, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
   world.api.react = () => undefined;

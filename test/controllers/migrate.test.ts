@@ -170,7 +170,7 @@ test('another safekeeper at the address of a drained one does not count as it', 
   await world.untilTimelines(
     'interrupted',
     NUMBERS.length,
-    ({ status }) => status?.replacement?.problem?.includes('does not answer') === true,
+    ({ status }) => status?.replacement?.problem?.includes('is unreachable') === true,
   );
   world.proxy(3).react = () => undefined;
   world.simulated.storageController.isHeld = false;
@@ -223,7 +223,7 @@ test('nothing begins while the new safekeeper cannot take a timeline', async () 
   world.patch('cluster', DRAIN);
   const says = (problem: string) => (skt: SafekeeperTimeline) =>
     isReady(skt) && skt.status?.replacement?.problem?.includes(problem) === true;
-  await world.untilTimelines('postponed', NUMBERS.length, says('safekeeper 4 does not answer'));
+  await world.untilTimelines('postponed', NUMBERS.length, says('safekeeper 4 is unreachable'));
   await world.untilCluster('it says why', ({ status }) => status?.replacements?.[0]?.problem !== undefined);
   const full = { capacity_bytes: 1_000_000_000, usage_bytes: 950_000_000, data_dir: '/data' };
   world.proxy(4).react = onRequest(/filesystem_usage/, { kind: 'Answer', status: 200, body: full });

@@ -145,7 +145,7 @@ test('a request ends when a safekeeper that gives the timeline up goes away, and
   expect(migrations.isRunning(key('a'))).toBe(false);
   expect(migrations.failure(key('a'), 'Migrate')).toMatchObject({
     count: 1,
-    problem: expect.stringContaining('does not answer'),
+    problem: expect.stringContaining('is unreachable'),
   });
   expect(migrations.isConfirmed(key('a'), ids(1, 2, 4))).toBe(false);
 });

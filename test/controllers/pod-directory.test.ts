@@ -100,7 +100,7 @@ test('two pods with one id are a conflict, and neither is used until one of them
   delete at.B;
   const both = await refresh({ ...THREE, x: 'u9@X' });
   expect(both).toMatchObject({ found: ['1 A', '2 B', '3 C'], conflicts: [2], moved: [], isComplete: true });
-  expect(both.why).toBe('B and X both answer with id 2');
+  expect(both.why).toBe('B and X both respond with id 2');
   const { b: _, ...without } = THREE;
   expect(await refresh({ ...without, x: 'u9@X' })).toMatchObject({
     found: ['1 A', '2 X', '3 C'],
@@ -127,7 +127,11 @@ test('an address that still answers is in use, even if the list of pods lacks it
   const { at, refresh } = await three();
   at.X = 2;
   const seen = await refresh({ a: 'u1@A', x: 'u9@X', c: 'u3@C' });
-  expect(seen).toMatchObject({ conflicts: [2], moved: [], why: 'X answers with id 2, which may still be in use at B' });
+  expect(seen).toMatchObject({
+    conflicts: [2],
+    moved: [],
+    why: 'X responds with id 2, which may still be in use at B',
+  });
   at.B = 7;
   expect(await refresh({ a: 'u1@A', x: 'u9@X', c: 'u3@C' })).toMatchObject({ conflicts: [], moved: [2] });
 });

@@ -66,7 +66,7 @@ test('a container that ends again and again is described in one way throughout',
     troubleOf(undefined, waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), ended(2)),
     troubleOf(waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), INITIALIZING, ended(2)),
   ];
-  const text = (name: string) => `the container ${name} ended with exit code 2: see its log`;
+  const text = (name: string) => `the container ${name} exited with code 2: see its log`;
   expect(texts).toEqual([text('safekeeper'), text('safekeeper'), text('safekeeper'), text('restore')]);
 });
 

@@ -42,7 +42,7 @@ test('a selector of too many pods is refused and checked again', async () => {
 });
 
 test.each([
-  ['Forbidden', 403, 'the operator may not list pods in namespace default: allow it to list pods there.'],
+  ['Forbidden', 403, 'the operator may not list pods in namespace default. Give it permission to list pods there.'],
   ['BadRequest', 400, 'spec.discovery.pods.selector must be one that the API server accepts: unable to parse.'],
 ])('what the API server answers to the list of pods is said: %s', async (reason, code, words) => {
   const pods = { discovery: { pods: { selector: { matchLabels: { app: 'safekeeper' } } } } };

@@ -35,7 +35,7 @@ test('a safekeeper that is gone for good gets a successor under another id, and 
   const alarm = await world.untilTimeline(1, 'it is noticed', (skt) =>
     reasonsOf(skt).startsWith('ReplacedSafekeeperRuns/'),
   );
-  expect(alarm.status?.message).toContain('Safekeeper 3 was replaced, but answers');
+  expect(alarm.status?.message).toContain('Safekeeper 3 was replaced, but still responds');
   world.stop(3);
   await world.untilTimelines('it is stopped', 2, isReady);
 });
@@ -92,7 +92,7 @@ test('a successor that has a timeline keeps it when another one is named', async
   const unsure = await world.untilTimeline(1, 'a person is asked', (skt) =>
     reasonsOf(skt).startsWith('MembersUnknown/'),
   );
-  expect(unsure.status?.message).toContain('set spec.members to [1, 2, 4]');
+  expect(unsure.status?.message).toContain('Set spec.members to [1, 2, 4]');
   await world.settles();
   world.patch('cluster', { spec: { replace: null } });
   world.wipe(3);

@@ -13,7 +13,7 @@ test('a safekeeper that does not answer changes Ready, until it answers again', 
   expect(stateOf(silent!, 2)).toBe('Unreachable');
   const cluster = await world.untilCluster('it is missed', (skc) => !isReady(skc));
   expect(cluster.status?.safekeepers?.map(({ reachable }) => reachable)).toEqual([true, false, true]);
-  expect(conditionOf(cluster, 'Ready')?.message).toContain('safekeeper 2 does not answer');
+  expect(conditionOf(cluster, 'Ready')?.message).toContain('safekeeper 2 is unreachable');
 
   world.start(2);
   await world.untilTimelines('Ready again', 1, isReady);
@@ -64,7 +64,7 @@ test('a recovery waits for every member, and names the missing ones when the tim
     'it stalls',
     (timeline) => reasonsOf(timeline) === 'ReplicaLost/-/ReplicaUnreachable',
   );
-  expect(stalled.status?.message).toContain('safekeeper 3 does not answer');
+  expect(stalled.status?.message).toContain('safekeeper 3 is unreachable');
   expect(world.pulls()).toEqual([]);
   world.start(3);
   await world.untilTimelines('Ready again', 1, isReady);
@@ -95,7 +95,7 @@ test('a peerUrl of another safekeeper is reported, and not used as a donor', asy
   world.startOperator();
   const cluster = await world.untilCluster('the conflict is seen', (skc) => conditionOf(skc, 'Ready') !== undefined);
   expect(reasonsOf(cluster)).toBe('SafekeeperIdConflict/-/SafekeeperIdConflict');
-  expect(cluster.status?.message).toContain(`its peerUrl ${third?.url} answers with id 3`);
+  expect(cluster.status?.message).toContain(`its peerUrl ${third?.url} responds with id 3`);
   expect(cluster.status?.safekeepers?.map(({ reachable }) => reachable)).toEqual([false, true, true]);
   world.patch('cluster', { spec: withPeerUrl(undefined) });
   await world.untilTimelines('Ready', 1, isReady);

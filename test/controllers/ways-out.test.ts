@@ -26,7 +26,7 @@ test('an id that no safekeeper has ever had is a question, not an alarm', async 
   const world = await Stage.ready();
   world.createTimeline(7);
   const typo = await world.untilTimeline(7, 'asked about', (skt) => reasonsOf(skt).startsWith('TimelineNotFound'));
-  expect(typo.status?.message).toContain(`check both ids`);
+  expect(typo.status?.message).toContain(`Check both ids`);
   expect(typo.status?.message).toContain(`kubectl delete -n ${typo.metadata.namespace} skt timeline-7`);
   expect(conditionOf(typo, 'QuorumIntact')?.status).toBe('Unknown');
   await world.pass(20);
@@ -44,7 +44,7 @@ test('disks that were all taken back on purpose are taken as they are once the o
     reasonsOf(skt) === 'QuorumLost/-/QuorumLost' && skt.status?.message?.includes('3 Hollow') === true;
   const { metadata, status } = await world.untilTimeline(1, 'told', areAllBack);
   const command = `kubectl delete -n ${metadata.namespace} skt ${metadata.name}`;
-  expect(status?.message).toContain('if the disks were taken back on purpose, delete this object');
+  expect(status?.message).toContain('If the disks were rolled back on purpose, delete this object');
   expect(status?.message).toContain(command);
   world.deleteTimeline(1);
   await world.untilTimelines('taken as it is', 1, isReady);

@@ -246,7 +246,7 @@ describe.skipIf(!hasPromtool)('with promtool (of the package prometheus)', () =>
               ),
               exp_annotations: {
                 summary: `2 timelines of ${name} have lost their quorum`,
-                description: 'Acknowledged commits may be lost. Nothing is restored until a person decides.',
+                description: 'Acknowledged commits may be lost. Nothing is restored until you decide.',
                 runbook: 'docs/runbooks/alerts.md#safekeeperquorumlost',
               },
             },

@@ -55,7 +55,7 @@ describe('a finished change that a member has missed', () => {
       plan: {
         kind: 'Blocked',
         reason: 'GenerationConflict',
-        message: expect.stringMatching(/safekeeper 2 missed it: .* safekeeper 1 and 3 .*PUT .*\/membership/) as string,
+        message: expect.stringMatching(/safekeeper 2 missed it\. .* safekeeper 1 and 3 .*PUT .*\/membership/) as string,
       },
     });
   });
@@ -161,7 +161,7 @@ describe('a change that hangs while every member is there', () => {
     const { message } = plan as Extract<typeof plan, { kind: 'Blocked' }>;
     expect(message).toContain('from safekeepers 1, 2, 3 to 1, 2, 4, unchanged since 2025-12-31T23:59:50Z');
     expect(message).toMatch(
-      /safekeeper_migrate {"new_sk_set": \[1, 2, 4\]}.* until it answers 200.*safekeeper_migrate_abort/,
+      /safekeeper_migrate {"new_sk_set": \[1, 2, 4\]}.* until it returns 200.*safekeeper_migrate_abort/,
     );
   });
 

@@ -83,10 +83,10 @@ describe('the final read', () => {
   });
 
   test.each([
-    ['the recipient returned', { 3: here() }, /no longer answers/],
-    ['the recipient is silent', { 3: SILENT }, /no longer answers/],
-    ['the recipient has a directory that it could not load', { 3: CORRUPT }, /no longer answers/],
-    ['the recipient is deleted', { 3: DELETED }, /no longer answers/],
+    ['the recipient returned', { 3: here() }, /no longer responds/],
+    ['the recipient is silent', { 3: SILENT }, /no longer responds/],
+    ['the recipient has a directory that it could not load', { 3: CORRUPT }, /no longer responds/],
+    ['the recipient is deleted', { 3: DELETED }, /no longer responds/],
     ['the most advanced witness was lost', { 1: LOST }, /safekeeper 1 is no witness/],
     ['the most advanced witness is away', { 1: SILENT }, /safekeeper 1 is no witness/],
     ['a witness is not understood', { 2: UNCLEAR }, /safekeeper 2 is no witness/],

@@ -62,8 +62,8 @@ test('disks that were all taken back on purpose have another way out than lost o
     expect(found).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost' });
     return 'message' in found ? found.message : '';
   };
-  expect(message({ 1: OK, 2: OK, 3: OK })).toContain('(1 Hollow, 2 Hollow, 3 Hollow): if the disks were taken back');
-  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('bring a lost disk back, or restore from');
+  expect(message({ 1: OK, 2: OK, 3: OK })).toContain('(1 Hollow, 2 Hollow, 3 Hollow). If the disks were rolled back');
+  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Bring a lost disk back, or restore from');
 });
 
 test('the only whole replica is not called old, and can be copied when the unusable ones are moved away', () => {
@@ -77,13 +77,13 @@ test('the only whole replica is not called old, and can be copied when the unusa
   expect(idle).toContain(
     'Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeeper 2 and 3, move its directory there away',
   );
-  expect(idle).toMatch(/force-donor can then accept what safekeeper 1 has\.$/);
+  expect(idle).toMatch(/force-donor can accept what safekeeper 1 has\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
-  expect(message('Streaming', CORRUPT)).toContain('a compute refills them: wait, and do not restart it');
+  expect(message('Streaming', CORRUPT)).toContain('a compute refills them. Wait, and do not restart it');
 });
 
 test('the only replica that may be whole is asked for before backups', () => {
-  const first = { message: expect.stringContaining('bring safekeeper 3 back first') };
+  const first = { message: expect.stringContaining('Bring safekeeper 3 back first') };
   expect(plan({ 1: LOST, 2: LOST, 3: SILENT })).toMatchObject(first);
   const recorded = new Map(ids(1, 2).map((member) => [member, earlier({ flushLsn: 2_000 })]));
   expect(plan({ 1: OK, 2: OK, 3: SILENT }, { recorded })).toMatchObject(first);
@@ -100,7 +100,7 @@ test('an offer to accept a loss says how much WAL that is, and what else may sti
     'Safekeeper 5 may still run, and a compute may go on with it',
   );
   expect(message({ 1: OK, 2: LOST, 3: LOST, 4: SILENT, 5: SILENT, 6: LOST, 7: LOST })).toContain(
-    'Safekeepers 4 and 5 may still run, and a compute may go on with them: stop them first; with the annotation you confirm that they are stopped.',
+    'Safekeepers 4 and 5 may still run, and a compute may go on with them. Stop them first. With the annotation you confirm that they are stopped.',
   );
 });
 
@@ -109,6 +109,6 @@ test('a silent member is named as long as nothing is known to be lost', () => {
     kind: 'Wait',
     ready: 'ReplicaUnreachable',
     untilMs: NOW_MS + RECHECK_MS,
-    message: expect.stringMatching(/without an answer of safekeeper 3 \(connect ECONNREFUSED\)\.$/),
+    message: expect.stringMatching(/without a response from safekeeper 3 \(connect ECONNREFUSED\)\.$/),
   });
 });

@@ -211,7 +211,7 @@ describe('a connected compute', () => {
     expect(plan(BUSY, { policy })).toMatchObject({
       kind: 'Propose',
       proposal: { interrupts: 1 },
-      message: expect.stringContaining('This restarts 1 connected compute'),
+      message: expect.stringContaining('This restarts only the walproposer of 1 connected compute'),
     });
     expect(plan(ONE_LOST, { policy })).toMatchObject({
       proposal: { interrupts: 0 },
@@ -285,7 +285,7 @@ test('a copy that was broken off while it was installed needs a restart of its s
   const policy = { ...POLICY, witnesses: 'Quorum' } as const;
   expect(plan(answers, { policy })).toMatchObject({
     reason: 'ReplicaCorrupt',
-    message: expect.stringMatching(/^Safekeeper 3 .* restart the safekeeper\.$/) as string,
+    message: expect.stringMatching(/^Safekeeper 3 .* Restart the safekeeper\.$/) as string,
   });
   const memory = seenSince(observe(answers), NOW_MS - GRACE_MS + 1);
   expect(plan(answers, { policy, memory })).toMatchObject({ kind: 'Wait', ready: 'ReplicaUnreachable' });
@@ -540,7 +540,7 @@ test('an old replica that was put back counts once its object is deleted, and th
   const { plan } = planRecovery(planInput(answers, { recorded }));
   expect(plan).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost', proposal: undefined });
   expect(plan).toMatchObject({
-    message: expect.stringMatching(/What safekeeper 2 has is older .* delete this object/),
+    message: expect.stringMatching(/The replica of safekeeper 2 is older .* delete this object/),
   });
   expect(planRecovery(planInput(answers)).plan).toMatchObject({ reason: 'QuorumLost', proposal: { donor: id(2) } });
 });

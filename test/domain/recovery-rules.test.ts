@@ -64,8 +64,8 @@ test('a wait for members says who is missing and why, and ends with another look
     reason: 'WaitingForWitnesses',
     untilMs: NOW_MS + RECHECK_MS,
     message:
-      'Waiting for every member: safekeeper 4 does not answer (connect ECONNREFUSED); ' +
-      'safekeeper 5 gives no answer that can be used (HTTP 500).',
+      'Waiting for every member: safekeeper 4 is unreachable (connect ECONNREFUSED); ' +
+      'safekeeper 5 gives no usable response (HTTP 500).',
   });
 });
 

@@ -138,7 +138,7 @@ describe('a replica that a compute created again in a timeline with generations'
   });
 
   test('is refilled by the compute when it has the configuration', () => {
-    const refilling = { message: expect.stringContaining('a compute is connected, which refills it') };
+    const refilling = { message: expect.stringContaining('A compute is connected, which refills it') };
     expect(
       plan(
         { 1: led({ peerHorizonLsn: 600 }), 2: led(), 3: created({ membership, flushLsn: 500 }) },

@@ -57,7 +57,7 @@ describe('the successor of a safekeeper', () => {
   test('does not take a place twice, which would leave fewer members', () => {
     expect(membersOf(MISSING, { lastWhole: ids(1, 3, 4) })).toMatchObject({
       kind: 'MembersUnknown',
-      message: expect.stringContaining('set spec.members to [1, 4] and another safekeeper') as string,
+      message: expect.stringContaining('Set spec.members to [1, 4] and another safekeeper') as string,
     });
   });
 
@@ -82,7 +82,7 @@ describe('the successor of a safekeeper', () => {
       for (const fourth of [present(), SILENT]) {
         expect(membersOf({ ...COPIED, 4: fourth, 5: LOST }, { ...changed, ...sources })).toMatchObject({
           kind: 'MembersUnknown',
-          message: expect.stringContaining('set spec.members to [1, 2, 4]') as string,
+          message: expect.stringContaining('Set spec.members to [1, 2, 4]') as string,
         });
       }
     });
@@ -92,7 +92,7 @@ describe('the successor of a safekeeper', () => {
       const later = { ...moved, replacements: new Map() };
       expect(membersOf(answers, { ...later, declared: ids(1, 2, 3) })).toMatchObject({
         kind: 'MembersUnknown',
-        message: expect.stringContaining('set spec.members to [1, 2, 4]') as string,
+        message: expect.stringContaining('Set spec.members to [1, 2, 4]') as string,
       });
       for (const known of [{ declared: ids(1, 2, 4) }, { lastWhole: ids(1, 2, 4) }])
         expect(membersOf(answers, { ...later, ...known })).toMatchObject({ all: ids(1, 2, 4) });

@@ -34,7 +34,9 @@ test('http to a port that speaks TLS', async () => {
   const server = createServer((socket) => socket.end(Buffer.from('15030300020246', 'hex')));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  expect(await problemOf(url)).toBe(`GET ${url}: the answer is not HTTP: the address may have to begin with https://`);
+  expect(await problemOf(url)).toBe(
+    `GET ${url}: the response is not HTTP: the address may have to begin with https://`,
+  );
   server.close();
 });
 
@@ -44,7 +46,6 @@ test('a certificate of an unknown authority', async () => {
   const tls = await openServerTls({ cert: 'safekeeper.crt', key: 'safekeeper.key' }, source);
   await using server = await listen((_request, response) => response.end(), { host: '127.0.0.1', port: 0, tls });
   expect(await problemOf(server.url)).toBe(
-    `GET ${server.url}: no authority that is trusted here has signed its certificate: name the authority's ` +
-      'certificate with --ssl-ca-file',
+    `GET ${server.url}: certificate signed by an unknown CA: name the CA ` + 'certificate with --ssl-ca-file',
   );
 });

@@ -140,7 +140,7 @@ describe('with a compute', () => {
 });
 
 describe('with too few witnesses', () => {
-  test('a silent peer is waited for, and then the replica is not restored', async () => {
+  test('an unreachable peer is waited for, and then the replica is not restored', async () => {
     const url = `http://127.0.0.1:${await freePort()}`;
     first.script.replica = { ...REPLICA, generation: 4, members: [1, 2, 3] };
     const recovery = await open({ peers: peersAt(first.url, url) });
@@ -148,7 +148,7 @@ describe('with too few witnesses', () => {
     await clock.advance(UNKNOWN_TIMEOUT_MS);
     const decision = await recovery.decide(never);
     expect(decision).toMatchObject({ kind: 'Refused', reason: 'WaitingForWitnesses' });
-    expect(decision).toMatchObject({ message: expect.stringContaining('Too few members answer') as string });
+    expect(decision).toMatchObject({ message: expect.stringContaining('Too few members are reachable') as string });
     expect(posts(first)).toEqual([]);
   });
 
@@ -170,7 +170,7 @@ describe('with too few witnesses', () => {
       kind: 'Refused',
       reason: 'WaitingForWitnesses',
       message:
-        'Safekeeper 2 is a member but not among the peers, and too few are left without it: name it with --peer.',
+        'Safekeeper 2 is a member but not among the peers, and too few are left without it. Name it with --peer.',
     });
   });
 

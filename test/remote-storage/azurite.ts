@@ -61,7 +61,7 @@ export async function startAzurite(directory: string): Promise<AzureServer> {
   // Plain requests, so that nothing here depends on the code under test.
   const send = async (path: string, init: RequestInit = {}) => {
     const answer = await fetch(`${endpoint}/${path}${path.includes('?') ? '&' : '?'}${signature()}`, init);
-    if (!answer.ok && answer.status !== 404) throw new Error(`Azurite answered ${answer.status}`);
+    if (!answer.ok && answer.status !== 404) throw new Error(`Azurite responded ${answer.status}`);
     return answer;
   };
   const urlOf = (name: string) => [CONTAINER, ...name.split('/')].map(encodeURIComponent).join('/');

@@ -338,7 +338,7 @@ describe('a peer', () => {
     expect(summary).toMatchObject({ restored: 3, refused: 1, stopped: undefined });
     expect(summary.lacking[0]).toMatchObject({ timelineId: FIRST, outcome: { reason: 'WaitingForWitnesses' } });
     expect(summary.unknown).toEqual([
-      `${refusing.url}: answered 403: JWT authentication error: it needs a token with the scope safekeeperdata`,
+      `${refusing.url}: responded 403: JWT authentication error: it needs a token with the scope safekeeperdata`,
     ]);
     expect(verdictOf(summary)).toBe('Part');
   });
@@ -350,7 +350,7 @@ describe('a peer', () => {
     const { summary } = await run(data.path, [refusing, other], { unknownTimeoutMs: 600_000 });
     expect(summary.stopped).toEqual({
       reason: 'CredentialsInvalid',
-      message: expect.stringMatching(/^http:.*: answered 403: JWT authentication error: it needs a token/) as string,
+      message: expect.stringMatching(/^http:.*: responded 403: JWT authentication error: it needs a token/) as string,
     });
     expect(verdictOf(summary)).toBe('Nothing');
   });

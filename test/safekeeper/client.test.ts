@@ -202,7 +202,7 @@ describe('a snapshot', () => {
     await using stub = await startHttpStub((_, response) => answer(response, 404, bodyOf(exchange)));
     await using http = new HttpClient();
     await expect(new PeerClient({ http, url: stub.url }).snapshot(timeline, destination, never)).rejects.toThrow(
-      /answered 404: .* not found/,
+      /responded 404: .* not found/,
     );
   });
 });

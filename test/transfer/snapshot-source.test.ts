@@ -83,7 +83,7 @@ describe('a donor that', () => {
       500,
       'no idea',
       'StatusUnknown',
-      'does not report the state of the timeline: answered 500: no idea',
+      'does not report the state of the timeline: responded 500: no idea',
     ],
   ])('%s is not asked for a snapshot', async (_what, status, message, reason, problem) => {
     const snapshot = await recordedSnapshot('resident_partial');

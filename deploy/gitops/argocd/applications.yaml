@@ -32,7 +32,7 @@ spec:
   syncPolicy:
     automated:
       selfHeal: true
-    # The definitions may not be there yet.
+    # The CRDs may not be there yet.
     syncOptions: [SkipDryRunOnMissingResource=true]
     retry:
       limit: 10

@@ -1,4 +1,4 @@
-# The definitions and the operator first, then what uses them.
+# The CRDs and the operator first, then what uses them.
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata:
@@ -10,7 +10,7 @@ spec:
     kind: GitRepository
     name: flux-system
   path: ./operator
-  # Removing this Kustomization must not remove the definitions, and with them everybody's settings.
+  # Removing this Kustomization must not remove the CRDs, and with them everybody's settings.
   prune: false
   wait: true
   timeout: 5m

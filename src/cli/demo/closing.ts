@@ -93,7 +93,7 @@ export function keepLines({ kubeconfigPath, operatorAddress }: Stage, { lost, ti
     `  kill -9 $(cat ${disk}/safekeeper.pid) && \\`,
     `    rm -rf ${disk}`,
     '',
-    'Without the kill nothing happens: a running safekeeper answers from memory.',
+    'Without the kill nothing happens: a running safekeeper responds from memory.',
     '',
     `The same in a browser: http://${operatorAddress}/`,
   ];

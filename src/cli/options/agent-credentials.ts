@@ -39,7 +39,7 @@ export function addCredentialOptions(command: Command): Command {
     )
     .option('--tls-cert <file>', 'serve HTTPS with this certificate (PEM) and its intermediate ones')
     .option('--tls-key <file>', 'private key of --tls-cert (PEM)')
-    .option('--tls-client-ca <path>', 'require client certificates signed by one of these authorities (PEM)');
+    .option('--tls-client-ca <path>', 'require client certificates signed by one of these CAs (PEM)');
   return addOutgoingOptions(command);
 }
 
@@ -47,7 +47,7 @@ export function addCredentialOptions(command: Command): Command {
 export function addOutgoingOptions(command: Command): Command {
   return command
     .option('--auth-token-path <file>', `token for requests to other safekeepers; by default $${TOKEN_VARIABLE}`)
-    .option('--ssl-ca-file <path>', 'authorities (PEM) of other safekeepers; by default the ones of the system')
+    .option('--ssl-ca-file <path>', 'CA certificates (PEM) of other safekeepers; by default the ones of the system')
     .option('--client-cert <file>', 'client certificate for requests to other safekeepers (PEM)')
     .option('--client-key <file>', 'private key of --client-cert (PEM)');
 }

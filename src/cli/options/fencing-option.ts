@@ -5,7 +5,7 @@ import { FENCING_POLICIES } from '../../domain/recovery-policy.ts';
 export function fencingOption(): Option {
   return new Option(
     '--fencing <when>',
-    'when a connected compute may be restarted: at once, after 15 s without an idle moment, or never',
+    "when a connected compute's walproposer may be restarted: at once, after 15 s without an idle moment, or never",
   )
     .choices(FENCING_POLICIES)
     .default('Always');

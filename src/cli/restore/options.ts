@@ -92,7 +92,7 @@ export function addRestoreOptions(command: Command): Command {
     )
     .option(
       '--own-url <url>',
-      'address of this safekeeper, written as in --peer: it is left out there, and answers peers that are being ' +
+      'address of this safekeeper, written as in --peer: it is left out there, and responds to peers that are being ' +
         'restored, too',
       parseUrlArgument,
     )
@@ -172,7 +172,7 @@ function addBounds(command: Command): Command {
     .option('--attempts <number>', 'attempts to copy one timeline', parseCount, ATTEMPTS_DEFAULT)
     .addOption(durationOption('--timeout', 'for everything', TIMEOUT_DEFAULT_MS))
     .addOption(
-      durationOption('--unknown-timeout', 'how long to wait for peers that do not answer', UNKNOWN_TIMEOUT_DEFAULT_MS),
+      durationOption('--unknown-timeout', 'how long to wait for unreachable peers', UNKNOWN_TIMEOUT_DEFAULT_MS),
     )
     .addOption(
       durationOption('--stall-timeout', "how long to wait for a donor's next byte", limits.snapshotStallTimeoutMs),

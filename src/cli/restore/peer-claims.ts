@@ -57,12 +57,13 @@ export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): Pe
   /** Whether a claim that does not exist means that this peer has no disk. */
   const isTemplateRightFor = async (url: string, signal: AbortSignal): Promise<boolean> => {
     if (ownUrl === undefined) {
-      warnOnce({}, 'every silent peer is waited for: --peer-claim needs --own-url, to check the name of a claim');
+      warnOnce({}, 'every unreachable peer is waited for: --peer-claim needs --own-url, to check the name of a claim');
       return false;
     }
     const own = splitHost(ownUrl);
     if (splitHost(url).rest !== own.rest) {
-      const message = 'a silent peer is waited for: its address and --own-url differ in more than the name of the pod';
+      const message =
+        'an unreachable peer is waited for: its address and --own-url differ in more than the name of the pod';
       warnOnce({ peer: url, ownUrl }, message);
       return false;
     }
@@ -70,7 +71,7 @@ export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): Pe
     const answer = await lookUp(claim, signal);
     if (answer === 'NotFound') {
       const message =
-        'every silent peer is waited for: --peer-claim is wrong, this safekeeper itself has no such claim';
+        'every unreachable peer is waited for: --peer-claim is wrong, this safekeeper itself has no such claim';
       warnOnce({ claim, namespace: await namespaceOf({}, access) }, message);
     }
     return answer === 'Exists';

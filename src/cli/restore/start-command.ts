@@ -6,7 +6,7 @@ import { START_NOW_FILE_NAME } from '../../disk/data-directory.ts';
 const CONTAINER = 'restore';
 
 /**
- * Command by which a person starts the safekeeper without waiting any longer. In a pod it uses kubectl, from outside.
+ * Command by which a user starts the safekeeper without waiting any longer. In a pod it uses kubectl, from outside.
  */
 export function startCommand(dataDirectory: string, environment: Readonly<Record<string, string | undefined>>): string {
   const touch = `touch ${shellWord(join(dataDirectory, START_NOW_FILE_NAME))}`;

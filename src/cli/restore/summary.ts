@@ -102,7 +102,7 @@ function explain(summary: RestoreSummary): string[] {
   if (starts === 'Unrepaired')
     return ['The safekeeper can start with its bad replicas as they are. The next start tries again.'];
   if (starts === 'Ordered')
-    return ['A person has ordered the start: the operator restores what lacks, as far as it can.'];
+    return ['A user has ordered the start. The operator restores what is missing, as far as it can.'];
   if (starts === 'LeftToOperator')
     return [
       'The safekeeper can start, and the operator restores the missing timelines. Computes do not create them again ' +

@@ -41,7 +41,7 @@ function terminalView({ output, environment, dataDirectory, transfers, clock }: 
   };
   const tally = new Tally({
     onFound: () => undefined,
-    onSilence: (problems) => problems.forEach((problem) => note(`no answer: ${problem}`)),
+    onSilence: (problems) => problems.forEach((problem) => note(`unreachable: ${problem}`)),
     onLater: (id, reason, message) => {
       if (reason !== 'GracePeriod') note(`${formatTenantTimelineId(id)}: ${message}`);
     },

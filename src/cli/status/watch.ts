@@ -111,7 +111,7 @@ async function append({ store, limit, contextOf, output, environment, ...rest }:
     const outage = store.outage();
     if (outage !== undefined && !wasBroken)
       stamped([span(`No news from the API server: ${printable(outage.message)}`, 'red')]);
-    if (outage === undefined && wasBroken) stamped([plain('The API server answers again.')]);
+    if (outage === undefined && wasBroken) stamped([plain('The API server responds again.')]);
     wasBroken = outage !== undefined;
     await clock.sleep(OUTAGE_CHECK_MS, signal).catch(() => undefined);
   }

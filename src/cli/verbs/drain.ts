@@ -74,7 +74,7 @@ export async function drain(
     '- Each running compute pauses its commits for about a second.',
     `- Safekeeper ${safekeeper} never becomes empty while the storage controller gives it new timelines: pause it there first.`,
     '- Until the migration of a timeline ends, its commits need a majority of both the old and the new safekeepers.',
-    `- While safekeeper ${safekeeper} does not answer the rest waits. Stop it when status.replacements says that all have moved.`,
+    `- While safekeeper ${safekeeper} is unreachable, the rest waits. Stop it when status.replacements says that all have moved.`,
   ])
     console.warn(line);
   if (!yes) await confirm(safekeeper, 'to drain', console);
@@ -95,14 +95,14 @@ function refuseUnlessPossible(
     throw refused('the operator has not read the cluster yet: is it running?');
   if (spec.drain?.some((entry) => entry.safekeeper === Number(to)) === true)
     throw refused(`safekeeper ${to} is drained itself`);
-  if (!isReachable(to)) throw refused(`safekeeper ${to} does not answer, or is not in the cluster`);
+  if (!isReachable(to)) throw refused(`safekeeper ${to} is unreachable, or is not in the cluster`);
   if (!isReachable(safekeeper))
     throw refused(
-      `safekeeper ${safekeeper} does not answer: if it is gone for good, use replace ${safekeeper} --by ${to}`,
+      `safekeeper ${safekeeper} is unreachable. If it is gone for good, use replace ${safekeeper} --by ${to}`,
     );
   if (configured < timelines)
     throw refused(
-      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Nothing keeps their computes from using it while it runs, and commits would be lost: stop it for good, and use replace ${safekeeper} --by ${to}`,
+      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Nothing keeps their computes from using it while it runs, and commits would be lost. Stop it for good, and use replace ${safekeeper} --by ${to}`,
     );
   if (spec.storageController === undefined)
     throw refused('only the storage controller can change the members of these timelines: set spec.storageController');

@@ -36,7 +36,7 @@ export async function findCluster(
 
 /** What the timelines say about a safekeeper's replacement. */
 export interface Survey {
-  /** Timelines that it has, or had when it last answered. */
+  /** Timelines that it has, or had when it last responded. */
   readonly timelines: number;
   /** Timelines whose members only a membership change can replace. */
   readonly configured: number;

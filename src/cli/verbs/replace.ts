@@ -96,10 +96,10 @@ function refuseUnlessSafe(
     throw refused(`safekeeper ${by} is replaced itself`);
   if (former === undefined)
     throw refused(`safekeeper ${safekeeper} is not in the cluster, so nobody would notice its return`);
-  if (successor?.reachable !== true) throw refused(`safekeeper ${by} does not answer, or is not in the cluster`);
+  if (successor?.reachable !== true) throw refused(`safekeeper ${by} is unreachable, or is not in the cluster`);
   if (former.reachable)
     throw refused(
-      `safekeeper ${safekeeper} still answers. Nothing keeps a compute with the old list from using it, and commits would be lost: stop it for good first`,
+      `safekeeper ${safekeeper} still responds. Nothing keeps a compute with the old list from using it, and commits would be lost. Stop it for good first`,
     );
   if (isUseless)
     throw refused(

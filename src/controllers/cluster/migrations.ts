@@ -38,7 +38,7 @@ export interface FailedMigration extends Pick<Migration, 'kind'> {
   readonly problem: string;
 }
 
-/** The storage controller does not answer. */
+/** The storage controller is unreachable. */
 export interface Silence {
   /** Monotonic time in ms. */
   readonly sinceMs: number;
@@ -208,7 +208,7 @@ export class Migrations {
       if (closed.aborted) return;
       const problem = describeError(error);
       if (error instanceof Failure && error.reason === 'Unreachable' && !request.signal.aborted) {
-        log.info({ ...fields, error: problem }, 'The storage controller does not answer');
+        log.info({ ...fields, error: problem }, 'The storage controller is unreachable');
         this.pause(problem);
         return;
       }
@@ -246,7 +246,7 @@ export class Migrations {
   private async watch(areThere: (signal: AbortSignal) => Promise<boolean>, request: Deadline): Promise<void> {
     try {
       while (await areThere(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
-      request.cancel(new Failure('Unreachable', 'a safekeeper that has to give the timeline up does not answer'));
+      request.cancel(new Failure('Unreachable', 'a safekeeper that has to give the timeline up is unreachable'));
     } catch {
       // The request has ended.
     }

@@ -249,7 +249,7 @@ export class ClusterReconciler {
     const locations = present.map(({ url }) => ({ url, podName: pods.get(url)?.name, podUid: pods.get(url)?.uid }));
     const older = findOlderCluster(object, locations, this.options.clusters.values());
     if (older === undefined) return true;
-    const message = `SafekeeperCluster ${older.name} is older and has the safekeeper at ${older.url}, too: delete one of the two clusters.`;
+    const message = `SafekeeperCluster ${older.name} is older and has the safekeeper at ${older.url}, too. Delete one of the two clusters.`;
     await this.refuse(object, 'Duplicate', message, signal);
     return false;
   }

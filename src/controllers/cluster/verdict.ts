@@ -16,22 +16,22 @@ export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Cens
   if (cluster.fault !== undefined) return internalError(cluster.fault);
   const conflict = views.find(({ state }) => state.kind === 'IdConflict');
   if (conflict?.state.kind === 'IdConflict') {
-    return needsYou('SafekeeperIdConflict', `${conflict.state.problem}: ${describeIdRemedy(cluster.spec)}.`);
+    return needsYou('SafekeeperIdConflict', `${conflict.state.problem}. ${describeIdRemedy(cluster.spec)}.`);
   }
   const refused = views.find(({ state }) => state.kind === 'Refused');
   if (refused?.state.kind === 'Refused') {
     const remedy = describeCredentialRemedy(cluster.spec);
-    return needsYou('CredentialsInvalid', `safekeeper ${refused.id}: ${refused.state.problem}: ${remedy}.`);
+    return needsYou('CredentialsInvalid', `safekeeper ${refused.id}: ${refused.state.problem}. ${remedy}.`);
   }
   if (cluster.credentialProblem !== undefined) {
     const { message } = cluster.credentialProblem;
-    return needsYou('CredentialsInvalid', `${message}; until then what was read before stays in use.`);
+    return needsYou('CredentialsInvalid', `${message}. Until then the last valid credentials stay in use.`);
   }
   const unlisted = cluster.podSearch?.problem;
-  if (unlisted !== undefined) return needsYou('InvalidSpec', `${unlisted}; until then the pods of before stay in use.`);
+  if (unlisted !== undefined) return needsYou('InvalidSpec', `${unlisted}. Until then the known pods stay in use.`);
   const { ownership } = cluster;
   if (ownership?.problem?.kind === 'Refused') {
-    const message = `the storage controller refuses the operator: ${ownership.problem.message}: renew or set spec.storageController.tokenSecretRef; until then nothing is restored.`;
+    const message = `the storage controller refuses the operator: ${ownership.problem.message}. Renew or set spec.storageController.tokenSecretRef. Until then nothing is restored.`;
     return needsYou('CredentialsInvalid', message);
   }
   const areAway = areTooManyAway({
@@ -49,7 +49,7 @@ export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Cens
       ready: { status: 'False', reason: 'ReplicaUnreachable' },
       reconciling: counts.recovering > 0 ? 'Pulling' : 'WaitingForWitnesses',
       stalled: undefined,
-      message: `${lead}At risk: ${unreachable}${areAway ? ': no recovery is started until they are back' : ''}; ${figures}.`,
+      message: `${lead}At risk: ${unreachable}.${areAway ? ' No recovery is started until they are back.' : ''} ${figures}.`,
     };
   }
   if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
@@ -79,7 +79,7 @@ function notesOn(views: readonly SafekeeperView[]): string {
 }
 
 export const ID_ZERO =
-  'Safekeeper 0: computes that use membership generations do not count a safekeeper with id 0; give new safekeepers ids from 1.';
+  'Safekeeper 0: computes that use membership generations do not count a safekeeper with id 0. Give new safekeepers ids from 1.';
 
 export function describeUnavailable(count: number): string {
   return `No majority is reachable for ${count} ${count === 1 ? 'timeline' : 'timelines'}, so commits have probably stopped.`;
@@ -87,8 +87,8 @@ export function describeUnavailable(count: number): string {
 
 function describeEmptied(count: number): string {
   return (
-    `all safekeepers were empty when the operator came back, and had ${count} timelines or more before: keep their old ` +
-    'disks and volumes, and bring them back (docs/runbooks/lost-timelines.md); if the timelines were deleted on purpose, delete ' +
+    `all safekeepers were empty when the operator came back, and had ${count} timelines or more before. Keep their old ` +
+    'disks and volumes, and bring them back (docs/runbooks/lost-timelines.md). If the timelines were deleted on purpose, delete ' +
     'this SafekeeperCluster and create it again.'
   );
 }
@@ -106,7 +106,7 @@ function describeUnreachable({ discovery }: ClusterRuntime, views: readonly Safe
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
   }
   const who = [first, ...others].map((each) => each.who).join(', ');
-  return `${who} ${others.length === 0 ? 'does' : 'do'} not answer (${first.problem})`;
+  return `${who} ${others.length === 0 ? 'is' : 'are'} unreachable (${first.problem})`;
 }
 
 /**

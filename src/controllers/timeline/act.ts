@@ -265,7 +265,7 @@ function confirm(
 ): Confirmed | Discarded {
   const { intent, tracking } = order;
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
-    return discarded(`safekeeper ${intent.recipient} has answered otherwise in between`);
+    return discarded(`safekeeper ${intent.recipient} has responded differently in the meantime`);
   }
   const confirmation = order.engine.confirm(intent, {
     ...order,

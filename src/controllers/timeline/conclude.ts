@@ -97,7 +97,7 @@ async function explainBrokenStream(
     return {
       kind: 'Failed',
       reason: 'DonorAtSegmentBoundary',
-      message: `safekeeper ${donor.id} cannot send its copy while its WAL ends exactly on a segment boundary: write one more record (for example a checkpoint) on the compute (${message})`,
+      message: `safekeeper ${donor.id} cannot send its copy while its WAL ends exactly on a segment boundary (${message}). Write one more record (for example a checkpoint) on the compute`,
     };
   }
   const positions = { flushLsn, walSegmentSize, remoteConsistentLsn: horizonLsn, backupLsn: horizonLsn };
@@ -145,7 +145,7 @@ async function verify(
     const message =
       silence === undefined
         ? `safekeeper ${recipient} does not show the replica after the pull`
-        : `safekeeper ${recipient} has taken the copy, but does not answer any more: ${silence}`;
+        : `safekeeper ${recipient} has taken the copy, but is now unreachable: ${silence}`;
     return { kind: 'Failed', reason: 'RecoveryFailed', message, promised };
   }
   const isAsPlanned = verifyReplica(confirmed, replica, undefined) === undefined;
@@ -159,7 +159,7 @@ async function verify(
     return {
       kind: 'Failed',
       reason: 'RecoveryFailed',
-      message: `the restored replica is not what was promised: ${problem}`,
+      message: `the restored replica failed verification: ${problem}`,
       promised: { ...promised, generation: membership.generation, lastLogTerm, flushLsn: lacking },
     };
   }

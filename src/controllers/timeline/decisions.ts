@@ -78,7 +78,7 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
   const value = valueOf(object, name);
   if (value === undefined) return '';
   return value === proposal.id
-    ? ` The annotation was handled already: remove it and set it again to repeat the decision.`
+    ? ` The annotation was handled already. Remove it and set it again to repeat the decision.`
     : ` The annotation ${name}: "${value}" belongs to another proposal.`;
 }
 

@@ -106,7 +106,7 @@ async function objectionToBegin(
   if (joining === undefined) return undefined;
   const answer = observation.get(joining)?.answer.kind ?? 'Unreachable';
   if (answer === 'NotLoaded') return `safekeeper ${joining} has a directory of the timeline that it cannot load`;
-  if (answer === 'Unreachable' || answer === 'Unknown') return `safekeeper ${joining} does not answer`;
+  if (answer === 'Unreachable' || answer === 'Unknown') return `safekeeper ${joining} is unreachable`;
   const foundAtMs = cluster.inventory.views.get(joining)?.foundAtMs ?? Number.NEGATIVE_INFINITY;
   if (clock.monotonicMs() - foundAtMs < DELETIONS_MS) return `safekeeper ${joining} has only just started`;
   const sizeBytes = Math.max(0, ...witnessesOf(replicas).map(({ status }) => status.snapshotSizeBytes));
@@ -115,7 +115,7 @@ async function objectionToBegin(
     ?.space.measure(signal)
     .catch(() => undefined);
   signal.throwIfAborted();
-  if (space === undefined) return `safekeeper ${joining} does not say how full its disk is`;
+  if (space === undefined) return `safekeeper ${joining} does not report its free space`;
   if (space.kind === 'NotOffered') return undefined;
   const { free, needed } = spaceFor(space, sizeBytes);
   return free < needed ? `the disk of safekeeper ${joining} has no space for the timeline` : undefined;
@@ -158,15 +158,15 @@ function describe(migration: Migration, migrations: Migrations, key: ObjectKey):
   const { kind, leaving, target, empty, absent } = migration;
   const what =
     kind === 'Abort'
-      ? `The replacement of safekeeper ${leaving} is taken back by the storage controller`
+      ? `The replacement of safekeeper ${leaving} is aborted by the storage controller`
       : `The storage controller moves the timeline away from safekeeper ${leaving}, to ${target.join(', ')}`;
   if (absent.length > 0)
-    return `${what} when safekeeper ${absent.join(' and ')} answers: its old replica would be deleted later, and with it WAL in remote storage. If it is gone for good, name it in spec.replace.`;
-  if (empty.length > 0) return `${what}; before that safekeeper ${empty.join(' and ')} needs a copy of it.`;
+    return `${what} when safekeeper ${absent.join(' and ')} responds. Otherwise its old replica would be deleted later, and with it WAL in remote storage. If it is gone for good, name it in spec.replace.`;
+  if (empty.length > 0) return `${what}. Before that, safekeeper ${empty.join(' and ')} needs a copy of it.`;
   const obstacle = migrations.silence?.problem ?? migrations.objection(key);
   if (obstacle !== undefined) return `${what} when that is possible: ${obstacle}.`;
   const failure = migrations.failure(key, kind);
   return failure === undefined || failure.count === 0
     ? `${what}.`
-    : `${what}; it is asked again, because attempt ${failure.count} failed: ${failure.problem}.`;
+    : `${what}. The request is repeated, because attempt ${failure.count} failed: ${failure.problem}.`;
 }

@@ -11,7 +11,7 @@ export function withCommand(
 ): Outcome {
   if (!('remedy' in outcome) || (outcome.remedy !== 'DeleteObject' && outcome.remedy !== 'NameMembers')) return outcome;
   const add = (sentence: string) => ({ ...outcome, message: `${outcome.message} ${sentence}` });
-  if (object === undefined) return add('The timeline has no object: create a SafekeeperTimeline for it first.');
+  if (object === undefined) return add('The timeline has no object. Create a SafekeeperTimeline for it first.');
   const name = `-n ${object.metadata.namespace} skt ${object.metadata.name}`;
   if (outcome.remedy === 'DeleteObject')
     return add(`No timeline is deleted when you delete this object (kubectl delete ${name}).`);

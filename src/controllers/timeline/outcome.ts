@@ -63,7 +63,7 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
         return held === 'Uninspected' ? uninspected(subject, plan, waitedMs) : queued(plan.space, held);
       return blocked(
         'ReplicaHollow',
-        `Safekeeper ${hollow.id}: ${hollow.message}; it votes without its history, which endangers commits.`,
+        `Safekeeper ${hollow.id}: ${hollow.message}. It votes without its history, which endangers commits.`,
       );
     }
   }
@@ -87,11 +87,11 @@ function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor'
 /** A member that is not in the cluster will never answer. */
 function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readonly Replica[]): string {
   if (isDeclared)
-    return `spec.members names safekeeper ${id}, which is not in the cluster: correct spec.members, or add it to the cluster.`;
+    return `spec.members names safekeeper ${id}, which is not in the cluster. Correct spec.members, or add it to the cluster.`;
   const isConfigured = replicas.some(({ status }) => (status?.membership.generation ?? 0) > 0);
   return isConfigured
-    ? `Safekeeper ${id} is a member by the timeline's own configuration, but not in the cluster: add it to the cluster.`
-    : `Safekeeper ${id} kept this timeline and is not in the cluster any more: add it again, and replace it if it is gone for good (kubectl safekeepers replace ${id} --by ID); only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
+    ? `Safekeeper ${id} is a member by the timeline's own configuration, but not in the cluster. Add it to the cluster.`
+    : `Safekeeper ${id} kept this timeline and is not in the cluster any more. Add it again, and replace it if it is gone for good (kubectl safekeepers replace ${id} --by ID). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
 }
 
 /** A member is unusable because of the cluster's configuration, so waiting does not help. */
@@ -115,11 +115,11 @@ function untrusted(
     }
     if (view === undefined) continue;
     if (view.state.kind === 'IdConflict') {
-      const message = `${view.state.problem}, so safekeeper ${id} is not used: ${describeIdRemedy(spec)}.`;
+      const message = `${view.state.problem}, so safekeeper ${id} is not used. ${describeIdRemedy(spec)}.`;
       return { kind: 'Problem', reason: 'SafekeeperIdConflict', message };
     }
     if (view.state.kind === 'Refused') {
-      const message = `Safekeeper ${id} refuses the operator's credentials: ${view.state.problem}: ${describeCredentialRemedy(spec)}.`;
+      const message = `Safekeeper ${id} refuses the operator's credentials: ${view.state.problem}. ${describeCredentialRemedy(spec)}.`;
       return { kind: 'Problem', reason: 'CredentialsInvalid', message };
     }
   }
@@ -143,6 +143,6 @@ function uninspected(
     ready: 'ReplicaLost',
     stalled: timedOut ? 'ReplicaUnreachable' : undefined,
     untilMs: clock.monotonicMs() + INSPECT_AGAIN_MS,
-    message: `Safekeeper ${recipient} lost its replica; it is restored once ${condition}.`,
+    message: `Safekeeper ${recipient} lost its replica. It is restored once ${condition}.`,
   };
 }

@@ -91,7 +91,7 @@ export class Strays {
         return {
           ...problem(
             'Duplicate',
-            `${leading.metadata.name} is older and has the same timeline: delete one of the two.`,
+            `${leading.metadata.name} is older and has the same timeline. Delete one of the two.`,
           ),
           remedy: 'DeleteObject',
         };
@@ -121,7 +121,7 @@ export class Strays {
     const missing = (otherwise: string) =>
       problem(
         'ClusterNotFound',
-        `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}: create it, or ${otherwise}.`,
+        `SafekeeperCluster ${name} does not exist in namespace ${namespace}${meant}. Create it, or ${otherwise}.`,
       );
     // Backup tools restore objects without their owners, so the garbage collector does not delete them.
     return isMadeByInventory(metadata.labels)

@@ -59,7 +59,7 @@ function recordOf(
   const shownBy = known?.object?.uid;
   if (known !== undefined && shownBy !== undefined && shownBy !== object?.metadata.uid) {
     const isDeleted = !objects.some(({ metadata }) => metadata.uid === shownBy);
-    cluster.abandon(known, isDeleted ? 'the resource is gone' : 'a person has made another object for the timeline');
+    cluster.abandon(known, isDeleted ? 'the resource is gone' : 'a user has made another object for the timeline');
     if (isDeleted) timelines.accept(known);
   }
   const id = object === undefined ? undefined : timelineIdOf(object);

@@ -128,7 +128,7 @@ export class HeldLease implements Leadership {
     while (!this.signal.aborted) {
       await runtime.clock.sleep(times.retryPeriodMs, this.signal).catch(() => undefined);
       if (this.signal.aborted) break;
-      using attempt = startDeadline(times.renewDeadlineMs, 'the look at the other lease', this.signal);
+      using attempt = startDeadline(times.renewDeadlineMs, 'the read of the other lease', this.signal);
       const senior = await findSenior(attempt.signal).catch(() => undefined);
       if (senior !== undefined) this.lose(`${senior} manages this namespace and all others`);
     }

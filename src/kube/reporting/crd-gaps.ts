@@ -36,7 +36,7 @@ export class CrdGaps {
   get problem(): string | undefined {
     if (this.unknown.size === 0) return undefined;
     const parts = [...this.unknown].sort().join(', ');
-    return `The definition of ${this.type.kind} on the API server is older than this operator and does not know ${parts}: apply the definitions of this version.`;
+    return `The CRD of ${this.type.kind} on the API server is older than this operator and does not know ${parts}. Apply the CRDs of this version.`;
   }
 
   /** The status without the unknown parts. */
@@ -70,10 +70,7 @@ export class CrdGaps {
     const parts = [...this.unknown].filter((part) => !this.logged.has(part));
     for (const part of parts) this.logged.add(part);
     if (parts.length > 0) {
-      this.log.warn(
-        { resource: this.type.plural, parts },
-        'The definition is older than this operator, which leaves out',
-      );
+      this.log.warn({ resource: this.type.plural, parts }, 'The CRD is older than this operator, which leaves out');
     }
     return true;
   }

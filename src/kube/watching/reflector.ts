@@ -163,7 +163,7 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
         this.backoff.reset();
         return next;
       case 'Silent':
-        this.warn('Watch fell silent, listing again', end.error);
+        this.warn('Watch stalled, listing again', end.error);
         return { kind: 'Listing' };
       case 'Malformed':
         this.runtime.metrics.watchMalformedLines.inc(this.metricLabels);

@@ -94,7 +94,7 @@ export class SafekeeperClient {
     try {
       if (stream.status === 404) return 'NotOffered';
       if (stream.status !== 200)
-        throw new Failure('SafekeeperRefused', `${this.url}${path}: answered ${stream.status}`);
+        throw new Failure('SafekeeperRefused', `${this.url}${path}: responded ${stream.status}`);
       return await readProcessStart(stream.body);
     } catch (cause) {
       if (deadline.signal.aborted) throw deadline.signal.reason;
@@ -280,7 +280,7 @@ function readTimelineAnswer(timeline: TenantTimelineId, response: HttpResponse):
   if (response.status === 200) {
     const status = parseTimelineStatus(response.text);
     if (formatTenantTimelineId(status) === formatTenantTimelineId(timeline)) return { kind: 'Status', status };
-    return { kind: 'Unknown', problem: `answered with the status of ${formatTenantTimelineId(status)}` };
+    return { kind: 'Unknown', problem: `responded with the status of ${formatTenantTimelineId(status)}` };
   }
   const message = parseErrorMessage(response.text);
   const name = formatTenantTimelineId(timeline);
@@ -299,5 +299,5 @@ function readTimelineAnswer(timeline: TenantTimelineId, response: HttpResponse):
 
 function describeRefusal(response: HttpResponse): string {
   const message = printable(parseErrorMessage(response.text) ?? response.text.slice(0, 200));
-  return `answered ${response.status}${message === '' ? '' : `: ${message}`}`;
+  return `responded ${response.status}${message === '' ? '' : `: ${message}`}`;
 }

@@ -78,7 +78,7 @@ export function parsePullResult(response: HttpResponse): PullResult {
     return host === null ? { kind: 'AlreadyExists' } : { kind: 'Pulled', host };
   }
   const message = parseErrorMessage(response.text);
-  if (message === undefined) return { kind: 'Failed', message: `answered ${response.status} without a message` };
+  if (message === undefined) return { kind: 'Failed', message: `responded ${response.status} without a message` };
   const refusal = REFUSALS.find(([, words]) => words.test(message.replace(/"$/, '')));
   const kind = refusal?.[0] ?? 'Failed';
   return { kind, message: kind === 'TooFewAnswers' ? `${message} (${TOO_FEW_ANSWERS_CAUSE})` : message };

@@ -58,7 +58,7 @@ test('a token is required, refused, renewed, lost and found again, and never sho
   await world.createTimeline('1');
   world.startOperator({ logTo: { write: (line) => void lines.push(line) } });
   expect(await untilCluster('there is no Secret', INVALID)).toContain(
-    `spec.auth.tokenSecretRef: Secret safekeeper-token in namespace ${world.api.namespace} does not exist: create it`,
+    `spec.auth.tokenSecretRef: Secret safekeeper-token in namespace ${world.api.namespace} does not exist. Create it`,
   );
   const timeline = await world.untilTimeline('1', 'its timelines say so', (skt) => reasonsOf(skt) === INVALID);
   expect(timeline.status?.message).toContain('safekeeper-token');
@@ -79,7 +79,7 @@ test('a token is required, refused, renewed, lost and found again, and never sho
     'it is refused',
     ({ status }) => status?.message?.includes('not mine') === true,
   );
-  expect(refused.status?.message).toContain('renew the token at key token of Secret safekeeper-token');
+  expect(refused.status?.message).toContain('Renew the token at key token of Secret safekeeper-token');
   seen.push(refused);
   world.safekeeper(1).proxy.react = () => undefined;
 
@@ -88,7 +88,7 @@ test('a token is required, refused, renewed, lost and found again, and never sho
   await world.untilTimelines('all are Ready', 2, isReady);
 
   await deleteSecret(world, 'safekeeper-token');
-  expect(await untilCluster('the Secret is gone', INVALID)).toContain('stays in use');
+  expect(await untilCluster('the Secret is gone', INVALID)).toContain('stay in use');
   await world.wipe(2);
   await world.untilTimelines('they are lost', 2, (skt) => !isReady(skt));
   await world.untilTimelines('and healed with what was known', 2, isReady);
@@ -153,7 +153,7 @@ test('authorities, client certificate and server name are used, and certificates
   world.startOperator({ logTo: { write: (line) => void lines.push(line) } });
   const message = async (part: string) =>
     await world.untilCluster(part, (skc) => reasonsOf(skc) === INVALID && skc.status?.message?.includes(part) === true);
-  await message('spec.tls.caConfigMapRef: key ca.crt of ConfigMap authorities holds no certificate authorities in PEM');
+  await message('spec.tls.caConfigMapRef: key ca.crt of ConfigMap authorities holds no CA certificates in PEM');
   await trust(pem('authority.crt'));
   await message('spec.tls.clientCertSecretRef: key tls.key of Secret client holds no private key in PEM that fits');
   await putSecret(world, 'client', {

@@ -139,11 +139,14 @@ async function readObject(
     return { version: `${metadata.uid}/${metadata.resourceVersion}`, values: decodeValues(data) };
   } catch (error) {
     if (isApiError(error, 'NotFound')) {
-      throw new CredentialError(reference, `${what} does not exist: create it or correct the reference`);
+      throw new CredentialError(reference, `${what} does not exist. Create it or correct the reference`);
     }
     if (isApiError(error, 'Forbidden')) {
       const resource = reference.kind === 'ConfigMap' ? 'configmaps' : 'secrets';
-      throw new CredentialError(reference, `the operator may not read ${what}: allow it to get ${resource} there`);
+      throw new CredentialError(
+        reference,
+        `the operator may not read ${what}. Give it permission to get ${resource} there`,
+      );
     }
     // The rest of an unreadable answer may contain a part of the secret.
     const detail = error instanceof Failure ? error.message : describeError(error);
@@ -164,7 +167,7 @@ function textOf(reference: Reference | undefined, objects: ReadonlyMap<string, R
   if (text !== undefined) return text;
   throw new CredentialError(
     reference,
-    `${objectNameOf(reference)} has no key ${reference.key}: add it or correct the reference`,
+    `${objectNameOf(reference)} has no key ${reference.key}. Add it or correct the reference`,
   );
 }
 
@@ -195,15 +198,13 @@ function parse(
     token: token('token'),
     storageControllerToken: token('storageControllerToken'),
     tls: {
-      ...(ca === undefined
-        ? {}
-        : { ca: attempt('ca', 'no certificate authorities in PEM', () => parseCaBundle([ca])) }),
+      ...(ca === undefined ? {} : { ca: attempt('ca', 'no CA certificates in PEM', () => parseCaBundle([ca])) }),
       ...(cert === undefined || key === undefined
         ? {}
         : {
             clientCertificate: attempt(
               'key',
-              'no private key in PEM that fits the certificates beside it, all of them whole',
+              'no private key in PEM that fits the certificates beside it, all of them complete',
               () => parseKeyPair({ cert: [cert], key: [key] }),
             ),
           }),

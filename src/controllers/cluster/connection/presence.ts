@@ -19,7 +19,7 @@ export async function readPresence(
   const startedMs = clock.monotonicMs();
   using deadline = startDeadline(PRESENCE_TIMEOUT_MS, `GET ${client.url}/v1/status`, signal);
   const answer = await client.nodeStatus(deadline.signal).then(
-    ({ id }) => ({ kind: 'Unknown', problem: `${client.url} answers with id ${id}` }) as const,
+    ({ id }) => ({ kind: 'Unknown', problem: `${client.url} responds with id ${id}` }) as const,
     (error: unknown) => {
       const isUnreachable = error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
       return { kind: isUnreachable ? 'Unreachable' : 'Unknown', problem: describeError(error) } as const;

@@ -3,13 +3,13 @@ import type { ClusterSpec } from '../../../api/cluster-spec.ts';
 /** What to do when a safekeeper refuses the operator's credentials; the end of a sentence. */
 export function describeCredentialRemedy({ tokenSecretRef }: Pick<ClusterSpec, 'tokenSecretRef'>): string {
   return tokenSecretRef === undefined
-    ? 'set spec.auth.tokenSecretRef of the cluster'
-    : `renew the token at key ${tokenSecretRef.key} of Secret ${tokenSecretRef.name}, to which spec.auth.tokenSecretRef refers`;
+    ? 'Set spec.auth.tokenSecretRef of the cluster'
+    : `Renew the token at key ${tokenSecretRef.key} of Secret ${tokenSecretRef.name}, to which spec.auth.tokenSecretRef refers`;
 }
 
 /** What to do when safekeepers answer with wrong ids; the end of a sentence. */
 export function describeIdRemedy({ source }: Pick<ClusterSpec, 'source'>): string {
   return source.kind === 'static'
-    ? 'correct spec.safekeepers of the cluster'
-    : 'give every safekeeper an id of its own, and delete the pod that should not have this one';
+    ? 'Correct spec.safekeepers of the cluster'
+    : 'Give every safekeeper an id of its own, and delete the pod that should not have this one';
 }

@@ -43,7 +43,7 @@ export function connectSafekeeper(address: SafekeeperAddress, http: HttpSender, 
 
 /** A safekeeper without a pod. It is still a member of its timelines, but its old address may belong to another one. */
 export function absentSafekeeper(id: SafekeeperId, url: string, clock: ReadingClock): SafekeeperHandle {
-  const fail = () => Promise.reject(new Failure('Unreachable', `no pod answers as safekeeper ${id}`));
+  const fail = () => Promise.reject(new Failure('Unreachable', `no pod responds as safekeeper ${id}`));
   const nobody: HttpSender = { request: fail, stream: fail };
   return { ...handleOf({ id, url, peerUrl: url }, nobody, clock), isAbsent: true };
 }

@@ -89,7 +89,7 @@ export class PodSearch {
 /** What a person has to change before the API server lists the pods; undefined when the problem may solve itself. */
 function describeRefusal(error: unknown, namespace: string): string | undefined {
   if (isApiError(error, 'Forbidden'))
-    return `spec.discovery.pods: the operator may not list pods in namespace ${namespace}: allow it to list pods there`;
+    return `spec.discovery.pods: the operator may not list pods in namespace ${namespace}. Give it permission to list pods there`;
   if (isApiError(error, 'BadRequest'))
     return `spec.discovery.pods.selector must be one that the API server accepts: ${error.message}`;
   return undefined;

@@ -98,8 +98,8 @@ export class PodDirectory {
         conflicts.set(
           id,
           former === undefined
-            ? `${url} and ${second?.pod.url} both answer with id ${id}`
-            : `${url} answers with id ${id}, which may still be in use at ${former}`,
+            ? `${url} and ${second?.pod.url} both respond with id ${id}`
+            : `${url} responds with id ${id}, which may still be in use at ${former}`,
         );
         extraCount += second === undefined ? 0 : more.length + 1;
         if (home === undefined) disputed.set(id, url);

@@ -31,7 +31,7 @@ function containerTrouble({ name, image, state, lastState }: ContainerStatus): s
   if (IMAGE_REASONS.includes(reason)) return `the image ${image} of the container ${name} cannot be pulled`;
   const ended = state?.terminated ?? lastState?.terminated;
   if (ended !== undefined && ended.exitCode !== 0)
-    return `the container ${name} ended with exit code ${ended.exitCode}: see its log`;
+    return `the container ${name} exited with code ${ended.exitCode}: see its log`;
   if (message !== undefined) return `the container ${name} does not start: ${message}`;
   return `the container ${name} has not started: the pod's events say why`;
 }

@@ -76,7 +76,7 @@ export async function scanCluster(
     if (dispute !== undefined) return conflict(dispute);
     const elsewhere = strays.get(view.id);
     if (elsewhere === undefined || view.state.kind !== 'Reachable') return view;
-    return conflict(`${elsewhere} answers with id ${view.id} too, besides ${view.url}`);
+    return conflict(`${elsewhere} responds with id ${view.id} too, besides ${view.url}`);
   });
   const dated = distinct.map((view) => {
     const earlier = before.views.get(view.id);
@@ -105,7 +105,7 @@ async function scanSafekeeper(
     hasAnswered = true;
     if (node.id !== id) {
       strays.set(node.id, url);
-      return conflict(`${url} answers with id ${node.id}, not ${id}`);
+      return conflict(`${url} responds with id ${node.id}, not ${id}`);
     }
     const [process = earlier.process, timelines, peer] = await Promise.all([
       readProcess(safekeeper, signal),
@@ -113,7 +113,7 @@ async function scanSafekeeper(
       // Otherwise another replica would be copied.
       safekeeper.peerClient?.nodeStatus(signal).catch(() => undefined),
     ]);
-    if (peer !== undefined && peer.id !== id) return conflict(`its peerUrl ${peerUrl} answers with id ${peer.id}`);
+    if (peer !== undefined && peer.id !== id) return conflict(`its peerUrl ${peerUrl} responds with id ${peer.id}`);
     return { ...earlier, state: { kind: 'Reachable' }, timelines, process, lastSeenMs: context.clock.wallTimeMs() };
   } catch (error) {
     const problem = describeError(error);

@@ -107,7 +107,7 @@ export class Ownership {
     sinceMs: number,
     signal: AbortSignal,
   ): Promise<OwnershipEvidence> {
-    using timeout = startDeadline(limits.probeTimeoutMs, "the storage controller's answer", signal);
+    using timeout = startDeadline(limits.probeTimeoutMs, "the storage controller's response", signal);
     try {
       return await this.answers.of(id, timeline, sinceMs, timeout.signal);
     } catch {

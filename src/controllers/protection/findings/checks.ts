@@ -73,7 +73,7 @@ function volumes({ pods, identities }: Evidence): Finding[] {
       (names) =>
         finding(
           'DataVolumeUnknown',
-          `The data volume of ${names} cannot be told.`,
+          `Cannot determine the data volume of ${names}.`,
           'Name the container safekeeper, and give it --datadir with an absolute path.',
         ),
     ),

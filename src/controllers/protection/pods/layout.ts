@@ -86,7 +86,7 @@ export function readLayout(pod: Pod, reported: string | undefined): Result<Layou
     if (mount !== undefined) return ok({ container, dataDirectory, mount, volume });
   }
   return directories.length === 0
-    ? err({ reason: 'DataVolumeUnknown', message: 'the data directory cannot be told from the command line' })
+    ? err({ reason: 'DataVolumeUnknown', message: 'the command line does not name the data directory' })
     : err({ reason: 'NoPersistentVolume', message: 'the data directory is on no volume' });
 }
 
