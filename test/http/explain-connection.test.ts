@@ -46,6 +46,6 @@ test('a certificate of an unknown authority', async () => {
   const tls = await openServerTls({ cert: 'safekeeper.crt', key: 'safekeeper.key' }, source);
   await using server = await listen((_request, response) => response.end(), { host: '127.0.0.1', port: 0, tls });
   expect(await problemOf(server.url)).toBe(
-    `GET ${server.url}: certificate signed by an unknown CA: name the CA ` + 'certificate with --ssl-ca-file',
+    `GET ${server.url}: certificate signed by an unknown CA: name the CA certificate with --ssl-ca-file`,
   );
 });
