@@ -11,3 +11,15 @@ export function sharedEnd(one: TermHistory, other: TermHistory, endLsn: Lsn): Ls
   if (sharedCount === 0) return INVALID_LSN;
   return [one, other].map((history) => history[sharedCount]?.lsn ?? endLsn).reduce(minLsn, endLsn);
 }
+
+/** WAL up to `flushLsn`, and the leaders that wrote it. */
+export interface WrittenLog {
+  readonly termHistory: TermHistory;
+  readonly flushLsn: Lsn;
+}
+
+/** Whether `log` begins with the bytes of `prefix` ("The confirmed prefix" in docs/internals/safety.md). */
+export function continues(log: WrittenLog, prefix: WrittenLog): boolean {
+  const endLsn = minLsn(log.flushLsn, prefix.flushLsn);
+  return sharedEnd(log.termHistory, prefix.termHistory, endLsn) === prefix.flushLsn;
+}

@@ -3,7 +3,7 @@ import type { SafekeeperId } from '../domain/ids.ts';
 import type { Members } from '../domain/members.ts';
 import type { Observation } from '../domain/observation.ts';
 import type { BlockedReason, WaitReason } from '../domain/plan.ts';
-import { isQuorumLost, type RecoveryIntent } from '../domain/recovery-intent.ts';
+import { interruptedComputes, isQuorumLost, type RecoveryIntent, witnessesOf } from '../domain/recovery-intent.ts';
 import type { Planned } from '../domain/recovery-plan.ts';
 import type { Replica } from '../domain/replica-state.ts';
 import { describeUnheard, type Peers } from './peers.ts';
@@ -12,7 +12,13 @@ import { explainRefusal } from './refusals.ts';
 /** What the rules allow for our own replica now. Messages are one sentence for people. */
 export type OwnDecision =
   /** Must be confirmed immediately before it is carried out. */
-  | { readonly kind: 'Act'; readonly intent: RecoveryIntent }
+  | {
+      readonly kind: 'Act';
+      readonly intent: RecoveryIntent;
+      /** Whether the fence restarts a compute's walproposer. */
+      readonly interrupts: boolean;
+      readonly commitsWait: boolean;
+    }
   | { readonly kind: 'Wait'; readonly reason: WaitReason; readonly message: string; readonly untilMs: number }
   /** The timeline has other members. */
   | { readonly kind: 'NotMember'; readonly message: string }
@@ -34,7 +40,7 @@ export interface OpenWait {
 
 /** Translates the plan for a timeline into what its own safekeeper may do. */
 export function toOwnDecision(
-  { plan, members, replicas }: Planned,
+  { plan, members, replicas, commitsWait = false }: Planned,
   observation: Observation,
   ownId: SafekeeperId,
   peers: Peers,
@@ -48,7 +54,12 @@ export function toOwnDecision(
   switch (plan.kind) {
     case 'Pull':
       assert(plan.intent.recipient === ownId, 'only our own replica is planned for');
-      return { kind: 'Act', intent: plan.intent };
+      return {
+        kind: 'Act',
+        intent: plan.intent,
+        interrupts: interruptedComputes(plan.intent.fence, witnessesOf(replicas)) > 0,
+        commitsWait,
+      };
     case 'Wait': {
       const { reason, message, untilMs, stalled } = plan;
       const unnamed = reason === 'WaitingForWitnesses' ? membersToName(members, replicas, ownId, peers) : [];

@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { commitsWait } from '../domain/commits-wait.ts';
 import type { Fence } from '../domain/fence.ts';
 import type { LogEnd } from '../domain/log-position.ts';
 import type { Membership } from '../domain/membership.ts';
@@ -55,6 +56,7 @@ export interface ConfirmedRecovery {
   readonly expected: LogEnd;
   /** The configuration to install; undefined keeps the donor's. */
   readonly membership: Membership | undefined;
+  readonly commitsWait: boolean;
 }
 
 /** The data directory is locked while this object exists, so no safekeeper can have run in between. */
@@ -153,6 +155,8 @@ export class OwnRecovery {
     const donor = peers.get(confirmation.donor.id);
     const donorStatus = this.reader.statusOf(confirmation.donor.id);
     assert(donor !== undefined && donorStatus !== undefined, 'a donor is a peer that was read');
+    const replicas = judgeReplicas(intent.members.all, recheck.reads, new Map(), NO_EVIDENCE);
+    const { committedBefore } = remember(this.memory, recheck.reads, raised.atMs);
     return {
       kind: 'Confirmed',
       donor,
@@ -160,6 +164,7 @@ export class OwnRecovery {
       floor: maxTerm(confirmation.highestTerm, ownTerm),
       expected: confirmation.expected,
       membership: membershipToSend(intent),
+      commitsWait: commitsWait(intent.members, replicas, committedBefore),
     };
   }
 

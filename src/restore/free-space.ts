@@ -20,8 +20,10 @@ export class FreeSpace {
     this.dataDirectory = dataDirectory;
   }
 
-  async measure(): Promise<UnreservedSpace> {
-    return this.unreserved(await this.probe(this.dataDirectory));
+  /** `ownBytes` are the part of a copy that is on the disk already. They count as free for that copy. */
+  async measure(ownBytes = 0): Promise<UnreservedSpace> {
+    const space = this.unreserved(await this.probe(this.dataDirectory));
+    return { ...space, usedBytes: space.usedBytes - ownBytes };
   }
 
   /** Returns undefined when there is not enough, for example because another restore has reserved it. */

@@ -9,6 +9,7 @@ import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
 import type { Term } from '../domain/term.ts';
 import type { Peers } from '../recovery/peers.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
+import type { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
 import type { pullFrom } from '../transfer/recipient/pull.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
@@ -48,6 +49,8 @@ export interface RestoreContext {
   readonly quarantinedTerms: ReadonlyMap<string, Term>;
   /** Copies a timeline into the data directory; by default `pullFrom`. */
   readonly pull?: typeof pullFrom;
+  /** Copies committed WAL before the fence; by default `copyCommitted`. */
+  readonly copyAhead?: typeof copyCommitted;
   readonly transfers: TransferRegistry;
   readonly remoteStorage: RemoteStorage | undefined;
   readonly clock: Clock;

@@ -22,7 +22,7 @@ import { TimelineRestore } from './timeline-restore.ts';
 
 export interface RunOptions
   extends Omit<RestoreOptions, 'safekeeperId' | 'mode' | 'readList'>,
-    Pick<RestoreContext, 'pull'> {
+    Pick<RestoreContext, 'pull' | 'copyAhead'> {
   readonly list: readonly TenantTimelineId[] | undefined;
   readonly map: TimelineMap;
   readonly faults: Faults;
@@ -55,6 +55,8 @@ export class Run {
   private readonly inventory: Inventory;
   private readonly queue: TaskQueue<TimelineRestore>;
   private readonly context: RestoreContext;
+  /** Begun and not ended, so they may have files in `tmp`. */
+  private readonly open = new Set<TimelineRestore>();
   private keepingFromStart = 0;
 
   constructor(options: RunOptions) {
@@ -105,6 +107,7 @@ export class Run {
     isOver = true;
     scan.cancel(new Failure('Stopped', 'everything has ended'));
     await scanning;
+    for (const task of this.open) await task[Symbol.asyncDispose]();
     return {
       safekeeperId: map.safekeeperId,
       ...tally.counts,
@@ -158,11 +161,14 @@ export class Run {
 
   private async step(task: TimelineRestore, signal: AbortSignal): Promise<Again> {
     const { tally } = this.options;
+    this.open.add(task);
     const step = await task.step(signal);
     if (step.kind === 'Later') {
       tally.later(task.known, step.reason, step.message);
       return step.atMs;
     }
+    this.open.delete(task);
+    await task[Symbol.asyncDispose]();
     const { kind } = step.outcome;
     const isLacking = kind === 'Refused' || kind === 'Failed';
     if (isLacking && step.allowsStart !== true && keepsFromStart(this.options.map, task.known)) this.keepingFromStart++;

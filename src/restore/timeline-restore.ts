@@ -1,9 +1,13 @@
+import { assert } from '../base/assert.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
-import type { RecoveryIntent } from '../domain/recovery-intent.ts';
+import { urgentDelayMs } from '../domain/recovery-policy.ts';
 import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
+import type { OwnDecision } from '../recovery/own-decision.ts';
 import { type ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';
+import type { Peer } from '../recovery/peers.ts';
+import { type CommittedPrefix, copyCommitted } from '../transfer/recipient/committed-prefix.ts';
 import { pullFrom } from '../transfer/recipient/pull.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import { walServiceRemedy } from '../transfer/wal-services.ts';
@@ -22,6 +26,8 @@ export type Step =
   /** To be repeated at a monotonic time in ms. */
   | { readonly kind: 'Later'; readonly atMs: number; readonly reason: string; readonly message: string };
 
+type Act = Extract<OwnDecision, { kind: 'Act' }>;
+
 const RETRY_FIRST_MS = 1_000;
 const RETRY_MAX_MS = 30_000;
 const PLAN_ANEW_MS = 500;
@@ -32,7 +38,7 @@ const ASK_AGAIN_MS = 5_000;
 const DISK_REASONS: ReadonlySet<string> = new Set(['DiskFull', 'DiskFailed']);
 
 /** Restores one timeline step by step. */
-export class TimelineRestore {
+export class TimelineRestore implements AsyncDisposable {
   readonly known: KnownTimeline;
   private readonly context: RestoreContext;
   private readonly recovery: OwnRecovery;
@@ -40,6 +46,8 @@ export class TimelineRestore {
   /** The space that the last decision was based on. */
   private measured: UnreservedSpace | undefined;
   private unansweredSinceMs: number | undefined;
+  private prefix: CommittedPrefix | undefined;
+  private hasTriedAhead = false;
   private failures = 0;
   private discarded = 0;
 
@@ -63,7 +71,7 @@ export class TimelineRestore {
         context.quarantinedTerms.get(key) ?? INITIAL_TERM,
       ),
       fence: context.fences.get(key),
-      measureSpace: async () => (this.measured = await space.measure()),
+      measureSpace: async () => (this.measured = await space.measure(this.prefix?.sizeBytes)),
       readOwnership: (signal) => readOwnership(known, signal),
       clock,
     });
@@ -83,6 +91,10 @@ export class TimelineRestore {
     if (outcome.kind !== 'Refused' && outcome.kind !== 'Failed') return step;
     const message = `The replica needs a repair (${fault.problem}), and is left as it is. ${outcome.message}`;
     return ended({ kind: outcome.kind, reason: fault.reason, message });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.prefix?.[Symbol.asyncDispose]();
   }
 
   /** Undefined unless there is a replica that stays. */
@@ -117,7 +129,8 @@ export class TimelineRestore {
         // Other restores have reserved some of it, and may return it.
         return this.waitForSpace(decision.message);
       case 'Act':
-        return await this.act(decision.intent, signal);
+        // The plan is old after a copy ahead of the fence.
+        return (await this.act(decision, signal)) ?? (await this.recover(signal));
     }
   }
 
@@ -186,12 +199,18 @@ export class TimelineRestore {
     return this.later(SPACE_RECHECK_MS, 'RecipientDiskFull', message);
   }
 
-  private async act(intent: RecoveryIntent, signal: AbortSignal): Promise<Step> {
+  /** Undefined when it has only copied ahead. */
+  private async act(act: Act, signal: AbortSignal): Promise<Step | undefined> {
+    const { intent } = act;
     const { permitsOf, space, fences } = this.context;
     // Reserved first, so that other timelines count it.
-    using reserved = await space.reserve(intent.snapshotSizeBytes);
+    using reserved = await space.reserve(Math.max(0, intent.snapshotSizeBytes - (this.prefix?.sizeBytes ?? 0)));
     if (reserved === undefined) return this.waitForSpace('Waiting for the space that other restores have reserved.');
     using _permit = await permitsOf(intent.donor).acquire(signal);
+    if (act.interrupts && !this.hasTriedAhead) {
+      await this.copyAhead(act, signal);
+      return undefined;
+    }
     const key = formatTenantTimelineId(this.known);
     fences.set(key, intent.fence);
     const confirmed = await this.recovery.confirm(intent, signal);
@@ -210,8 +229,37 @@ export class TimelineRestore {
     }
   }
 
+  /** Commits may pause from the fence until the safekeeper has started, so most of the WAL is copied before. */
+  private async copyAhead({ intent, commitsWait }: Act, signal: AbortSignal): Promise<void> {
+    const { map, peers, log, claimDirectory, copyAhead = copyCommitted } = this.context;
+    const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
+    const donor = peers.get(intent.donor);
+    assert(donor !== undefined, 'a donor is a peer');
+    this.hasTriedAhead = true;
+    try {
+      this.prefix = await explainDiskFailures('the timeline cannot be written', async () => {
+        await claimDirectory();
+        const peer = { host: donor.url, client: donor.client };
+        return await copyAhead(map, peer, id, this.copyOptions(donor, commitsWait), signal);
+      });
+    } catch (error) {
+      signal.throwIfAborted();
+      if (error instanceof Failure && DISK_REASONS.has(error.reason)) throw error;
+      const fields = { tenant: id.tenantId, timeline: id.timelineId, problem: describeError(error) };
+      log.warn(fields, 'committed WAL could not be copied before the fence; all WAL is copied behind it');
+    }
+  }
+
+  private copyOptions(donor: Peer, commitsWait: boolean) {
+    const { transfers, stallTimeoutMs, rate, peers } = this.context;
+    const witnesses = peers.known
+      .filter((other) => other !== donor && this.recovery.observation.get(other.id)?.answer.kind === 'Status')
+      .map(({ url, client }) => ({ host: url, client }));
+    return { transfers, stallTimeoutMs, rate: commitsWait ? undefined : rate, witnesses };
+  }
+
   private async pull(confirmed: ConfirmedRecovery, signal: AbortSignal): Promise<TimelineOutcome> {
-    const { map, transfers, stallTimeoutMs, rate, peers, remoteStorage, claimDirectory } = this.context;
+    const { map, remoteStorage, claimDirectory } = this.context;
     await claimDirectory();
     const { donor, donorStatus, floor, expected, membership } = confirmed;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
@@ -227,15 +275,13 @@ export class TimelineRestore {
     };
     const peer = { host: donor.url, client: donor.client, status: donorStatus };
     const rule = { generation: membership?.generation, ignore: false };
-    const witnesses = peers.known
-      .filter((other) => other !== donor && this.recovery.observation.get(other.id)?.answer.kind === 'Status')
-      .map(({ url, client }) => ({ host: url, client }));
     let setAside: string | undefined;
     const replace = async (install: () => Promise<unknown>) => (setAside = await replaceReplica(map, id, install));
     const replacing =
       this.hadReplica && (await map.files.status(map.directoryOf(id))) !== undefined ? replace : undefined;
     const { pull = pullFrom } = this.context;
-    await pull(map, peer, promise, rule, { transfers, stallTimeoutMs, rate, witnesses, replacing }, signal);
+    const options = { ...this.copyOptions(donor, confirmed.commitsWait), replacing, prefix: this.prefix };
+    await pull(map, peer, promise, rule, options, signal);
     const { flushLsn } = map.get(id);
     return { kind: 'Restored', donor: donor.id, flushLsn, setAside };
   }
@@ -252,7 +298,7 @@ export class TimelineRestore {
   }
 
   /** Failures that may pass are retried with growing pauses. */
-  private retry({ donor, donorStatus }: ConfirmedRecovery, error: unknown): Step {
+  private retry({ donor, donorStatus, commitsWait }: ConfirmedRecovery, error: unknown): Step {
     const { reason, retry } = error instanceof Failure ? error : { reason: 'RecoveryFailed', retry: 'backoff' };
     if (DISK_REASONS.has(reason)) throw error;
     const atBoundary =
@@ -263,7 +309,8 @@ export class TimelineRestore {
     if (retry !== 'backoff') return ended({ kind: 'Refused', reason, message });
     if (++this.failures >= this.context.attemptsMax)
       return ended({ kind: reason === 'WalDamaged' ? 'Refused' : 'Failed', reason, message });
-    return this.later(Math.min(RETRY_FIRST_MS * 2 ** (this.failures - 1), RETRY_MAX_MS), reason, message);
+    const delayMs = Math.min(RETRY_FIRST_MS * 2 ** (this.failures - 1), RETRY_MAX_MS);
+    return this.later(commitsWait ? urgentDelayMs(delayMs) : delayMs, reason, message);
   }
 
   private later(afterMs: number, reason: string, message: string): Step {

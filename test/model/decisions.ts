@@ -10,6 +10,7 @@ import { type RecoveryIntent, witnessesOf } from '../../src/domain/recovery-inte
 import type { Members, MemberSources } from '../../src/domain/members.ts';
 import { remember } from '../../src/domain/recovery-memory.ts';
 import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import { continues, type WrittenLog } from '../../src/domain/shared-history.ts';
 import {
   type StatusValues,
   configuration,
@@ -114,6 +115,25 @@ export class Decisions {
   allowsArchive(state: State, task: number): boolean {
     const { lastLogTerm, flushLsn } = statusOf(this.valuesOf(state.archivedTerm, state.archivedLog));
     return archiveBehind({ lastLogTerm, flushLsn }, this.endOf(state.expected(task)), id(1)) === undefined;
+  }
+
+  /** Whether the shipped rule keeps a prefix that was copied before the fence. */
+  continues(log: LogId, prefix: LogId): boolean {
+    return continues(this.writtenLog(log), this.writtenLog(prefix));
+  }
+
+  /** The records of `prefix`, and behind them those of `log`. */
+  spliced(prefix: LogId, log: LogId): LogId {
+    const length = Math.min(this.logs.length(prefix), this.logs.length(log));
+    return this.logs.intern([...this.logs.get(prefix).slice(0, length), ...this.logs.get(log).slice(length)]);
+  }
+
+  private writtenLog(log: LogId): WrittenLog {
+    const terms = this.logs.terms(log);
+    const termHistory = terms.flatMap((value, at) =>
+      value === terms[at - 1] ? [] : [{ term: toTerm(value), lsn: lsn(START_LSN + BigInt(at)) }],
+    );
+    return { termHistory, flushLsn: lsn(START_LSN + BigInt(this.logs.length(log))) };
   }
 
   lastTerm(log: LogId): ModelTerm {

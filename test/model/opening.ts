@@ -76,6 +76,17 @@ export const OLD_LEADER: readonly OpeningStep[] = [
   lose(A),
 ];
 
+const bySecond = (steps: OpeningStep[]): OpeningStep[] => steps.map((step) => ({ ...step, actor: SECOND }));
+
+/** A record that only A has is copied. The second leader commits another one in its place, and C is lost. */
+export const REPLACED_PREFIX: readonly OpeningStep[] = [
+  ...elect(A, B),
+  ...write(A),
+  { action: 'is written to an archive', actor: A, member: A },
+  ...bySecond([...elect(B, C), ...write(B, C)]),
+  lose(C),
+];
+
 /** The change is finished, but B and C only know the joint configuration. A and D commit a record, and A is lost. */
 export const NEW_LEADER: readonly OpeningStep[] = [
   ...tell(A, B, C),

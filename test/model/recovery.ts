@@ -3,7 +3,7 @@ import { type Emit, isUp } from './consensus.ts';
 import type { PlannedRecovery } from './decision.ts';
 import type { Decisions } from './decisions.ts';
 import { countOf, has, INITIAL, type Layout, type Member } from './layout.ts';
-import { type ModelTerm, NO_ANSWER, NO_LOG, secondOf } from './logs.ts';
+import { type LogId, type ModelTerm, NO_ANSWER, NO_LOG, secondOf } from './logs.ts';
 import { COPYING, DONE, INSTALLING, LOOKING, NO_TASK, RAISING, State } from './state.ts';
 import type { Variant } from './variant.ts';
 
@@ -173,7 +173,7 @@ export class Recovery {
     const donor = state.donor(task);
     next.copyFrom(state);
     if (isUp(state, donor)) {
-      const log = state.log(donor);
+      const log = this.copiedLog(state, state.log(donor));
       const term = this.variant.floor === 'Fence' ? state.term(donor) : this.decisions.lastTerm(log);
       next.setPhase(task, INSTALLING);
       const newest = Math.max(state.generation(donor), state.plannedGeneration(task));
@@ -186,10 +186,19 @@ export class Recovery {
     }
   }
 
+  /** The donor's log, unless it begins with records that were copied before. */
+  private copiedLog({ archivedLog: prefix }: State, log: LogId): LogId {
+    const { archives } = this.variant;
+    if (prefix === NO_LOG) return log;
+    const isKept =
+      archives === 'ContinuedBlindly' || (archives === 'Continued' && this.decisions.continues(log, prefix));
+    return isKept ? this.decisions.spliced(prefix, log) : log;
+  }
+
   /** Takes the archive in place of the copy, with the fence's term. */
   private takeArchive(state: State, next: State, task: number, emit: Emit): void {
     const { archives, floor } = this.variant;
-    if (archives === 'None' || state.archivedLog === NO_LOG) return;
+    if ((archives !== 'Compared' && archives !== 'Any') || state.archivedLog === NO_LOG) return;
     if (archives === 'Compared' && !this.decisions.allowsArchive(state, task)) return;
     const target = state.target(task);
     next.copyFrom(state);

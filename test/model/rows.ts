@@ -11,6 +11,7 @@ import {
   NEW_MEMBER_LOST,
   OLD_LEADER,
   type OpeningStep,
+  REPLACED_PREFIX,
 } from './opening.ts';
 import { type Bend, shipped, type Variant } from './variant.ts';
 import type { WalkLimits } from './walk.ts';
@@ -101,6 +102,10 @@ export const SHIPPED: readonly Row[] = [
     opening: HALF_DONE_FENCE,
   },
   holds('an archive in place of the copy', shipped({ archives: 'Compared', clockDifference: 0 }), SHORT),
+  {
+    ...holds('a prefix that a leader has replaced', shipped({ archives: 'Continued' }), DEFAULT_BOUNDS),
+    opening: REPLACED_PREFIX,
+  },
   holds('a created replica gets its vote behind a fence', shipped({ hollow: true, refill: 'BehindFence' }), REFILLED),
   duringChange(OLD_LEADER, holds('members change: the old leader commits', ANY_SILENT, CHANGE)),
   duringChange(NEW_LEADER, holds('members change: two members know the joint set only', ANY_SILENT, CHANGE)),
@@ -124,6 +129,10 @@ export const WRONG: readonly Row[] = [
   loses('a donor chosen from reads before the raise', shipped({ look: 'BeforeFence' }), SHORT),
   loses('one witness of two', shipped({ witnesses: 'OneTooFew' }), SHORT),
   loses('an archive of any age in place of the copy', shipped({ archives: 'Any' }), SHORT),
+  {
+    ...loses('a prefix that is not confirmed', shipped({ archives: 'ContinuedBlindly' }), DEFAULT_BOUNDS),
+    opening: REPLACED_PREFIX,
+  },
   loses('a replaced safekeeper that runs again', shipped({ replaced: 'Runs', clockDifference: 0 }), SHORT),
   loses('a created replica gets its vote at once', shipped({ hollow: true, refill: 'AtOnce' }), REFILLED),
   loses(
@@ -178,6 +187,7 @@ export const DEEP: readonly Row[] = [
   holds('one loss, three proposers', shipped(), { ...DEFAULT_BOUNDS, proposers: 3 }),
   loses('donor by (last_log_term, term, flush_lsn)', shipped({ view: byTermBeforeFlush }), DEFAULT_BOUNDS),
   loses('donor by (term, last_log_term, flush_lsn)', shipped({ view: byTermFirst }), DEFAULT_BOUNDS),
+  holds('a prefix of any member and any age', shipped({ archives: 'Continued', clockDifference: 0 }), SHORT),
   holds('an archive, three campaigns', shipped({ archives: 'Compared' }), DEFAULT_BOUNDS),
   holds('two losses, two operators, no records', shipped(), TWICE_VOTES),
   holds('a hollow replica is no witness', shipped({ hollow: true }), TWO_LOST),

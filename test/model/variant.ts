@@ -33,9 +33,10 @@ export interface Variant {
   readonly floor: 'Fence' | 'None';
   /**
    * Whether an archive may be installed in place of a copy: never, when the shipped rule allows it, or always. It may be of
-   * any member and any age.
+   * any member and any age. `Continued`: it is the prefix that was copied before the fence, and gets the rest of the donor's log
+   * if the shipped rule confirms it; `ContinuedBlindly`: in any case.
    */
-  readonly archives: 'None' | 'Compared' | 'Any';
+  readonly archives: 'None' | 'Compared' | 'Any' | 'Continued' | 'ContinuedBlindly';
   /**
    * Whether a replaced safekeeper never answers again, or goes on with its old disk for computes that have the old list.
    */

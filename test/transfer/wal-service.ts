@@ -4,6 +4,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { formatLsn, type Lsn, parseLsn } from '../../src/domain/lsn.ts';
 import { stringifyLosslessJson } from '../../src/http/json.ts';
+import type { ControlFile } from '../../src/safekeeper/control-file/control-file.ts';
 import { controlFileToJson } from '../../src/safekeeper/control-file/control-file-json.ts';
 import type { TimelineMap } from '../../src/transfer/timelines/timeline-map.ts';
 import { type RecordedSnapshot, statusText } from './harness.ts';
@@ -17,6 +18,10 @@ export interface WalServiceScript {
   readonly isIpv6?: boolean;
   /** Whether all WAL counts as committed, so that it is sent without a term. */
   readonly isCommitted?: boolean;
+  /** Overrides what the safekeeper has stored. Its `commitLsn` is also that of the status. */
+  readonly stored?: Partial<ControlFile>;
+  /** Position of a flipped bit on the safekeeper's disk, which its digests have, too. */
+  readonly damagedAt?: bigint;
   /** Required from clients. */
   readonly password?: string;
   /** Changes the WAL on its way, like a service of another safekeeper. */
@@ -46,14 +51,16 @@ export async function startWalServing(
   { id, status, body }: RecordedSnapshot,
   script: WalServiceScript = {},
 ): Promise<WalServingSafekeeper> {
-  const { controlFile, flushLsn, directory } = map.get(id);
+  const { flushLsn, directory } = map.get(id);
+  const controlFile = { ...map.get(id).controlFile, ...script.stored };
   const wal = await readWal(map, directory, controlFile.server.walSegmentSize);
+  if (script.damagedAt !== undefined) wal.read(script.damagedAt, flushLsn)[0]! ^= 1;
   const commands: string[] = [];
   const readers = new Set<string>();
   let { term, termHistory } = controlFile;
   let snapshots = 0;
   let digests = 0;
-  const commitLsn = script.isCommitted === true ? flushLsn : controlFile.timelineStartLsn;
+  const commitLsn = script.isCommitted === true ? flushLsn : (script.stored?.commitLsn ?? controlFile.timelineStartLsn);
 
   const stream = async (socket: Socket) => {
     const words: Buffer[] = [];

@@ -106,33 +106,38 @@ class PatchedCopy {
     const { map, controlFile } = this.request;
     await using temp = await map.createTempDirectory(controlFile);
     const path = join(temp.path, 'wal');
-    const { from, until } = await fetchSharedWal(peer, wanted, path, this.request, this.signal);
-    await using fetched = await map.files.open(path, 'Read');
-    const { walSegmentSize } = controlFile.server;
-    for (let at = from; at < until; ) {
-      const end = minLsn(until, segmentEnd(at, walSegmentSize));
-      await using file = await this.openSegment(at);
-      while (at < end) {
-        const piece = this.buffer.subarray(0, Number(end - at));
-        await fetched.readAt(piece, Number(at - from));
-        await file.writev([piece], Number(at % BigInt(walSegmentSize)));
-        at = lsn(at + BigInt(piece.length));
-      }
-      await file.datasync();
-    }
+    await overwriteWal(path, await fetchSharedWal(peer, wanted, path, this.request, this.signal), this.request);
   }
+}
 
-  private async openSegment(at: WalRange['from']): Promise<OpenFile> {
-    const { map, directory, controlFile } = this.request;
-    const { walSegmentSize } = controlFile.server;
-    const segment = segmentNumber(at, walSegmentSize);
-    const partial = join(directory, partialSegmentFileName(segment, walSegmentSize));
-    const isPartial = (await map.files.status(partial)) !== undefined;
-    return await map.files.open(
-      isPartial ? partial : join(directory, segmentFileName(segment, walSegmentSize)),
-      'Update',
-    );
+/** Durably writes the file at `path`, which holds this range of WAL, into the segments of a copy. */
+export async function overwriteWal(path: string, { from, until }: WalRange, request: PatchRequest): Promise<void> {
+  const { map, controlFile } = request;
+  using buffer = map.memory.readBuffers.take();
+  await using fetched = await map.files.open(path, 'Read');
+  const { walSegmentSize } = controlFile.server;
+  for (let at = from; at < until; ) {
+    const end = minLsn(until, segmentEnd(at, walSegmentSize));
+    await using file = await openSegment(at, request);
+    while (at < end) {
+      const piece = buffer.bytes.subarray(0, Number(end - at));
+      await fetched.readAt(piece, Number(at - from));
+      await file.writev([piece], Number(at % BigInt(walSegmentSize)));
+      at = lsn(at + BigInt(piece.length));
+    }
+    await file.datasync();
   }
+}
+
+async function openSegment(at: WalRange['from'], { map, directory, controlFile }: PatchRequest): Promise<OpenFile> {
+  const { walSegmentSize } = controlFile.server;
+  const segment = segmentNumber(at, walSegmentSize);
+  const partial = join(directory, partialSegmentFileName(segment, walSegmentSize));
+  const isPartial = (await map.files.status(partial)) !== undefined;
+  return await map.files.open(
+    isPartial ? partial : join(directory, segmentFileName(segment, walSegmentSize)),
+    'Update',
+  );
 }
 
 /** A strict order, so patching ends. */

@@ -10,6 +10,7 @@ import { CONTROL_FILE_NAME } from '../../safekeeper/control-file/control-file-co
 import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import { explainLength, segmentCount, snapshotSegmentRange } from '../../safekeeper/wal/wal-segment.ts';
 import { chooseDonor, identifyPeers, termFloor } from './choose-donor.ts';
+import type { CommittedPrefix } from './committed-prefix.ts';
 import { openControlFileCopy } from './control-file-copy.ts';
 import { SyncQueue } from '../stream/file-writer.ts';
 import { install } from '../timelines/install.ts';
@@ -40,6 +41,8 @@ export interface CopyOptions {
   readonly stallTimeoutMs: number;
   /** When set, every record is checked, and damaged ones are taken from these peers. */
   readonly witnesses?: readonly WalPeer[];
+  /** WAL that is here already. */
+  readonly prefix?: CommittedPrefix | undefined;
   /** Wraps the installation of the complete copy, to move an existing replica out of its way. */
   readonly replacing?: ((install: () => Promise<unknown>) => Promise<unknown>) | undefined;
   /** For the bytes that donors send; copies may share it. */
@@ -131,16 +134,30 @@ export async function pullFrom(
   await using temp = await map.createTempDirectory(id);
   const { stallTimeoutMs, rate, witnesses, replacing } = options;
   const walCopy = { services: map.walServices, zeros: memory.holeZeros, rate, clock: map.clock };
-  const body =
-    (await openControlFileCopy(id, donor, signal)) ??
-    (await openWalCopy(id, donor, walCopy, signal)) ??
-    (await openSnapshot(map, donor, id, rate, signal));
   // Syncs the last segments while they are being validated.
   await using syncs = new SyncQueue();
-  const receiving = { files, memory, syncs, meter: transfer.meter, stallTimeoutMs, rate };
-  const received = await (witnesses === undefined
-    ? receive(body, temp.path, receiving, signal)
-    : receiveVerified(body, promise, { ...receiving, map, directory: temp.path, donor, witnesses }, signal));
+  const receiving = {
+    map,
+    files,
+    memory,
+    syncs,
+    meter: transfer.meter,
+    stallTimeoutMs,
+    rate,
+    directory: temp.path,
+    donor,
+  };
+  const receiveAll = async () => {
+    const body =
+      (await openControlFileCopy(id, donor, signal)) ??
+      (await openWalCopy(id, donor, walCopy, signal)) ??
+      (await openSnapshot(map, donor, id, rate, signal));
+    return await (witnesses === undefined
+      ? receive(body, temp.path, receiving, signal)
+      : receiveVerified(body, promise, { ...receiving, witnesses }, signal));
+  };
+  const received =
+    (await options.prefix?.complete({ ...receiving, witnesses: witnesses ?? [] }, signal)) ?? (await receiveAll());
   const { controlFile, controlFileBytes, flushLsn } = await validate(files, temp.path, received, promise, signal);
   await addControlFile(files, temp.path, controlFileBytes, syncs, signal);
   await syncs.drain();

@@ -144,7 +144,7 @@ async function openSource(
 }
 
 /** The segments of a copy; undefined unless the safekeeper has all of them on its own disk. */
-function ownSegments(controlFile: ControlFile, endLsn: Lsn): SegmentRange | undefined {
+export function ownSegments(controlFile: ControlFile, endLsn: Lsn): SegmentRange | undefined {
   const { walSegmentSize } = controlFile.server;
   const range = snapshotSegmentRange({ ...controlFile, flushLsn: endLsn, walSegmentSize });
   if (range === undefined || controlFile.eviction.kind === 'Offloaded') return undefined;
@@ -227,7 +227,7 @@ async function requireSameHistory({ id, donor, controlFile }: Source, signal: Ab
 
 type Votes = Pick<ControlFile, 'term' | 'termHistory'>;
 
-function isSameHistory(one: Votes, other: Votes): boolean {
+export function isSameHistory(one: Votes, other: Votes): boolean {
   const entriesOf = ({ termHistory }: Votes) => termHistory.map(({ term, lsn }) => `${term}@${lsn}`).join();
   return one.term === other.term && entriesOf(one) === entriesOf(other);
 }

@@ -27,6 +27,9 @@ interface Events {
   pod: [];
   fence: [Timeline];
   copy: [Copy];
+  /** `restore` begins to copy committed WAL before its fence. */
+  copyAhead: [Timeline];
+  prefixRemoved: [];
   exclusion: [Timeline, Safekeeper];
   /** `restore` lets the safekeeper start. */
   restored: [Safekeeper];
@@ -126,8 +129,12 @@ export class Neon extends EventEmitter<Events> {
     const { donor, timeline } = copy;
     const [process, term] = [donor.process, donor.replica(timeline)?.term];
     this.emit('copy', copy);
-    await this.time.sleep(50 + 8_000 * this.random.next() ** 3, signal);
+    await this.time.sleep(this.copyMs(), signal);
     return donor.isReachable && donor.process === process && donor.replica(timeline)?.term === term;
+  }
+
+  copyMs(): number {
+    return 50 + 8_000 * this.random.next() ** 3;
   }
 
   deliverRemovals(timeline: Timeline): void {

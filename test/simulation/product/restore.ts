@@ -9,6 +9,7 @@ import { canBeLeftToOperator } from '../../../src/restore/start-rule.ts';
 import { Tally } from '../../../src/restore/tally.ts';
 import { parseTimelineStatus } from '../../../src/safekeeper/http-api/api.ts';
 import { StorageControllerClient } from '../../../src/safekeeper/storage-controller.ts';
+import type { copyCommitted } from '../../../src/transfer/recipient/committed-prefix.ts';
 import type { pullFrom } from '../../../src/transfer/recipient/pull.ts';
 import type { TimelineMap } from '../../../src/transfer/timelines/timeline-map.ts';
 import { TransferRegistry } from '../../../src/transfer/transfer-progress.ts';
@@ -123,6 +124,7 @@ export class Restore {
       map: this.map,
       files: this.map.files,
       pull: this.pull,
+      copyAhead: this.copyAhead,
       sinceMs: clock.monotonicMs(),
       quarantinedTerms: new Map(),
       fences: new Map(),
@@ -135,6 +137,15 @@ export class Restore {
       log,
     };
   }
+
+  /** Only takes its time, in which anything may happen. The model check decides which bytes may be kept. */
+  private readonly copyAhead: typeof copyCommitted = async (_map, _peer, { timelineId }, _options, signal) => {
+    const { neon } = this;
+    neon.emit('copyAhead', neon.timeline(timelineId)!);
+    await neon.time.sleep(neon.copyMs(), signal);
+    const remove = async () => void neon.emit('prefixRemoved');
+    return { sizeBytes: 0, complete: async () => undefined, [Symbol.asyncDispose]: remove };
+  };
 
   /** Like the real one, it refuses a snapshot that has gaps or ends early. */
   private readonly pull: typeof pullFrom = async (_map, { host }, promise, _rule, _options, signal) => {

@@ -49,3 +49,30 @@ test('commits wait for little more than the copies, also when three of them brea
     expect((time.nowMs - fencedAtMs!) / 1_000).toBeLessThan(4 * COPY_S + 4);
     expect(await world.within(15, () => timeline.acknowledged.end > stoppedAt)).toBe(true);
   }));
+
+test('restore copies ahead of the fence only where a compute is connected', () =>
+  scenario({ ...BUSY, timelines: 2 }, async (world) => {
+    const { neon } = world;
+    const steps = new Map(neon.timelines.map((timeline) => [timeline, new Set<string>()]));
+    neon.on('copyAhead', (timeline) => steps.get(timeline)?.add('ahead'));
+    neon.on('fence', (timeline) => steps.get(timeline)?.add('fence'));
+    neon.on('copy', ({ timeline }) => steps.get(timeline)?.add('copy'));
+    world.wipeAndRestore(neon.safekeeper(3));
+    await world.pass(40);
+    expect([...steps.values()].map((each) => [...each].join())).toEqual(['ahead,fence,copy', 'fence,copy']);
+  }));
+
+test('restore plans anew after it has copied ahead, and removes that WAL when it is stopped', () =>
+  scenario(BUSY, async (world) => {
+    const { neon } = world;
+    let [fences, removals] = [0, 0];
+    neon.on('prefixRemoved', () => removals++);
+    neon.on('fence', () => fences++);
+    neon.on('copyAhead', () => neon.safekeeper(2).stop());
+    world.wipeAndRestore(neon.safekeeper(3));
+    await world.pass(30);
+    expect([neon.safekeeper(2).process, fences, removals]).toEqual([undefined, 0, 0]);
+    neon.safekeeper(3).stop();
+    await world.pass(1);
+    expect(removals).toBe(1);
+  }));
