@@ -2,7 +2,7 @@ import { quorumSize } from '../../src/domain/membership.ts';
 import { has, isQuorum, type Member } from './layout.ts';
 import { EMPTY_LOG, HOLLOW_LOG, type LogId, type Logs, type ModelTerm, NO_LOG } from './logs.ts';
 import { CANDIDATE, GREETING, LEADER } from './protocol-state.ts';
-import { State } from './state.ts';
+import { NO_TASK, State } from './state.ts';
 import type { Variant } from './variant.ts';
 
 export type ActionKind =
@@ -14,6 +14,7 @@ export type ActionKind =
   | 'appends to'
   | 'loses its connection to'
   | 'loses its disk'
+  | 'gets its old replica back'
   | 'is created anew, empty'
   | 'is written to an archive'
   | 'takes the archive for'
@@ -79,7 +80,23 @@ export class Consensus {
       if (state.phase(proposer) === CANDIDATE) this.disconnect(state, next, proposer, emit);
     }
     if (this.variant.replaced === 'Runs') this.useOldDisk(state, next, emit);
+    if (this.variant.repairs !== 'None') this.undoRepair(state, next, emit);
     this.disks(state, next, emit);
+  }
+
+  /** `restore` crashes or gives up, and with it ends its recovery. The members that it has raised stay raised. */
+  private undoRepair(state: State, next: State, emit: Emit): void {
+    const member = state.oldDisk;
+    if (member === undefined || state.archivedLog === NO_LOG) return;
+    if (this.variant.repairs === 'Undone' && state.log(member) !== NO_LOG) return;
+    next.copyFrom(state);
+    next.exchangeDisks(member);
+    next.setArchive(0, NO_LOG);
+    next.setFenced(member, 0);
+    for (let task = 0; task < state.bounds.recoveries; task++) {
+      if (state.target(task) === member) next.endTask(task, NO_TASK);
+    }
+    emit(next, 'gets its old replica back', member, member, undefined);
   }
 
   /** A replaced safekeeper and its successor are one member. A compute reaches the one that is in its list. */
@@ -200,7 +217,7 @@ export class Consensus {
     for (const member of state.layout.members) {
       if (isUp(state, member) && state.losses < state.bounds.losses) {
         next.copyFrom(state);
-        if (this.variant.replaced === 'Runs') next.keepOldDisk(member);
+        if (this.variant.replaced === 'Runs' || this.variant.repairs !== 'None') next.keepOldDisk(member);
         next.loseDisk(member);
         if (this.variant.lostVotes === 'Dropped') this.forgetVotes(next, member);
         emit(next, 'loses its disk', member, member, undefined);

@@ -47,6 +47,7 @@ export class Model {
     const step = () => {
       switch (action) {
         case 'loses its disk':
+        case 'gets its old replica back':
         case 'is created anew, empty':
         case 'is written to an archive':
           return `${name} ${action}`;

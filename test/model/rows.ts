@@ -106,6 +106,7 @@ export const SHIPPED: readonly Row[] = [
     ...holds('a prefix that a leader has replaced', shipped({ archives: 'Continued' }), DEFAULT_BOUNDS),
     opening: REPLACED_PREFIX,
   },
+  holds('a repair that crashes at any step', shipped({ repairs: 'Undone', clockDifference: 0 }), SHORT),
   holds('a created replica gets its vote behind a fence', shipped({ hollow: true, refill: 'BehindFence' }), REFILLED),
   duringChange(OLD_LEADER, holds('members change: the old leader commits', ANY_SILENT, CHANGE)),
   duringChange(NEW_LEADER, holds('members change: two members know the joint set only', ANY_SILENT, CHANGE)),
@@ -134,6 +135,7 @@ export const WRONG: readonly Row[] = [
     opening: REPLACED_PREFIX,
   },
   loses('a replaced safekeeper that runs again', shipped({ replaced: 'Runs', clockDifference: 0 }), SHORT),
+  unsafe('an old replica put back over its successor', shipped({ repairs: 'UndoneLate', clockDifference: 0 }), SHORT),
   loses('a created replica gets its vote at once', shipped({ hollow: true, refill: 'AtOnce' }), REFILLED),
   loses(
     'a created replica gets its vote before an election behind the fence',

@@ -41,6 +41,11 @@ export interface Variant {
    * Whether a replaced safekeeper never answers again, or goes on with its old disk for computes that have the old list.
    */
   readonly replaced: 'Silent' | 'Runs';
+  /**
+   * Whether a loss may be a repair, which sets a replica aside and can crash: the old one is then put back, only while its
+   * successor is not in place, or at any time.
+   */
+  readonly repairs: 'None' | 'Undone' | 'UndoneLate';
   /** `Again`: a repeated change also fills a new member that has lost its disk since, without a fence. */
   readonly filled: 'Once' | 'Again';
   /** The membership configuration of a restored replica. */
@@ -65,6 +70,7 @@ const SHIPPED: Variant = {
   floor: 'Fence',
   archives: 'None',
   replaced: 'Silent',
+  repairs: 'None',
   filled: 'Once',
   configuration: 'Newest',
   view: (values) => values,
