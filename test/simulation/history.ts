@@ -40,5 +40,6 @@ export function historyOf(seed: number): History {
   const kinds = Array.from({ length: random.between(2, 9) }, () => random.pick(KINDS));
   if (random.chance(0.75)) kinds.push(random.pick(LOSSES));
   const step = (): Step => [random.pick(kinds), random.between(0, 999), random.pick(PAUSES)];
-  return { seed, setup, steps: Array.from({ length: random.between(3, 10) }, step) };
+  const steps = Array.from({ length: random.between(3, 10) }, step);
+  return { seed, setup: { ...setup, isProtected: setup.source === 'Pods' && random.chance(0.6) }, steps };
 }

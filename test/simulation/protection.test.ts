@@ -14,12 +14,13 @@ const isAllWell = (world: World) => world.neon.liveTimelines.every((timeline) =>
 /** For each pod that is taken away: the fewest sound replicas that a timeline keeps. */
 function watchDisruptions(world: World): number[] {
   const kept: number[] = [];
-  world.protection!.onDisruption = ({ id }) =>
+  world.neon.on('disruption', ({ id }) =>
     kept.push(
       Math.min(
         ...world.neon.liveTimelines.map((each) => witnessesOf(world, each).filter((other) => other !== id).length),
       ),
-    );
+    ),
+  );
   return kept;
 }
 

@@ -19,7 +19,7 @@ export interface Setup extends NeonOptions {
   /** The operator starts only after the first things have gone wrong. */
   readonly installedLate: boolean;
   /** With `spec.protection`; needs pods. */
-  readonly isProtected?: boolean;
+  readonly isProtected: boolean;
 }
 
 /** The default of scripts, and what a failing history is shrunk towards. */
@@ -36,9 +36,10 @@ export const PLAIN_SETUP: Setup = {
   witnesses: 'All',
   fencing: 'Always',
   installedLate: false,
+  isProtected: false,
 };
 
-export function randomSetup(random: Random): Setup {
+export function randomSetup(random: Random): Omit<Setup, 'isProtected'> {
   const generations = random.pick(['None', 'None', 'None', 'Everywhere', 'Everywhere', 'Everywhere', 'OnSafekeepers']);
   const safekeepers = random.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5]);
   return {

@@ -61,6 +61,7 @@ export class Referee {
     const { findings, safety, reports, counts } = this;
     const { neon, network, kubernetes } = this.world;
     neon.on('pod', () => this.noteDisturbance());
+    neon.on('disruption', (safekeeper) => findings.add(reports.ofDisruption(safekeeper)));
     neon.on('fence', (timeline) => {
       counts.fences++;
       findings.add(safety.ofFence(timeline));

@@ -1,4 +1,5 @@
 import { isMajority } from '../neon/membership.ts';
+import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
@@ -64,6 +65,31 @@ export class Reports {
     yield { kind: `${String(reason)} though no data is lost`, detail: String(message), assuming };
   }
 
+  /** No timeline may depend on a pod that is taken away, as far as the operator has had time to know. */
+  *ofDisruption({ id, process }: Safekeeper): Generator<Finding> {
+    const { world } = this;
+    for (const timeline of world.neon.liveTimelines) {
+      const { members } = timeline;
+      const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
+      const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
+      if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
+        continue;
+      yield {
+        kind: 'a pod that a timeline needs is taken away',
+        detail: `safekeeper ${id}: ${describeReplicas(world, timeline)}`,
+        assuming: this.premisesOf(timeline, lacking),
+      };
+    }
+  }
+
+  private premisesOf(timeline: Timeline, lacking: readonly number[]): Premises {
+    return {
+      'A timeline was seen': this.knowledge.of(timeline).exists,
+      'Members were seen': this.knowledge.knowsMembers(timeline),
+      'A rollback shows': lacking.every((id) => !this.isHidden(timeline, id)),
+    };
+  }
+
   private *checkReassurance(timeline: Timeline): Generator<Finding> {
     const { world, knowledge } = this;
     const { resources } = world;
@@ -82,11 +108,7 @@ export class Reports {
     const found = (kind: string): Finding => ({
       kind,
       detail: `${describeReplicas(world, timeline)}; ${resources.describe()}`,
-      assuming: {
-        'A timeline was seen': knowledge.of(timeline).exists,
-        'Members were seen': knowledge.knowsMembers(timeline),
-        'A rollback shows': lacking.every((id) => !this.isHidden(timeline, id)),
-      },
+      assuming: this.premisesOf(timeline, lacking),
     });
     if (stoppedS > SCAN_S && resources.condition('Available') === 'True') yield found('"Available" is untrue');
     if (resources.saysSafe) yield found('"Safe" is untrue');

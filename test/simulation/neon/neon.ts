@@ -25,6 +25,8 @@ export interface Copy {
 interface Events {
   /** Before and after each change of a safekeeper's pod. */
   pod: [];
+  /** A drain, a guarded rollout or the operator is about to take a protected pod away. */
+  disruption: [Safekeeper];
   fence: [Timeline];
   copy: [Copy];
   /** `restore` begins to copy committed WAL before its fence. */

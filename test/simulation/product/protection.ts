@@ -21,8 +21,6 @@ const RECREATE_S = 4;
 
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
 export class Protection {
-  /** Called before a drain, a rollout or the operator takes a pod away. */
-  onDisruption: (safekeeper: Safekeeper) => void = () => undefined;
   private readonly world: World;
   private readonly host: Host;
   /** Disks with the mark of a restore that has not finished. */
@@ -95,9 +93,11 @@ export class Protection {
     const { kubernetes } = this.world;
     const [pod, [budget]] = [this.podOf(safekeeper), kubernetes.list('poddisruptionbudgets')];
     if (pod === undefined) return false;
+    // Before the operator has made a budget, nobody could expect protection.
+    if (budget === undefined) return false;
     const isSelected =
-      podMarks.verified in pod.metadata.labels! || !JSON.stringify(budget!.spec).includes(podMarks.verified);
-    if (isSelected && !allowsEviction(kubernetes, budget!)) return false;
+      podMarks.verified in pod.metadata.labels! || !JSON.stringify(budget.spec).includes(podMarks.verified);
+    if (isSelected && !allowsEviction(kubernetes, budget)) return false;
     this.recreate(safekeeper, keepsDisk);
     return true;
   }
@@ -166,7 +166,7 @@ export class Protection {
 
   private recreate(safekeeper: Safekeeper, keepsDisk: boolean): void {
     const { world } = this;
-    this.onDisruption(safekeeper);
+    world.neon.emit('disruption', safekeeper);
     world.deletePod(safekeeper);
     world.time.after(RECREATE_S * 1_000, () => {
       if (safekeeper.podUrl === undefined) world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());

@@ -39,6 +39,10 @@ export const OUTAGE_ACTIONS = {
   },
 
   async rollOut(world) {
+    if (world.protection) {
+      world.protection.changeTemplate();
+      return 'the template of the pods changes';
+    }
     for (const safekeeper of world.inService) {
       world.deletePod(safekeeper);
       await world.pass(4);
@@ -50,6 +54,11 @@ export const OUTAGE_ACTIONS = {
 
   /** A drain of a node, which respects the budget. A local volume stays behind. */
   async evict(world, { safekeeper, pick }) {
+    if (world.protection) {
+      const [keepsDisk, chosen] = [pick([true, false]), pick([[safekeeper], world.inService])];
+      const evicted = chosen.filter((each) => world.protection!.evict(each, keepsDisk)).map(({ id }) => id);
+      return `a drain evicts [${evicted.join()}], ${keepsDisk ? 'with' : 'without'} their disks`;
+    }
     if (!world.resources.allowsStop || !world.inService.every(({ process }) => process)) return;
     const keepsDisk = pick([true, false]);
     world.deletePod(safekeeper);
