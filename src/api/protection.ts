@@ -18,6 +18,7 @@ export type ProtectionStatus = z.output<typeof protectionStatusSchema>;
 /** What the operator has learned from a running safekeeper, for the day when its disk is empty. */
 export type Identity = z.output<typeof identitySchema>;
 export type RestoreEntry = z.output<typeof restoreEntrySchema>;
+export type QuarantineEntry = z.output<typeof quarantineEntrySchema>;
 export type Repair = z.output<typeof repairSchema>;
 export type Finding = z.output<typeof findingSchema>;
 
@@ -72,6 +73,12 @@ const restoreEntrySchema = z.object({
   bytes: count().describe('Bytes that it copied.'),
 });
 
+const quarantineEntrySchema = z.object({
+  pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
+  entries: count().describe('Replicas in quarantine/ of its data directory.'),
+  bytes: count().describe('Size of their files.'),
+});
+
 const repairSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper with bad replicas.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of the pod that is restarted.'),
@@ -101,5 +108,8 @@ export const protectionStatusSchema = z
     restores: atomicList(restoreEntrySchema, bounds.historyCountMax).describe(
       'The last disks that the restore container refilled, newest first.',
     ),
+    quarantines: atomicList(quarantineEntrySchema, bounds.safekeeperCountMax)
+      .describe('Replicas that were set aside and still take space, as of the start of each pod. Absent without any.')
+      .optional(),
   })
   .describe('Whether a lost disk would be healed, and what the restore container has done.');

@@ -44,6 +44,7 @@ const rosterSchema = z.object({
 const reportSchema = z.object({
   restored: count(),
   bytes: count(),
+  quarantine: z.object({ entries: count(), bytes: count() }).optional(),
   /** Why the container could not have refilled this disk. */
   problem: message().optional(),
 });

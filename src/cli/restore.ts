@@ -67,7 +67,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   const transfers = new TransferRegistry(systemClock);
   const report = new PodReport(log);
   if (roster !== undefined && !(await prepareVolume(flags.dataDir, report.addProblem))) {
-    await report.write(0);
+    await report.write(flags.dataDir, 0);
     return EXIT.done;
   }
   const dataDirectory = await resolveDataDirectory(flags.dataDir);
@@ -149,7 +149,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
     exitCode = await tell(view, flags, isDebug, work, stop);
   } finally {
     await textfile?.finish(exitCode);
-    await report.write(tally.restoredInAllRuns, transfers.totals('Pull').bytes);
+    await report.write(dataDirectory, tally.restoredInAllRuns, transfers.totals('Pull').bytes);
   }
   return exitCode;
 }

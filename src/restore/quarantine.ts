@@ -91,10 +91,8 @@ export async function readQuarantinedTerms(files: FileSystem, dataDirectory: str
   const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
   const terms = new Map<string, Term>();
   if ((await files.status(parent)) === undefined) return terms;
-  const paths = await explainDiskFailures('the quarantine cannot be read', () =>
-    findControlFiles(files, parent, LEVELS_MAX),
-  );
-  for (const path of paths) {
+  const paths = await explainDiskFailures('the quarantine cannot be read', () => findFiles(files, parent, LEVELS_MAX));
+  for (const path of paths.filter((each) => basename(each) === CONTROL_FILE_NAME)) {
     const bytes = await readSmallFile(files, path, limits.controlFileBytesMax).catch(() => undefined);
     const controlFile = bytes === undefined ? undefined : tryDecode(bytes);
     if (controlFile === undefined) continue;
@@ -104,12 +102,25 @@ export async function readQuarantinedTerms(files: FileSystem, dataDirectory: str
   return terms;
 }
 
-async function findControlFiles(files: FileSystem, directory: string, levels: number): Promise<string[]> {
+/** What was set aside on this disk, and the size of its files. Undefined when there is nothing. */
+export async function measureQuarantine(
+  files: FileSystem,
+  dataDirectory: string,
+): Promise<{ readonly entries: number; readonly bytes: number } | undefined> {
+  const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
+  const entries = (await files.status(parent)) === undefined ? 0 : (await files.list(parent)).length;
+  if (entries === 0) return undefined;
+  let bytes = 0;
+  for (const path of await findFiles(files, parent, LEVELS_MAX)) bytes += (await files.status(path))?.sizeBytes ?? 0;
+  return { entries, bytes };
+}
+
+async function findFiles(files: FileSystem, directory: string, levels: number): Promise<string[]> {
   const paths: string[] = [];
   for (const { name, kind } of await followLinks(files, directory, await files.list(directory))) {
     const path = join(directory, name);
-    if (kind === 'File' && name === CONTROL_FILE_NAME) paths.push(path);
-    if (kind === 'Directory' && levels > 0) paths.push(...(await findControlFiles(files, path, levels - 1)));
+    if (kind === 'File') paths.push(path);
+    if (kind === 'Directory' && levels > 0) paths.push(...(await findFiles(files, path, levels - 1)));
   }
   return paths;
 }

@@ -98,6 +98,7 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
     await run(`rm ${disk}/${TENANT}/a*/0*`);
     await expect.poll(() => status('protection.repair.safekeeper')).toBe('2');
     await expect.poll(() => status('protection.restores[*].timelines')).toBe('1 2');
+    await expect.poll(() => status('protection.quarantines[*].entries')).toBe('1');
     await untilOpen();
     await run(`ls ${disk}/quarantine/*; diff -r --exclude=safekeeper.control ${disk}/${TENANT} ${other}/${TENANT}`);
   });

@@ -5,7 +5,7 @@ import type { ClusterView } from '../../src/controllers/protection/pods/cluster-
 import { identify, learnIdentities } from '../../src/controllers/protection/pods/identities.ts';
 import { declaredId } from '../../src/controllers/protection/pods/layout.ts';
 import type { Pod } from '../../src/controllers/protection/pods/pod.ts';
-import { updateRestores } from '../../src/controllers/protection/pods/restores.ts';
+import { quarantinesOf, updateRestores } from '../../src/controllers/protection/pods/restores.ts';
 import { admit } from '../../src/controllers/protection/webhook/admit.ts';
 import { pod, threePods, VERIFIED, viewOf } from './views.ts';
 
@@ -125,14 +125,21 @@ test.each([
   });
 });
 
-test('a restore enters the history once, and other termination messages never', () => {
-  const ended = (message: string): Pod => {
-    const state = { terminated: { exitCode: 0, message, finishedAt: '2026-01-01T00:00:00Z' } };
-    return {
-      ...create(viewOf(), pod(1)).created,
-      status: { initContainerStatuses: [{ name: 'restore', image: '', state }] },
-    };
+function ended(message: string): Pod {
+  const state = { terminated: { exitCode: 0, message, finishedAt: '2026-01-01T00:00:00Z' } };
+  return {
+    ...create(viewOf(), pod(1)).created,
+    status: { initContainerStatuses: [{ name: 'restore', image: '', state }] },
   };
+}
+
+test('a quarantine shows for as long as its pod reports it', () => {
+  const reporting = ended('{"restored":0,"bytes":0,"quarantine":{"entries":2,"bytes":9}}');
+  expect(quarantinesOf([reporting])).toEqual([{ pod: 'sk-0', entries: 2, bytes: 9 }]);
+  expect(quarantinesOf([ended('{"restored":1,"bytes":9}'), pod(2)])).toBeUndefined();
+});
+
+test('a restore enters the history once, and other termination messages never', () => {
   const pods = [ended('{"restored":2,"bytes":9}')];
   expect(updateRestores(updateRestores([], pods), pods)).toMatchObject([{ pod: 'sk-0', timelines: 2, bytes: 9 }]);
   expect(updateRestores([], ['{', '{"restored":-1,"bytes":0}', '{"restored":0,"bytes":0}'].map(ended))).toEqual([]);

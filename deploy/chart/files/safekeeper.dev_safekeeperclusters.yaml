@@ -880,6 +880,35 @@ spec:
                     observedEmpty:
                       description: Whether the operator saw the cluster before it had its first timeline.
                       type: boolean
+                    quarantines:
+                      description: Replicas that were set aside and still take space, as of the start of each pod. Absent without any.
+                      items:
+                        properties:
+                          bytes:
+                            description: Size of their files.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          entries:
+                            description: Replicas in quarantine/ of its data directory.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          pod:
+                            description: Name of the pod.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                        required:
+                          - pod
+                          - entries
+                          - bytes
+                        type: object
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: atomic
                     repair:
                       description: The last restart of a pod for a repair. Absent before the first.
                       properties:

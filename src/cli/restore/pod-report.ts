@@ -3,6 +3,7 @@ import type { RestoreReport } from '../../api/roster.ts';
 import type { Logger } from '../../base/log.ts';
 import { nodeFileSystem } from '../../disk/node-file-system.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import { measureQuarantine } from '../../restore/quarantine.ts';
 import { readSafekeeperId } from '../../transfer/timelines/safekeeper-identity.ts';
 
 /** The kubelet cuts a termination message at 4 KiB, or earlier in pods with many containers. */
@@ -29,9 +30,10 @@ export class PodReport {
   }
 
   /** The kubelet copies the file into the pod's status. Outside of a pod there is none. */
-  async write(restored: number, bytes = 0): Promise<void> {
+  async write(dataDirectory: string, restored: number, bytes = 0): Promise<void> {
     if (process.env['POD_NAME'] === undefined || process.env['KUBERNETES_SERVICE_HOST'] === undefined) return;
-    const report: RestoreReport = { restored, bytes, problem: this.problem };
+    const quarantine = await measureQuarantine(nodeFileSystem, dataDirectory).catch(() => undefined);
+    const report: RestoreReport = { restored, bytes, quarantine, problem: this.problem };
     await writeFile('/dev/termination-log', JSON.stringify(report), { flag: 'r+' }).catch(() => undefined);
   }
 }

@@ -28,7 +28,7 @@ import { learnIdentities } from './pods/identities.ts';
 import { readsRoster } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
 import { readView } from './pods/read-view.ts';
-import { updateRestores } from './pods/restores.ts';
+import { quarantinesOf, updateRestores } from './pods/restores.ts';
 import { Recent } from './recent.ts';
 import { type ReplaceOptions, replacePod, restartForRepair } from './replace-pod.ts';
 import { attempt, type Round } from './round.ts';
@@ -120,6 +120,7 @@ export class ClusterProtection {
       observedEmpty: before.observedEmpty || (view.identities.length > 0 && isNewCluster(view)),
       repair,
       restores: this.recordRestores(round, before.restores, view.pods),
+      quarantines: quarantinesOf(view.pods),
     };
     return {
       protection,

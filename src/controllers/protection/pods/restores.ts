@@ -1,5 +1,5 @@
 import { bounds } from '../../../api/bounds.ts';
-import type { RestoreEntry } from '../../../api/protection.ts';
+import type { QuarantineEntry, RestoreEntry } from '../../../api/protection.ts';
 import { parseRestoreReport } from '../../../api/roster.ts';
 import { restoreState } from './layout.ts';
 import type { Pod } from './pod.ts';
@@ -17,4 +17,13 @@ export function updateRestores(before: readonly RestoreEntry[], pods: readonly P
   return [...before, ...added]
     .sort((a, b) => b.finishedAt.localeCompare(a.finishedAt))
     .slice(0, bounds.historyCountMax);
+}
+
+/** What the disks of these pods keep in quarantine; undefined when none does. */
+export function quarantinesOf(pods: readonly Pod[]): QuarantineEntry[] | undefined {
+  const entries = pods.flatMap((pod) => {
+    const quarantine = parseRestoreReport(restoreState(pod)?.terminated?.message ?? '')?.quarantine;
+    return quarantine === undefined ? [] : { pod: pod.metadata.name, ...quarantine };
+  });
+  return entries.length === 0 ? undefined : entries.slice(0, bounds.safekeeperCountMax);
 }
