@@ -132,7 +132,8 @@ describe.skipIf(!hasKubectl)('deploy/', () => {
       ['delete', 'pods'],
       ['create', 'pods'],
       ['get', 'leases'],
-      ['get', 'nodes'],
+      ['list', 'nodes'],
+      ['patch', 'pods'],
       ['escalate', 'clusterroles'],
     ]) {
       expect(await can(...forbidden), forbidden.join(' ')).toBe('no');

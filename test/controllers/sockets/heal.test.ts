@@ -70,4 +70,6 @@ test('a safekeeper that lost its disk gets every timeline back, byte for byte', 
     expect(status?.recovery).toBeUndefined();
   }
   await world.untilEvents('ReplicaLost', 'RecoveryStarted', 'Recovered');
+  expect(await world.registry.metrics()).toMatch(/^safekeeper_operator_recoveries_total\{result="Recovered".* 4$/m);
+  expect(world.complaints()).toContain('Safekeeper lost timelines');
 });

@@ -20,6 +20,8 @@ import { fastClock } from '../../support/fast-clock.ts';
 import { type Proxy, startProxy } from './proxy.ts';
 import { TimelineHistory } from './timeline-history.ts';
 
+export { conditionOf, isReady, reasonsOf } from '../conditions.ts';
+
 /** Speed of the operator's clock: a grace period of 15 s takes 0.6 s. */
 const SPEED = 25;
 /** For a machine that is busy with other things. */
@@ -49,14 +51,14 @@ export interface OperatorOptions {
 export class TestWorld implements AsyncDisposable {
   readonly api: ApiServer;
   readonly client: KubeClient;
-
   readonly clock: Clock = fastClock(SPEED);
   readonly safekeepers: TestSafekeeper[] = [];
-
+  /** Metrics of the last started operator. */
+  registry = createRegistry();
   private readonly never = new AbortController().signal;
   private readonly watching = new AbortController();
   private readonly history: TimelineHistory;
-
+  private readonly warnings = new Set<string>();
   private readonly disposals: Array<() => Promise<void> | void> = [];
 
   static async start(
@@ -89,7 +91,8 @@ export class TestWorld implements AsyncDisposable {
 
   private runtime(logTo?: OperatorOptions['logTo']) {
     const metrics = createRuntimeMetrics(createRegistry());
-    const log = logTo === undefined ? pino({ level: 'silent' }) : pino({ level: 'trace' }, logTo);
+    const kept = { write: (line: string) => void this.warnings.add(JSON.parse(line).msg) };
+    const log = logTo === undefined ? pino({ level: 'warn' }, kept) : pino({ level: 'trace' }, logTo);
     return { clock: this.clock, random: Math.random, log, metrics };
   }
 
@@ -97,7 +100,7 @@ export class TestWorld implements AsyncDisposable {
   startOperator(operator: OperatorOptions = {}): { stop(): Promise<void> } {
     const openHttp = operator.openHttp ?? ((http: HttpClientOptions) => new HttpClient(http));
     const runtime = this.runtime(operator.logTo);
-
+    this.registry = createRegistry();
     const drain = new AbortController();
     const events = new EventRecorder({
       client: this.client,
@@ -112,7 +115,7 @@ export class TestWorld implements AsyncDisposable {
       runtime,
       openHttp,
       isLeading: () => true,
-      registry: createRegistry(),
+      registry: this.registry,
       namespace: this.api.namespace,
     };
     const running = runControllers(options, drain.signal, this.never);
@@ -122,6 +125,11 @@ export class TestWorld implements AsyncDisposable {
     };
     this.disposals.unshift(stop);
     return { stop };
+  }
+
+  /** Messages of all warnings and errors in the operator's log, each once. */
+  complaints(): string[] {
+    return [...this.warnings].sort();
   }
 
   /** Creates a cluster of all safekeepers with the shortest grace period. */
