@@ -9,7 +9,7 @@ import type { TokenVerifier } from '../http/token-verifier.ts';
  * Who may call a route where tokens are required.
  * `TenantOfPath`: the token of the tenant in the path.
  * `TenantOfBody`: the same for the body; the handler checks it after reading the body.
- * `SafekeeperOnly`: only a token with all rights on this safekeeper.
+ * `SafekeeperOnly`: only a token with all permissions on this safekeeper.
  */
 export type Access = 'Anyone' | 'TenantOfPath' | 'TenantOfBody' | 'SafekeeperOnly';
 

@@ -55,7 +55,7 @@ export interface AgentOptions {
   readonly afterSnapshotList?: DonateOptions['afterList'];
 }
 
-/** An agent that answers requests. Disposing it interrupts running work. */
+/** An agent that serves requests. Disposing it interrupts running work. */
 export interface RunningAgent extends AsyncDisposable {
   readonly safekeeperId: SafekeeperId;
   /** Without a trailing slash: `http://127.0.0.1:7676`. */

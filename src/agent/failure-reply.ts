@@ -18,7 +18,7 @@ const PREFIX_BY_STATUS: Readonly<Record<number, string>> = {
   409: 'Conflict: ',
 };
 
-/** Maps a failure to an answer by its reason. Unlisted reasons and other errors are internal errors. */
+/** Maps a failure to a response by its reason. Unlisted reasons and other errors are internal errors. */
 export function answerFailure(error: unknown): Reply {
   const status = (error instanceof Failure ? STATUS_BY_REASON[error.reason] : undefined) ?? 500;
   const message = describeError(error);

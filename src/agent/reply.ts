@@ -2,7 +2,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { startDeadline } from '../base/deadline.ts';
 import { stringifyLosslessJson } from '../http/json.ts';
 
-/** An answer of a handler. A `stream` has status 200 and a chunked body; when its iteration throws, the body is cut. */
+/**
+ * A response of a handler. A `stream` has status 200 and a chunked body; when its iteration throws, the body is cut.
+ */
 export type Reply =
   | { readonly kind: 'json'; readonly status: number; readonly body: unknown }
   | { readonly kind: 'text'; readonly status: number; readonly contentType: string; readonly text: string }
@@ -32,8 +34,8 @@ export function errorReply(status: number, message: string): Reply {
 export const NOT_FOUND: Reply = { kind: 'text', status: 404, contentType: 'text/plain', text: 'Not Found' };
 
 /**
- * Sends the answer. A stream is cut when it fails, when its signal aborts, or when it pauses for `stallTimeoutMs`, also
- * because the client does not read. Cutting closes the connection without the terminating chunk, so that the body
+ * Sends the response. A stream is cut when it fails, when its signal aborts, or when it pauses for `stallTimeoutMs`,
+ * also because the client does not read. Cutting closes the connection without the terminating chunk, so that the body
  * cannot look complete. Everything that the stream returned before a failure is sent first. Rejects with the failure.
  */
 export async function sendReply(

@@ -18,7 +18,7 @@ export interface Call {
   readonly caller: Caller;
   /** Reads the whole body, which is bounded; empty without one. Call it only once. */
   readonly readBody: () => Promise<string>;
-  /** Aborted when the client disconnects before it has its answer. */
+  /** Aborted when the client disconnects before it has its response. */
   readonly signal: AbortSignal;
 }
 
@@ -44,7 +44,7 @@ export interface DispatcherOptions {
   readonly log: Logger;
   /** For requests without an `x-request-id`. */
   readonly newRequestId: () => string;
-  /** Longest pause of a streamed answer. */
+  /** Longest pause of a streamed response. */
   readonly stallTimeoutMs: number;
   readonly requestBodyBytesMax: number;
 }
@@ -59,7 +59,7 @@ interface Exchange {
 }
 
 /**
- * Routes requests of permitted callers to handlers and sends the answers. An error of a handler is answered according
+ * Routes requests of permitted callers to handlers and sends the responses. An error of a handler is reported according
  * to its reason.
  */
 export function createDispatcher(options: DispatcherOptions): Dispatcher {
@@ -97,7 +97,7 @@ function measure(
   });
 }
 
-/** Never rejects. When no answer is possible it closes the connection. */
+/** Never rejects. When no response is possible it closes the connection. */
 async function serve(options: DispatcherOptions, exchange: Exchange): Promise<void> {
   const { request, response, log } = exchange;
   const gone = new AbortController();
@@ -136,7 +136,8 @@ async function answerRequest(options: DispatcherOptions, exchange: Exchange, sig
 }
 
 /**
- * Identifies the caller and checks its rights. Without a valid token a caller does not even learn which routes exist.
+ * Identifies the caller and checks its permissions. Without a valid token a caller does not even learn which routes
+ * exist.
  */
 async function admit(
   tokens: TokenVerifier | undefined,

@@ -22,7 +22,7 @@ import { pullRoute, snapshotRoute } from './transfer-routes.ts';
 const TIMELINE = '/v1/tenant/:tenant_id/timeline/:timeline_id';
 
 /**
- * All routes of the agent with the rights they need: the routes of a safekeeper that recovery uses, and
+ * All routes of the agent with the permissions they need: the routes of a safekeeper that recovery uses, and
  * `/v1/debug/transfers`.
  */
 export function createRoutes(context: AgentContext): Router<Route> {

@@ -5,7 +5,7 @@ import { timelineSpecSchema, type TimelineSpec } from './timeline-spec.ts';
 import { timelineStatusSchema, type SafekeeperTimelineStatus } from './timeline-status.ts';
 
 /**
- * Why an object is invalid. The API server refuses such objects, unless they or the definition are older than the rule.
+ * Why an object is invalid. The API server refuses such objects, unless they or the CRD are older than the rule.
  */
 export interface SpecProblem {
   /** `spec.safekeepers[0].url` */

@@ -36,7 +36,7 @@ export const limits = {
   requestBodyBytesMax: 3 * 1024 * 1024,
   /** Request line and headers together. */
   requestHeaderBytesMax: 16 * 1024,
-  /** Status line and headers of an answer, or its trailers. */
+  /** Status line and headers of a response, or its trailers. */
   responseHeadBytesMax: 16 * 1024,
   /** Text between two chunks of a body: a size with its extension, or one trailer. */
   chunkHeaderBytesMax: 4 * 1024,

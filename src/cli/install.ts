@@ -241,7 +241,7 @@ async function openRecovery(
 }
 
 /**
- * Asks the peers for their ids until all have answered. Each gets one request that needs the token for all timelines,
+ * Asks the peers for their ids until all have responded. Each gets one request that needs the token for all timelines,
  * because a refused token does not get better by waiting. Throws a Failure `CredentialsInvalid` or
  * `SafekeeperIdConflict`.
  */

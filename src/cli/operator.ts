@@ -212,7 +212,7 @@ function parseServiceName(text: string): string {
   throw new InvalidArgumentError('It must be the name of a Service, for example safekeeper-operator-webhook.');
 }
 
-/** An operator without clusters is ready and silent, also when its namespace is mistyped. */
+/** An operator without clusters is ready and quiet, also when its namespace is mistyped. */
 async function reportIdleness(
   client: KubeClient,
   namespace: string | undefined,

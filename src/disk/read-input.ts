@@ -26,9 +26,9 @@ export async function readInput(path: string, bytesMax: number, signal: AbortSig
 }
 
 /**
- * Opens a pipe as a socket. A thread that opens a pipe without a writer, or reads a silent one, cannot be interrupted
- * and would keep the process running. A socket reads only when there is data, or a writer has gone; before the first
- * writer a read would find the end.
+ * Opens a pipe as a socket. A thread that opens a pipe without a writer, or reads an unreachable one, cannot be
+ * interrupted and would keep the process running. A socket reads only when there is data, or a writer has gone; before
+ * the first writer a read would find the end.
  */
 async function openStream(path: string, signal: AbortSignal): Promise<AsyncIterable<Buffer>> {
   if (isStandardInput(path)) return addAbortSignal(signal, process.stdin);

@@ -21,7 +21,7 @@ export type Action =
 export interface Moves extends Pick<MigrationInput, 'replacements' | 'begun' | 'isConfirmed'> {
   /** Whether `spec.replace` says that a safekeeper is gone for good. One that is only drained has to be there. */
   readonly isReplaced: (id: SafekeeperId) => boolean;
-  /** Whether a safekeeper need not answer to give the timeline up. */
+  /** Whether a safekeeper need not respond to give the timeline up. */
   readonly mayStayAway: (id: SafekeeperId) => boolean;
 }
 

@@ -24,7 +24,7 @@ export function withoutGeneration(observation: Observation, sources: MemberSourc
 
 /**
  * Members are an odd number, so an even one lacks somebody: people easily name only the safekeepers that still have the
- * timeline. Then it would count as whole, and fewer witnesses than necessary would do for a copy.
+ * timeline. Then it would count as complete, and fewer witnesses than necessary would do for a copy.
  */
 function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberSources): MemberResolution {
   const members = plainMembers(declared);
@@ -80,7 +80,7 @@ function contradiction(
 
 /**
  * Derives the members from a connected compute, which connects to all members and creates the timeline again on one
- * that lost it. So three safekeepers with a compute are the members if every other safekeeper answers that it does not
+ * that lost it. So three safekeepers with a compute are the members if every other safekeeper responds that it does not
  * have the timeline.
  */
 function fromCompute(

@@ -68,7 +68,7 @@ export function isElectionUnderWay(replicas: readonly Answered[]): boolean {
 
 /**
  * Whether a copy may begin. A snapshot breaks when the donor's term changes, so it waits for the compute's election,
- * which is no question of safety. A compute that has no majority without the copy is elected only after it. `sinceMs`
+ * which is no matter of safety. A compute that has no majority without the copy is elected only after it. `sinceMs`
  * is the time since the witnesses were raised; `interrupts` says whether that has restarted a compute.
  */
 export function isSettled(

@@ -6,8 +6,8 @@ import { chooseDonor, chooseFence, interruptedComputes, witnessesOf } from './re
 import { gracePeriodOf, lostForMs, RECHECK_MS, toMiB } from './recovery-rules.ts';
 import type { Replica, Witness } from './replica-state.ts';
 
-// Decides when a fence may restart a connected compute. Every recovery has a fence, because commits could be lost
-// without one.
+// Decides when a fence may restart a connected compute's walproposer. Every recovery has a fence, because commits could
+// be lost without one.
 
 const ELECTION_RECHECK_MS = 1_000;
 /** Approximate speed of a copy between safekeepers: 24 segments of 16 MiB take four seconds. */

@@ -12,7 +12,7 @@ export interface MemberSources {
   /** All safekeepers of the cluster; undefined while some of them are unknown. */
   readonly cluster: readonly SafekeeperId[] | undefined;
   /**
-   * The members in the last answer of a replica. They count only while no replica answers, and then nothing can be
+   * The members in the last response of a replica. They count only while no replica responds, and then nothing can be
    * copied.
    */
   readonly lastKnown?: readonly SafekeeperId[];
@@ -28,7 +28,7 @@ export interface MemberSources {
   readonly former?: readonly SafekeeperId[];
   /** Whether their successors have ever had the timeline. */
   readonly hasMoved?: boolean;
-  /** Safekeepers that have answered "deleted", which they forget when they restart. */
+  /** Safekeepers that have responded "deleted", which they forget when they restart. */
   readonly deletedOn?: readonly SafekeeperId[];
   /** Whether one or two safekeepers may be a whole cluster. Not while peers are still being discovered. */
   readonly allowsSmallCluster?: boolean;
@@ -48,7 +48,7 @@ export interface Members {
    * acknowledged nor voted since.
    */
   readonly unseeded?: readonly SafekeeperId[];
-  /** Members that were replaced. None of them may ever answer again, because old computes would still use it. */
+  /** Members that were replaced. None of them may ever respond again, because old computes would still use it. */
   readonly former?: readonly SafekeeperId[];
 }
 

@@ -130,8 +130,8 @@ export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]):
 }
 
 /**
- * A member that answers that the timeline was deleted. A safekeeper that is added again after it was removed also answers
- * so, until it gets the timeline; it does not count.
+ * A member that responds that the timeline was deleted. A safekeeper that is added again after it was removed also
+ * responds so, until it gets the timeline; it does not count.
  */
 export function findDeleted({ unseeded = [] }: Members, replicas: readonly Replica[]): Replica | undefined {
   return replicas.find(({ id, state }) => state === 'Deleted' && !unseeded.includes(id));

@@ -25,11 +25,11 @@ export interface Migration {
    */
   readonly empty: readonly SafekeeperId[];
   /**
-   * Safekeepers that give the timeline up with this change. When one does not answer then, the storage controller deletes
-   * its replica later, and with that the timeline's WAL in remote storage, which the members need.
+   * Safekeepers that give the timeline up with this change. When one does not respond then, the storage controller
+   * deletes its replica later, and with that the timeline's WAL in remote storage, which the members need.
    */
   readonly givenUpBy: readonly SafekeeperId[];
-  /** Those of them that do not answer now, and may return. */
+  /** Those of them that do not respond now, and may return. */
   readonly absent: readonly SafekeeperId[];
 }
 
@@ -46,7 +46,7 @@ export interface MigrationInput {
   readonly isUntouched: (id: SafekeeperId) => boolean;
   /** Whether a recovery cannot fill an empty new member, because too few of the new members have the timeline. */
   readonly isStuck: boolean;
-  /** Whether a safekeeper answers, or is gone for good. */
+  /** Whether a safekeeper responds, or is gone for good. */
   readonly mayGiveUp: (id: SafekeeperId) => boolean;
 }
 

@@ -31,8 +31,8 @@ export interface ReplicaStatus extends LogPosition {
 }
 
 /**
- * An answer about one timeline. Only a well-formed "not found" is a loss; anything that is not understood counts as no
- * answer.
+ * A response about one timeline. Only a well-formed "not found" is a loss; anything that is not understood counts as no
+ * response.
  */
 export type Answer =
   | { readonly kind: 'Status'; readonly status: ReplicaStatus }
@@ -47,12 +47,12 @@ export type Answer =
    */
   | { readonly kind: 'Unknown'; readonly problem: string; readonly isBeingCreated?: true };
 
-/** Whether the answer says anything about the replica. */
+/** Whether the response says anything about the replica. */
 export function hasAnswered(answer: Answer): answer is Exclude<Answer, { readonly problem: string }> {
   return answer.kind !== 'Unreachable' && answer.kind !== 'Unknown';
 }
 
-/** One read of a replica. The safekeeper decided its answer between these monotonic times in ms. */
+/** One read of a replica. The safekeeper decided its response between these monotonic times in ms. */
 export interface Reading {
   readonly id: SafekeeperId;
   readonly startedMs: number;
@@ -131,7 +131,7 @@ export type OwnershipEvidence = 'Named' | 'NotNamed' | 'NoAnswer' | 'Deleted' | 
 export interface Evidence {
   readonly disks: ReadonlyMap<SafekeeperId, DiskEvidence>;
   readonly spaces: ReadonlyMap<SafekeeperId, SpaceEvidence>;
-  /** `NotOffered` when a safekeeper answers without its start time. */
+  /** `NotOffered` when a safekeeper responds without its start time. */
   readonly processes: ReadonlyMap<SafekeeperId, ProcessStart | 'NotOffered'>;
   /** Absent safekeepers were not asked about yet. */
   readonly ownership: ReadonlyMap<SafekeeperId, OwnershipEvidence> | 'NotConfigured';

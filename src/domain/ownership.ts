@@ -10,7 +10,7 @@ import type { Replica } from './replica-state.ts';
 // "No resurrection" in docs/internals/safety.md: a storage controller, where there is one, decides whether a replica is
 // missing.
 
-/** The storage controller is asked last, because every question costs it a look into its database. */
+/** The storage controller is asked last, because every request costs it a look into its database. */
 export function askController({ evidence: { ownership } }: PlanInput, lost: Replica): Plan | undefined {
   if (ownership === 'NotConfigured' || ownership.has(lost.id)) return undefined;
   return { kind: 'Inspect', disks: [], processes: [], space: lost.id, ownership: true };

@@ -22,7 +22,7 @@ export function makeProposal(intent: RecoveryIntent, replicas: readonly Replica[
     `donor=${donor}`,
     `generation=${generation}`,
     `members=${members.sets.map((set) => set.join(',')).join('|')}`,
-    // A person who stops a safekeeper that gives no usable answer has not to decide again.
+    // A person who stops a safekeeper that gives no usable response has not to decide again.
     `replicas=${replicas.map(({ id, state }) => `${id}:${state === 'Unknown' ? 'Unreachable' : state}`).join(',')}`,
   ].join(' ');
   return {

@@ -12,7 +12,7 @@ import type { Term } from './term.ts';
 /** The final read: every member, read behind the fence, and the recipient last. */
 export interface Recheck {
   readonly reads: Observation;
-  /** The recipient's process, read after its answer. */
+  /** The recipient's process, read after its response. */
   readonly process: ProcessStart | 'NotOffered';
   /** Monotonic time in ms at which the last member was raised. */
   readonly raisedAtMs: number;

@@ -51,7 +51,7 @@ export interface Proposal {
 
 /**
  * Checks "The witness bound" in docs/internals/safety.md for every member set. A new member that is still without data
- * need not answer: it cannot be the only one that knows of a commit.
+ * need not respond: it cannot be the only one that knows of a commit.
  */
 export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: readonly Replica[]): boolean {
   return sets.every((set) => {
@@ -61,8 +61,8 @@ export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: rea
 }
 
 /**
- * Whether the witness bound could not hold even if every unreachable member answered. A lost majority is the simplest case.
- * Only the first member set counts, because a pending change cannot have commits that the old members lack.
+ * Whether the witness bound could not hold even if every unreachable member responded. A lost majority is the simplest
+ * case. Only the first member set counts, because a pending change cannot have commits that the old members lack.
  */
 export function isQuorumLost(members: Members, replicas: readonly Replica[]): boolean {
   const possible = replicas.filter(

@@ -5,7 +5,7 @@ import { INVALID_LSN, type Lsn, maxLsn } from './lsn.ts';
 import type { Answer, Observation } from './observation.ts';
 
 /**
- * A restarting safekeeper may need this long to answer again, and the clocks of two operators may differ by as much.
+ * A restarting safekeeper may need this long to respond again, and the clocks of two operators may differ by as much.
  */
 export const GRACE_PERIOD_MIN_MS = 15_000;
 
@@ -19,7 +19,7 @@ interface Position extends LogPosition {
 
 /** Continuous observations of one timeline. They are in memory only. */
 export interface RecoveryMemory {
-  /** Monotonic time in ms since when each safekeeper has given the same answer, compared by `answerKey`. */
+  /** Monotonic time in ms since when each safekeeper has given the same response, compared by `answerKey`. */
   readonly since: ReadonlyMap<SafekeeperId, { readonly key: string; readonly sinceMs: number }>;
   /** From the last round of reads. */
   readonly positions: ReadonlyMap<SafekeeperId, Position>;
@@ -64,7 +64,7 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
   };
 }
 
-/** The memory with another start of a safekeeper's current answer, where more is known than these reads show. */
+/** The memory with another start of a safekeeper's current response, where more is known than these reads show. */
 export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
   const entry = memory.since.get(id);
   return entry === undefined ? memory : { ...memory, since: new Map([...memory.since, [id, { ...entry, sinceMs }]]) };
@@ -90,7 +90,7 @@ function committedIn(observation: Observation): Lsn {
   );
 }
 
-/** How long the safekeeper has continuously given the same answer as in `observation`; 0 when that is not known. */
+/** How long the safekeeper has continuously given the same response as in `observation`; 0 when that is not known. */
 export function sameAnswerForMs(
   memory: RecoveryMemory,
   observation: Observation,
@@ -116,7 +116,7 @@ function lostGround(before: LogPosition, now: LogPosition): boolean {
   return now.term < before.term || compareLogEnds(now, before) < 0;
 }
 
-/** An answer that is not understood equals silence, and a new generation is a new answer. */
+/** A response that is not understood equals none, and a new generation is a new response. */
 function answerKey(answer: Answer): string {
   if (answer.kind === 'Status') return `Status of generation ${answer.status.membership.generation}`;
   return answer.kind === 'Unknown' ? 'Unreachable' : answer.kind;

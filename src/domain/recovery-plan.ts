@@ -261,7 +261,7 @@ function planUnreachable(input: PlanInput, members: Members, replicas: readonly 
   };
 }
 
-/** First waits for safekeepers that have not answered yet. After that a person is needed. */
+/** First waits for safekeepers that have not responded yet. After that a person is needed. */
 function planUnsureMembers(input: PlanInput, members: Members, replicas: readonly Replica[], message: string): Plan {
   const plan = planPendingMembership(input, members, replicas, message);
   if (plan.kind !== 'Blocked') return plan;

@@ -1,4 +1,4 @@
-/** When a fence may restart a connected compute. */
+/** When a fence may restart a connected compute's walproposer. */
 export const FENCING_POLICIES = ['Always', 'WhenIdle', 'Never'] as const;
 
 /** Recovery settings of a timeline: its cluster's, with its own overrides. Times are in ms. */

@@ -12,7 +12,7 @@ import { maxTerm } from './term.ts';
 
 // Rules between a loss and the pull. Each returns what prevents the pull, or undefined.
 
-/** Time until the next read when only an answer is missing. */
+/** Time until the next read when only a response is missing. */
 export const RECHECK_MS = 5_000;
 
 const DISK_RESERVE_FRACTION = 0.1;

@@ -20,10 +20,10 @@ interface Sources {
 }
 
 export interface Replaced<Some extends Sources> {
-  /** Without the answers of replaced safekeepers. */
+  /** Without the responses of replaced safekeepers. */
   readonly observation: Observation;
   readonly sources: Some;
-  /** Former members of this timeline, which must never answer for it again. */
+  /** Former members of this timeline, which must never respond for it again. */
   readonly former: readonly SafekeeperId[];
 }
 
@@ -119,7 +119,7 @@ function withoutPeers(answer: Answer, without: (ids: readonly SafekeeperId[]) =>
   return { ...answer, status: { ...answer.status, peers: without(answer.status.peers) } };
 }
 
-/** A former member that answers anything, so that a compute with the old list could still use it. */
+/** A former member that responds at all, so that a compute with the old list could still use it. */
 export function findReturned(former: readonly SafekeeperId[], observation: Observation): SafekeeperId | undefined {
   return former.find((id) => {
     const answer = observation.get(id)?.answer;

@@ -34,7 +34,7 @@ export function isWitness(replica: Replica): replica is Witness {
 }
 
 /**
- * Judges every member by its own answer, its peers' answers and its recorded state. A member that was not read is
+ * Judges every member by its own response, its peers' responses and its recorded state. A member that was not read is
  * Unknown.
  */
 export function judgeReplicas(

@@ -22,7 +22,7 @@ export interface StormInput {
 }
 
 /**
- * Whether too many safekeepers do not answer, which looks like a network failure and says nothing about their disks.
+ * Whether too many safekeepers are unreachable, which looks like a network failure and says nothing about their disks.
  */
 export function areTooManyAway({
   safekeeperCount,

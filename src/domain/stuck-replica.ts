@@ -3,8 +3,8 @@ import type { Plan, PlanInput } from './plan.ts';
 import type { Witness } from './replica-state.ts';
 
 /**
- * A replica that takes no WAL although a compute streams: after a full disk, for example, a safekeeper goes on answering,
- * but writes nothing until it is restarted. Its timeline has one replica less than it seems.
+ * A replica that takes no WAL although a compute streams: after a full disk, for example, a safekeeper goes on
+ * responding, but writes nothing until it is restarted. Its timeline has one replica less than it seems.
  */
 export function planStuck(
   { memory, policy, nowMs }: Pick<PlanInput, 'memory' | 'policy' | 'nowMs'>,

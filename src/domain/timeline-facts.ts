@@ -92,7 +92,7 @@ export function learnStanding(before: Standing, { plan, members, replicas }: Pla
     members?.former?.includes(id) === true ||
     (hasGeneration && members?.all.includes(id) === false);
   const holders = [...before.holders, ...idsOf(({ status }) => status !== undefined)].filter((id) => !hasLeft(id));
-  // A replica that does not answer stays what it was.
+  // A replica that does not respond stays what it was.
   const still = (kind: ReplicaStateKind, known: Ids) =>
     idsOf(({ id, state }) => state === kind || (known.includes(id) && state !== 'Present' && !isGone(state)));
   return {

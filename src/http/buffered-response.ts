@@ -19,8 +19,8 @@ export interface Collecting {
 const ORDINARY_BYTES = 1024 * 1024;
 
 /**
- * Sends a request and collects its answer. It avoids the stream that undici's `request` creates for each body, which
- * costs a third of a typical answer of a few hundred bytes. Throws the signal's reason, a Failure `BodyTooLarge`, or
+ * Sends a request and collects its response. It avoids the stream that undici's `request` creates for each body, which
+ * costs a third of a typical response of a few hundred bytes. Throws the signal's reason, a Failure `BodyTooLarge`, or
  * the error that broke the connection.
  */
 export function requestBuffered(
@@ -44,7 +44,7 @@ class Collector implements Dispatcher.DispatchHandler {
   private readonly reject: (error: unknown) => void;
   /** Set when the request has a connection. */
   private controller: Dispatcher.DispatchController | undefined;
-  /** Set when the caller no longer waits for the answer. */
+  /** Set when the caller no longer waits for the response. */
   private failure: { readonly error: unknown } | undefined;
   private status = 0;
   private headers: IncomingHttpHeaders = {};
@@ -72,7 +72,7 @@ class Collector implements Dispatcher.DispatchHandler {
     if (this.failure !== undefined) controller.abort(this.failure.error as Error);
   }
 
-  /** Also called for each interim answer. */
+  /** Also called for each interim response. */
   onResponseStart(_controller: Dispatcher.DispatchController, status: number, headers: IncomingHttpHeaders): void {
     this.status = status;
     this.headers = headers;

@@ -64,7 +64,7 @@ export interface HttpClientOptions extends ConnectionOptions {
 
 /** Names of settings in messages that tell people what to change. */
 export interface SettingNames {
-  /** The setting of trusted authorities. */
+  /** The setting of trusted CAs. */
   readonly ca: string;
   readonly token: string;
 }
@@ -74,8 +74,8 @@ export type HttpSender = Pick<HttpClient, 'request' | 'stream'> &
   Partial<Pick<HttpClient, 'connectBeside'>> & { readonly settings?: SettingNames | undefined };
 
 /**
- * HTTP with pooled connections and deadlines. Without an answer it throws a Failure `Unreachable`, `DeadlineExceeded`
- * or `BodyTooLarge`; an answer of any status is returned. Redirects are not followed.
+ * HTTP with pooled connections and deadlines. Without a response it throws a Failure `Unreachable`, `DeadlineExceeded`
+ * or `BodyTooLarge`; a response of any status is returned. Redirects are not followed.
  */
 export class HttpClient implements AsyncDisposable {
   readonly settings: SettingNames | undefined;

@@ -30,7 +30,7 @@ export interface ConnectionOptions {
 
 const COMMON = {
   pipelining: 1,
-  // This program has its own deadlines: a pull may be silent for the whole transfer.
+  // This program has its own deadlines: a pull may send nothing for the whole transfer.
   headersTimeout: 0,
   bodyTimeout: 0,
 };

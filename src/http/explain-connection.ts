@@ -7,12 +7,12 @@ const UNTRUSTED: ReadonlySet<string> = new Set([
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ]);
-/** Messages of OpenSSL for an answer that is not TLS. */
+/** Messages of OpenSSL for a response that is not TLS. */
 const NO_TLS = /wrong version number|packet length too long|http request|record layer failure/i;
 
 /**
  * Explains a failed connection and what to change, if the error itself does not. `caSetting` is the name of the setting
- * for trusted authorities.
+ * for trusted CAs.
  */
 export function explainConnection(url: string, error: unknown, caSetting: string | undefined): string | undefined {
   const code = errorCode(error) ?? '';

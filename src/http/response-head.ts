@@ -2,7 +2,7 @@ import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { type BodyFraming, ChunkedFraming, LengthFraming, UnframedBody } from './body-framing.ts';
 
-/** Status and headers of an answer. Names are in lower case, and values of repeated headers are a list. */
+/** Status and headers of a response. Names are in lower case, and values of repeated headers are a list. */
 export interface ResponseHead {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
@@ -14,15 +14,15 @@ const LENGTH = /^[0-9]{1,15}$/;
 const HEAD_END = '\r\n\r\n';
 
 /**
- * Collects the head of an answer from pieces of any size. Throws a Failure `InvalidResponse` for anything but HTTP/1,
+ * Collects the head of a response from pieces of any size. Throws a Failure `InvalidResponse` for anything but HTTP/1,
  * for folded lines, and beyond `limits.responseHeadBytesMax`.
  */
 export class ResponseHeadReader {
   private received = Buffer.alloc(0);
 
   /**
-   * The head, and the number of bytes that belong to it; undefined while it is incomplete. Interim answers (1xx) count
-   * as a part of the following one.
+   * The head, and the number of bytes that belong to it; undefined while it is incomplete. Interim responses (1xx)
+   * count as a part of the following one.
    */
   push(bytes: Uint8Array): { readonly head: ResponseHead; readonly usedBytes: number } | undefined {
     const before = this.received.length;

@@ -43,7 +43,7 @@ export interface RunningServer extends AsyncDisposable {
   close(graceMs: number): Promise<void>;
 }
 
-/** Starts a server that is safe against clients with slow headers or bodies. The time for answers is not limited. */
+/** Starts a server that is safe against clients with slow headers or bodies. The time for responses is not limited. */
 export async function listen(handler: RequestListener, options: ListenOptions): Promise<RunningServer> {
   const server = await createAnyServer(handler, options);
   server.maxConnections = options.connectionsMax ?? limits.connectionsMax;
@@ -147,7 +147,7 @@ export async function readRequestBody(request: IncomingMessage, bytesMax: number
 
 /**
  * Reads the whole request body. Throws a Failure `BodyTooLarge` beyond `bytesMax`. The rest is then read and dropped,
- * so that the client gets the answer.
+ * so that the client gets the response.
  */
 export async function readRequestBytes(request: IncomingMessage, bytesMax: number): Promise<Buffer> {
   const chunks: Buffer[] = [];

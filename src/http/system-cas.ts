@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import * as tls from 'node:tls';
 import { decodeText, isSet } from '../base/text.ts';
 
-/** Where distributions keep the certificate authorities that the system trusts. The first existing file counts. */
+/** Where distributions keep the CAs that the system trusts. The first existing file counts. */
 const BUNDLES = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -17,7 +17,7 @@ let context: tls.SecureContext | undefined;
 let authorities: readonly string[] | undefined;
 
 /**
- * The certificate authorities that are trusted by default: the system's, where companies add their own, and those of
+ * The CAs that are trusted by default: the system's, where companies add their own, and those of
  * Node. SSL_CERT_FILE and SSL_CERT_DIR replace the system's, as with other programs.
  */
 export function trustedCas(): readonly string[] {

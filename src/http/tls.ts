@@ -3,7 +3,7 @@ import { Failure } from '../base/failure.ts';
 import { normalizePem, parseCertificate, parsePrivateKey } from './pem.ts';
 import { type CredentialSource, openReloaded, type Reloaded } from './reloaded.ts';
 
-/** A certificate with its intermediate authorities, and its private key: PEM, or paths of PEM files. */
+/** A certificate with its intermediate CAs, and its private key: PEM, or paths of PEM files. */
 export interface KeyPair {
   readonly cert: string;
   readonly key: string;
@@ -11,13 +11,13 @@ export interface KeyPair {
 
 /** TLS settings of a server: PEM, or paths of PEM files. */
 export interface ServerTls extends KeyPair {
-  /** When set, clients must have a certificate signed by one of these authorities. */
+  /** When set, clients must have a certificate signed by one of these CAs. */
   readonly clientCa?: string;
 }
 
 /** TLS settings of a client: PEM, or paths of PEM files. */
 export interface ClientTls {
-  /** Replaces the authorities that Node trusts by default. */
+  /** Replaces the CAs that Node trusts by default. */
   readonly ca?: string;
   readonly clientCertificate?: KeyPair;
 }
@@ -58,7 +58,7 @@ export function parseKeyPair(texts: Readonly<Record<keyof KeyPair, readonly stri
 
 /**
  * Throws when a text is not a certificate, or one of several is damaged, because connections would silently trust only
- * those before it. An empty list would mean Node's default authorities.
+ * those before it. An empty list would mean Node's default CAs.
  */
 export function parseCaBundle(given: readonly string[]): string {
   const texts = given.map(normalizePem);

@@ -60,7 +60,7 @@ export class StretchThreads implements StretchChecker, AsyncDisposable {
       const at = this.idle.indexOf(worker);
       if (at >= 0) this.idle.splice(at, 1);
     };
-    // The caller that waits for an answer gets the error, too. Without a listener it would end the process.
+    // The caller that waits for a response gets the error, too. Without a listener it would end the process.
     worker.on('error', forget);
     worker.on('exit', forget);
     return worker;

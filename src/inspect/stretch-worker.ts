@@ -4,7 +4,7 @@ import { openBlocking } from '../disk/blocking-directory.ts';
 import { allocateWalBuffers } from '../safekeeper/wal/verify-wal.ts';
 import { type CheckedStretch, checkStretch, type StretchJob } from './check-stretch.ts';
 
-/** Answer of a thread to a job. */
+/** Result of a thread to a job. */
 export type StretchAnswer =
   | { readonly kind: 'Checked'; readonly checked: CheckedStretch }
   | { readonly kind: 'Failed'; readonly reason: string; readonly problem: string };

@@ -3,7 +3,7 @@ import { parseJson } from '../base/json.ts';
 import { isRecord } from './is-record.ts';
 
 /**
- * An unsuccessful answer of the API server. `reason` comes from its Status object (`NotFound`, `AlreadyExists`,
+ * An unsuccessful response of the API server. `reason` comes from its Status object (`NotFound`, `AlreadyExists`,
  * `Conflict`, `Invalid`, `Expired`, `TooManyRequests`, …), `code` is the HTTP status.
  */
 export class KubeApiError extends Failure {
@@ -39,7 +39,7 @@ export function isApiError(error: unknown, reason: ApiReason): error is KubeApiE
   return error instanceof KubeApiError && error.reason === reason;
 }
 
-/** Parses the body of a failed call, which is a Status object unless a proxy answered. `what` names the call. */
+/** Parses the body of a failed call, which is a Status object unless a proxy responded. `what` names the call. */
 export function apiErrorFromBody(code: number, body: string, what: string, retryAfter: unknown): KubeApiError {
   const status = parseStatus(body);
   const retryAfterMs = parseRetryAfterMs(retryAfter) ?? secondsOf(status);

@@ -58,8 +58,8 @@ interface ApiRequest {
 /**
  * The Kubernetes API over pooled connections. Objects are plain JSON, which the API server has validated. Every call
  * ends within `callTimeoutMs` after it has credentials, for which a person may be asked. It throws a KubeApiError for
- * an unsuccessful answer, otherwise the HTTP client's Failure. After a 401 the credentials are read again once; 429 and
- * 503 are retried when the server names a time.
+ * an unsuccessful response, otherwise the HTTP client's Failure. After a 401 the credentials are read again once; 429
+ * and 503 are retried when the server names a time.
  */
 export class KubeClient implements AsyncDisposable {
   private readonly connections: KubeConnections;
@@ -220,7 +220,7 @@ export class KubeClient implements AsyncDisposable {
     const query = {
       fieldManager: options.fieldManager,
       force: options.force === true ? 'true' : undefined,
-      // Otherwise the API server reads the body twice, to warn about fields that an older definition does not know.
+      // Otherwise the API server reads the body twice, to warn about fields that an older CRD does not know.
       fieldValidation: 'Ignore',
     };
     // JSON is valid YAML.
@@ -250,7 +250,7 @@ export class KubeClient implements AsyncDisposable {
     throw apiErrorFromBody(response.status, response.text, what, response.headers['retry-after']);
   }
 
-  /** Returns the answer within `callTimeoutMs`, with the retries that the server asks for and our limits allow. */
+  /** Returns the response within `callTimeoutMs`, with the retries that the server asks for and our limits allow. */
   private async ask(
     connection: KubeConnection,
     request: ApiRequest,

@@ -17,14 +17,14 @@ import { toReplicaStatus } from '../recovery/replica-status.ts';
 import type { TimelineAnswer } from '../safekeeper/http-api/api.ts';
 
 export interface RecoveryQuestion {
-  /** The answer of each safekeeper about the timeline, read at about the same time. */
+  /** The response of each safekeeper about the timeline, read at about the same time. */
   readonly answers: ReadonlyMap<SafekeeperId, TimelineAnswer>;
   /**
    * The members of the timeline. Only needed when the replicas have no membership configuration and there are not exactly
-   * three answers.
+   * three responses.
    */
   readonly members?: readonly SafekeeperId[];
-  /** Milliseconds since when the safekeepers have given the same answers; by default 0. */
+  /** Milliseconds since when the safekeepers have given the same responses; by default 0. */
   readonly unchangedForMs?: number;
   /** Milliseconds that a replica must have been lost before it is restored: at least 15,000, by default 30,000. */
   readonly gracePeriodMs?: number;
@@ -61,12 +61,12 @@ const UNKNOWN_TIMEOUT_MS = 5 * 60_000;
 
 /**
  * Applies the operator's rules to one timeline. A pure function: it reads and changes nothing. Its advice is only valid for
- * the moment of the answers. Before a copy the peers' terms must be raised and everything read again, as the operator and the
- * command `restore` do.
+ * the moment of the responses. Before a copy the peers' terms must be raised and everything read again, as the operator
+ * and the command `restore` do.
  */
 export function planRecovery(question: RecoveryQuestion): RecoveryAdvice {
   const { answers, members, unchangedForMs = 0, gracePeriodMs = GRACE_PERIOD_MS } = question;
-  // A clock that starts with the answers.
+  // A clock that starts with the responses.
   const nowMs = unchangedForMs;
   const ids = [...new Set([...answers.keys(), ...(members ?? [])])];
   const observation: Observation = new Map(

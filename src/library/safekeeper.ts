@@ -12,7 +12,7 @@ export interface SafekeeperOptions {
   readonly url: string;
   /** With the scope `safekeeperdata`. */
   readonly token?: string;
-  /** The certificate authorities to trust (PEM) instead of the system's. */
+  /** The CAs to trust (PEM) instead of the system's. */
   readonly ca?: string;
 }
 
@@ -47,7 +47,7 @@ export class Safekeeper {
     for await (const batch of this.#client.listTimelines(signal)) yield* batch;
   }
 
-  /** Its answer about one timeline, `Unreachable` or `Unknown` without one. Throws only the signal's reason. */
+  /** Its response about one timeline, `Unreachable` or `Unknown` without one. Throws only the signal's reason. */
   async timeline(id: TenantTimelineId, signal: AbortSignal = never()): Promise<TimelineAnswer> {
     return await this.#client.timelineStatus(id, signal);
   }

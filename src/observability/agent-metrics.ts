@@ -34,13 +34,13 @@ export interface ObservedAgent {
 
 /** Metrics that the agent updates itself. */
 export interface AgentMetrics {
-  /** `status` is `broken` for an answer that was cut. */
+  /** `status` is `broken` for a response that was cut. */
   readonly requests: Counter<'method' | 'route' | 'status'>;
   readonly requestSeconds: Histogram<'method' | 'route'>;
   readonly transferFailures: Counter<'kind' | 'reason'>;
 }
 
-/** A small answer takes about a millisecond, a large snapshot minutes. */
+/** A small response takes about a millisecond, a large snapshot minutes. */
 const LATENCY_BUCKETS_SECONDS = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 15, 60, 300];
 const PREFIX = 'safekeeper_agent_';
 const START_TIME = 'process_start_time_seconds';

@@ -30,7 +30,7 @@ export interface ControllerCacheOptions {
 /** `admin` shows the safekeepers of a timeline, `pageserverapi` whether it was deleted. */
 export type Scope = 'admin' | 'pageserverapi';
 
-/** Monotonic times in ms: of the first question without an answer, and of the next one. */
+/** Monotonic times in ms: of the first request without a response, and of the next one. */
 interface Silence {
   readonly sinceMs: number;
   readonly againMs: number;
@@ -50,7 +50,7 @@ export class ControllerCache {
   private readonly options: ControllerCacheOptions;
   private readonly permits = new Semaphore(REQUESTS_MAX);
   private readonly tenants = new LRUCache<TenantId, TenantReading>({ max: TENANTS_MAX });
-  /** Tenants whose pageservers do not answer. */
+  /** Tenants whose pageservers are unreachable. */
   private readonly silences = new LRUCache<TenantId, Silence>({ max: TENANTS_MAX });
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -58,7 +58,7 @@ export class ControllerCache {
     this.options = options;
   }
 
-  /** What it says now, after `sinceMs`. An error is no answer. Throws only the signal's reason. */
+  /** What it says now, after `sinceMs`. An error is no response. Throws only the signal's reason. */
   async of(
     id: SafekeeperId,
     timeline: TenantTimelineId,
@@ -87,7 +87,7 @@ export class ControllerCache {
 
   /**
    * The storage controller has this from the tenant's pageserver, whose node may be gone together with the safekeeper's
-   * disk. Returns `Silent` when there has been no answer for long.
+   * disk. Returns `Silent` when there has been no response for long.
    */
   private async existingTimelines(
     tenant: TenantId,
@@ -98,7 +98,7 @@ export class ControllerCache {
     const silence = this.silences.get(tenant) ?? { sinceMs: nowMs, againMs: nowMs };
     const isLasting = nowMs - silence.sinceMs >= PAGESERVER_TIMEOUT_MS;
     if (nowMs < silence.againMs) return isLasting ? 'Silent' : 'NoAnswer';
-    // The question for the timeline's safekeepers needs time, too.
+    // The request for the timeline's safekeepers needs time, too.
     using timeout = startDeadline(isLasting ? BRIEF_MS : TIMER_MS_MAX, "the tenant's pageserver", signal);
     try {
       const timelines = await this.timelinesOfTenant(tenant, sinceMs, timeout.signal);
@@ -132,7 +132,7 @@ export class ControllerCache {
   }
 
   /**
-   * An invalid token and one without the scope get the same answer. Only a valid one learns that a route does not
+   * An invalid token and one without the scope get the same response. Only a valid one learns that a route does not
    * exist.
    */
   private async unlessForbidden<Value>(

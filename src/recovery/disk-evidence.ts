@@ -15,7 +15,7 @@ type Client = Pick<SafekeeperClient, 'walPlacement' | 'walDigest'>;
  * docs/internals/safety.md). A safekeeper that lost WAL files still starts and reports its position, and a compute may
  * make it create new files full of zeros. So this reads a few small ranges of WAL that was not uploaded; uploaded WAL
  * would be read from remote storage. An offloaded timeline is skipped, unless `bringsBack` allows the safekeeper to
- * download it. Throws a Failure when the safekeeper does not answer.
+ * download it. Throws a Failure when the safekeeper is unreachable.
  */
 export async function readDisk(
   client: Client,
@@ -35,7 +35,7 @@ export async function readDisk(
 
 /**
  * Like {@link readDisk}, but of a long timeline only some segments: other ones in each turn, and always the last one. So
- * it takes little time, and is no evidence that a replica is whole.
+ * it takes little time, and is no evidence that a replica is intact.
  */
 export async function readSomeOfDisk(
   client: Client,

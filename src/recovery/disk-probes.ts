@@ -11,18 +11,18 @@ import { readDisk, readSomeOfDisk } from './disk-evidence.ts';
 
 /** Timelines that are checked at once on one safekeeper, because other requests need connections, too. */
 const QUESTIONS_MAX = 4;
-/** Pause after a request without an answer; it doubles each time. */
+/** Pause after a request without a response; it doubles each time. */
 const PAUSE_FIRST_MS = 60_000;
 const PAUSE_MAX_MS = 16 * 60_000;
 
-/** Requests without an answer, and late answers, that are remembered. */
+/** Requests without a response, and late responses, that are remembered. */
 const REMEMBERED_MAX = 1_000;
-/** How long a late answer waits for the next caller. */
+/** How long a late response waits for the next caller. */
 const LATE_RESPONSE_MS = 60_000;
 
 type Read = () => Promise<DiskEvidence>;
 
-/** A request that got no answer. */
+/** A request that got no response. */
 interface Unanswered {
   readonly problem: string;
   /** Monotonic time in ms until which the safekeeper may still be working on it. */
@@ -40,7 +40,7 @@ export class DiskProbes {
   private readonly permits = new Semaphore(QUESTIONS_MAX);
   private readonly running = new Map<string, Promise<DiskEvidence | undefined>>();
   private readonly unanswered = new LRUCache<string, Unanswered>({ max: REMEMBERED_MAX });
-  /** Answers that no caller has received yet. `untilMs` is monotonic. */
+  /** Responses that no caller has received yet. `untilMs` is monotonic. */
   private readonly late = new LRUCache<string, { readonly evidence: DiskEvidence; readonly untilMs: number }>({
     max: REMEMBERED_MAX,
   });
@@ -51,8 +51,8 @@ export class DiskProbes {
   }
 
   /**
-   * Undefined when the safekeeper does not answer within `limits.probeTimeoutMs`. The request then continues, and the
-   * next caller gets its answer. `bringsBack` is that of `readDisk`. Throws only the signal's reason.
+   * Undefined when the safekeeper does not respond within `limits.probeTimeoutMs`. The request then continues, and the
+   * next caller gets its response. `bringsBack` is that of `readDisk`. Throws only the signal's reason.
    */
   async ask(timeline: TenantTimelineId, signal: AbortSignal, bringsBack = false): Promise<DiskEvidence | undefined> {
     const read = () => readDisk(this.client, timeline, NEVER, bringsBack);
@@ -62,7 +62,7 @@ export class DiskProbes {
   /** Like `ask`, for `readSomeOfDisk`. */
   async askForSome(timeline: TenantTimelineId, turn: number, signal: AbortSignal): Promise<DiskEvidence | undefined> {
     const read = () => readSomeOfDisk(this.client, timeline, turn, NEVER);
-    // Its answer says too little for callers of `ask`.
+    // Its response says too little for callers of `ask`.
     return await this.share(`${formatTenantTimelineId(timeline)} in part`, read, signal);
   }
 
@@ -86,7 +86,7 @@ export class DiskProbes {
     }
   }
 
-  /** Why the last request about the timeline has no answer, for people. */
+  /** Why the last request about the timeline has no response, for people. */
   describeUnreachablePeer(timeline: TenantTimelineId): string {
     const key = formatTenantTimelineId(timeline);
     return this.unanswered.get(key)?.problem ?? 'it is still reading';

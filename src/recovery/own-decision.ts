@@ -32,7 +32,7 @@ export interface OpenWait {
   readonly kind: 'OpenWait';
   readonly reason: WaitReason;
   readonly message: string;
-  /** Monotonic time in ms at which the rules decide anew; Infinity when only an answer is missing. */
+  /** Monotonic time in ms at which the rules decide anew; Infinity when only a response is missing. */
   readonly untilMs: number;
   /** Whether the rules have given up waiting. */
   readonly isStalled: boolean;

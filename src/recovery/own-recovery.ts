@@ -33,7 +33,7 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly sinceMs: number;
   /** When a connected compute may be restarted. */
   readonly fencing: RecoveryPolicy['fencing'];
-  /** How long to wait for silent members, and for other changes. */
+  /** How long to wait for unreachable members, and for other changes. */
   readonly unknownTimeoutMs: number;
   /** Term of an own replica in quarantine, in which it may have voted; otherwise 0. */
   readonly ownTerm: Term;
@@ -62,7 +62,7 @@ export interface ConfirmedRecovery {
 /** The data directory is locked while this object exists, so no safekeeper can have run in between. */
 const OWN_PROCESS = 0 as ProcessStart;
 
-/** What the peers say about an existing replica; `Unknown` when none of them answers. */
+/** What the peers say about an existing replica; `Unknown` when none of them responds. */
 export type Hollowness = { readonly kind: 'Whole' | 'Unknown' } | { readonly kind: 'Hollow'; readonly message: string };
 
 /**

@@ -13,7 +13,7 @@ export interface Peer {
   /** Without a trailing slash. */
   readonly url: string;
   readonly client: PeerClient;
-  /** The safekeeper that answers there now. */
+  /** The safekeeper that responds there now. */
   readonly identity: SharedReading<NodeStatus>;
   /** Checks whether it can read its WAL. */
   readonly disk: DiskProbes;
@@ -103,7 +103,7 @@ export class Peers {
   }
 }
 
-/** Why an address does not answer, for people. */
+/** Why an address is unreachable, for people. */
 export function describeUnreachablePeer({ url, problem }: UnreachablePeer): string {
   const text = describeError(problem);
   return text.includes(url) ? text : `${url}: ${text}`;

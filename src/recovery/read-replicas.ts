@@ -4,7 +4,7 @@ import type { SafekeeperId } from '../domain/ids.ts';
 import type { Answer, Observation, Reading } from '../domain/observation.ts';
 import { readTooEarly, statusOf } from '../domain/replica-state.ts';
 
-/** The safekeeper that answers at an address. */
+/** The safekeeper that responds at an address. */
 export interface Identified {
   readonly id: SafekeeperId;
   readonly url: string;
@@ -15,7 +15,7 @@ export interface ReplicaSource {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Reads a replica. Throws only the signal's reason. */
   ask(id: SafekeeperId, signal: AbortSignal): Promise<Answer>;
-  /** Undefined when there is no address; `ask` then says why. Throws when there is no answer. */
+  /** Undefined when there is no address; `ask` then says why. Throws when there is no response. */
   identify(id: SafekeeperId, signal: AbortSignal): Promise<Identified | undefined>;
 }
 
@@ -31,7 +31,7 @@ export async function readReplicas(
 
 /**
  * The final read before a pull: reads all other members first, then the recipient, each with its id, because an address
- * may belong to another safekeeper by now. An id at two addresses makes both answers unusable.
+ * may belong to another safekeeper by now. An id at two addresses makes both responses unusable.
  */
 export async function readInOrder(
   source: ReplicaSource,
@@ -62,7 +62,7 @@ async function readAgain(observation: Observation, read: (id: SafekeeperId) => P
   return toObservation([...observation.values(), ...(await Promise.all(early.map(reread)))]);
 }
 
-/** `strays` collects ids that answered at a wrong address. */
+/** `strays` collects ids that responded at a wrong address. */
 async function readIdentified(
   source: ReplicaSource,
   id: SafekeeperId,
@@ -83,7 +83,7 @@ async function readIdentified(
   }
 }
 
-/** Reads one replica. Throws only the signal's reason; any other problem is an answer of the kind `Unknown`. */
+/** Reads one replica. Throws only the signal's reason; any other problem is a response of the kind `Unknown`. */
 async function readReplica(source: ReplicaSource, id: SafekeeperId, signal: AbortSignal): Promise<Reading> {
   const startedMs = source.clock.monotonicMs();
   const answer = await source.ask(id, signal);

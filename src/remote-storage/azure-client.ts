@@ -40,7 +40,7 @@ export async function connectAzure({ account, container, endpoint }: AzureLocati
     copy: async (from, to, abortSignal) => {
       const target = client.getBlobClient(to);
       const copy = await target.beginCopyFromURL(client.getBlobClient(from).url, { abortSignal });
-      // Within an account the copy is normally whole with the first answer.
+      // Within an account the copy is normally whole with the first response.
       for (let status = copy.isDone() ? 'success' : 'pending'; status !== 'success'; ) {
         if (status !== 'pending') throw new Error(`the copy has ended as ${status}`);
         await sleep(COPY_POLL_MS, undefined, { signal: abortSignal });

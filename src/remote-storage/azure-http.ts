@@ -16,7 +16,7 @@ interface SdkRequest {
   /** 0 without one. */
   readonly timeout: number;
   readonly abortSignal?: unknown;
-  /** With these statuses the answer is the content of an object. */
+  /** With these statuses the response is the content of an object. */
   readonly streamResponseStatusCodes?: ReadonlySet<number>;
 }
 
@@ -34,7 +34,7 @@ export class AzureHttp {
   readonly forStorage: NonNullable<StoragePipelineOptions['httpClient']> = {
     sendRequest: async (request) => {
       const { headers, ...answer } = await this.send(request, request.headers.toJson());
-      // Other servers may answer with any status, for example with the page of a login.
+      // Other servers may respond with any status, for example with the page of a login.
       if (answer.status < 400 && headers['x-ms-request-id'] === undefined) {
         answer.readableStreamBody?.destroy();
         throw new Error('the response does not come from Azure Blob Storage: is the endpoint right?');

@@ -26,11 +26,11 @@ interface SdkError {
   readonly name?: string;
   readonly code?: string;
   readonly statusCode?: number;
-  /** The answer to HEAD has no body, and its code in a header. */
+  /** The response to HEAD has no body, and its code in a header. */
   readonly details?: { readonly errorCode?: string };
 }
 
-/** By the service's error code and HTTP status. Without a status there was no answer, or no request. */
+/** By the service's error code and HTTP status. Without a status there was no response, or no request. */
 function explain(error: unknown): ServiceProblem {
   const failure = connectionFailure(error);
   if (failure !== undefined) return { kind: 'NoAnswer', what: describeError(failure) };

@@ -45,7 +45,7 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
       const { CopyObjectResult: copy } = await client.send(command, { abortSignal });
       if (copy?.ETag === undefined && copy?.LastModified === undefined) throw notFromS3('does not confirm the copy');
     },
-    // The answer to HEAD would not tell a missing bucket from a missing object, nor why access is denied.
+    // The response to HEAD would not tell a missing bucket from a missing object, nor why access is denied.
     find: async (key, abortSignal) => void (await read(key, 0, 1, abortSignal)),
     read,
     list: async (prefix, token, abortSignal) => {
@@ -64,7 +64,7 @@ export function connectS3({ bucket, region, endpoint, forcePathStyle }: S3Locati
   };
 }
 
-/** The SDK takes any answer with status 200 for a success, also the page of a console or of a login. */
+/** The SDK takes any response with status 200 for a success, also the page of a console or of a login. */
 function notFromS3(problem: string): Error {
   return new Error(`the response ${problem}: is it the address of an S3 service?`);
 }

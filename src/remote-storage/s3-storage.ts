@@ -19,7 +19,7 @@ export function openS3(location: S3Location): RemoteStorage {
   });
 }
 
-/** By the service's error code and HTTP status. Without a status there was no answer, or no request. */
+/** By the service's error code and HTTP status. Without a status there was no response, or no request. */
 function explain(error: unknown): ServiceProblem {
   const name = error instanceof Error ? error.name : '';
   const isCoded = !(error instanceof Failure) && name !== 'Error';

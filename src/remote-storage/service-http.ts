@@ -4,13 +4,13 @@ import { environmentProxy } from '../http/environment-proxy.ts';
 
 /**
  * Sends the requests of a storage service's library with our HTTP client, which uses the environment's proxy and trusts
- * the system's certificate authorities. The libraries' own clients do not do both.
+ * the system's CAs. The libraries' own clients do not do both.
  */
 export class ServiceHttp {
   /** Keyed by the proxy's URL, which is empty without a proxy. */
   private readonly clients = new Map<string, HttpClient>();
 
-  /** For answers that are text. */
+  /** For responses that are text. */
   async request(request: ServiceRequest, signal: AbortSignal): Promise<HttpResponse> {
     return await this.clientFor(request.url).request({ timeoutMs: limits.remoteStorageTimeoutMs, ...request }, signal);
   }

@@ -14,7 +14,7 @@ const ACCESS_DENIED_STATUSES: readonly number[] = [401, 403];
 
 /** The requests that remote storage needs, by whole keys. Errors are those of the service's library. */
 export interface StorageService {
-  /** Returns when the copy is whole. */
+  /** Returns when the copy is complete. */
   copy(from: string, to: string, abortSignal: AbortSignal): Promise<void>;
   /** Throws when the object is missing. */
   find(key: string, abortSignal: AbortSignal): Promise<void>;
@@ -36,7 +36,7 @@ export interface ObjectPage {
 export interface ServiceProblem {
   readonly kind: 'ObjectMissing' | 'NoCredentials' | 'NoAnswer' | 'Refused';
   readonly what: string;
-  /** HTTP status of the answer, if there was one. */
+  /** HTTP status of the response, if there was one. */
   readonly status?: number | undefined;
 }
 
@@ -131,7 +131,7 @@ export class ServiceStorage implements RemoteStorage {
     if (kind === 'NoCredentials') return remoteStorageAccessDenied(this, what, cause);
     if (kind === 'NoAnswer') return remoteStorageUnreachable(this, what, cause);
     if (status === undefined) return remoteStorageFailed(this, what, cause);
-    // S3 answers the same for a missing object when the credentials do not include the right to list the bucket.
+    // S3 responds the same for a missing object when the credentials do not include permission to list the bucket.
     if (ACCESS_DENIED_STATUSES.includes(status)) return remoteStorageAccessDenied(this, `${what} (${key})`, cause);
     if (status === 429 || status >= 500) return remoteStorageUnreachable(this, what, cause);
     return remoteStorageFailed(this, what, cause);

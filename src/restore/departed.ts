@@ -18,7 +18,7 @@ import { moveToQuarantine } from './quarantine.ts';
 import type { PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
-/** How long a safekeeper with timelines waits for peers that do not answer, and for the storage controller. */
+/** How long a safekeeper with timelines waits for peers that are unreachable, and for the storage controller. */
 const TIMEOUT_MS = 10_000;
 /** How long it waits for the last one. */
 const LAST_PEER_MS = 500;
@@ -51,7 +51,7 @@ interface Departure {
 
 /**
  * Moves replicas to quarantine whose timelines have moved to other safekeepers while this disk was away ("Old disks" in
- * docs/internals/safety.md), and returns their number. The caller holds the pid lock. Without an answer a replica
+ * docs/internals/safety.md), and returns their number. The caller holds the pid lock. Without a response a replica
  * stays. Throws the signal's reason, or a Failure of the file system when a replica that must go cannot be moved.
  */
 export async function setDepartedAside(options: DepartedOptions, signal: AbortSignal): Promise<number> {
@@ -151,10 +151,10 @@ interface Heard {
 }
 
 /**
- * Waits until the silent peers can be left out. A change of the members begins with a configuration that a majority of the
- * old ones have, so all but one of the others show it. One that is under way may have ended without them. A disk without
- * configurations waits, too: those of imported timelines get their first one when a storage controller moves them.
- * Meanwhile peers that ask the same get an answer.
+ * Waits until the unreachable peers can be left out. A change of the members begins with a configuration that a
+ * majority of the old ones have, so all but one of the others show it. One that is under way may have ended without
+ * them. A disk without configurations waits, too: those of imported timelines get their first one when a storage
+ * controller moves them. Meanwhile peers that ask the same get a response.
  */
 async function awaitEnough(
   options: Options,

@@ -69,7 +69,7 @@ export async function installArchive(
     const decision = await untilAct(options, signal);
     if (decision.kind === 'AllLost') return await installAlone(map, staged, options, signal);
     if (decision.kind !== 'Act') return decision;
-    // Checked before the fence, which would restart a compute in vain.
+    // Checked before the fence, which would restart a compute's walproposer in vain.
     const behind = archiveBehind(staged, decision.intent.planned, decision.intent.donor);
     if (behind !== undefined) return refused(behind);
     const confirmed = await options.recovery.confirm(decision.intent, signal);

@@ -43,18 +43,18 @@ export interface InventoryOptions {
   readonly source: TimelineSource;
   readonly peers: Peers;
   readonly ownId: SafekeeperId;
-  /** Whether a peer that does not answer has a disk. One without has no timelines. */
+  /** Whether a peer that does not respond has a disk. One without has no timelines. */
   readonly hasDisk?: ((url: string, signal: AbortSignal) => Promise<boolean>) | undefined;
 }
 
-/** Activity of a timeline on one peer, without texts: they would keep the peer's whole answer in memory. */
+/** Activity of a timeline on one peer, without texts: they would keep the peer's whole response in memory. */
 interface Activity extends Omit<TimelineActivity, keyof TenantTimelineId | 'membership'> {
   readonly generation: Generation;
   /** Whether the configuration has this safekeeper. */
   readonly isOurs: boolean;
 }
 
-/** Answers of one peer: its list of timelines, and their activity if it has that API. */
+/** Responses of one peer: its list of timelines, and their activity if it has that API. */
 interface PeerView {
   readonly timelines: ReadonlyMap<string, TenantTimelineId>;
   readonly activity: ReadonlyMap<string, Activity>;
@@ -62,7 +62,7 @@ interface PeerView {
 
 /**
  * Finds the timelines to restore with two requests for each peer, however many timelines it has. A peer that does not
- * answer is asked again at the next scan, and the timelines of the others are known meanwhile.
+ * respond is asked again at the next scan, and the timelines of the others are known meanwhile.
  */
 export class Inventory {
   private readonly options: InventoryOptions;
@@ -90,7 +90,7 @@ export class Inventory {
 
   /**
    * Whether a timeline that belongs here may be unknown. A timeline usually has three members: while only one peer is
-   * silent or has no timelines, another member reports it.
+   * unreachable or has no timelines, another member reports it.
    */
   get mayLackTimelines(): boolean {
     if (this.missing.length === 0) return false;
@@ -111,7 +111,7 @@ export class Inventory {
   }
 
   /**
-   * Asks all peers that have not answered yet, at once. Returns new timelines without those that are known to belong
+   * Asks all peers that have not responded yet, at once. Returns new timelines without those that are known to belong
    * elsewhere: first those with a connected compute, then by the last write. Throws the signal's reason, a Failure
    * `SafekeeperIdConflict`, or `CredentialsInvalid` when every peer refuses the token.
    */
@@ -126,7 +126,7 @@ export class Inventory {
     return this.takeNew();
   }
 
-  /** One peer that refuses the token counts as silent. When all of them do, waiting is useless. */
+  /** One peer that refuses the token counts as unreachable. When all of them do, waiting is useless. */
   private requireToken(): void {
     const problems = [...this.options.peers.silent.map(({ problem }) => problem), ...this.problems.values()];
     if (this.views.size > 0 || problems.length === 0 || !problems.every(isRefusal)) return;

@@ -19,7 +19,7 @@ import type { Call } from '../safekeeper/http-api/client.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 
-/** Marks requests of a restore. The restore of another safekeeper answers only these. */
+/** Marks requests of a restore. The restore of another safekeeper serves only these. */
 const RESTORE_HEADER = 'x-safekeeper-restore';
 const LOOPBACK = /^(127\.[0-9.]+|\[::1\]|localhost)$/;
 
@@ -46,7 +46,7 @@ interface Answer {
 }
 
 /**
- * Answers the restores of other safekeepers at the address of our own safekeeper, which does not run: with its id and
+ * Serves the restores of other safekeepers at the address of our own safekeeper, which does not run: with its id and
  * the timelines on its disk. This way safekeepers that wait for each other learn whether any of them has one. The status
  * of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other requests
  * get 503, as from a safekeeper that is starting. When the address cannot be used the restore continues without this.
@@ -63,7 +63,7 @@ export interface DiskContents {
 }
 
 /**
- * Answers the same question of peers that start at the same time, for example after a power cut: nobody would answer
+ * Serves the same request of peers that start at the same time, for example after a power cut: nobody would respond
  * otherwise, and each would wait for the others.
  */
 export async function answerFromDisk(

@@ -22,9 +22,9 @@ export interface RestoreOptions {
   readonly replaceHollow: boolean;
   /** URLs of all other safekeepers, with scheme, each once. */
   readonly peerUrls: readonly string[];
-  /** Whether a peer that does not answer has a disk. A peer without one is not waited for. */
+  /** Whether a peer that does not respond has a disk. A peer without one is not waited for. */
   readonly hasDisk?: ((url: string, signal: AbortSignal) => Promise<boolean>) | undefined;
-  /** Address at which the safekeeper will listen. Peers that are being restored, too, get answers there. */
+  /** Address at which the safekeeper will listen. Peers that are being restored, too, get responses there. */
   readonly ownAddress?: PeerServerAddress | undefined;
   /**
    * Repeats the run until the safekeeper may start, if necessary without timelines that the operator can restore later.
@@ -50,7 +50,7 @@ export interface RestoreOptions {
   readonly attemptsMax: number;
   /** For the whole restore. */
   readonly timeoutMs: number;
-  /** How long to wait for peers that do not answer, and for other changes. */
+  /** How long to wait for peers that are unreachable, and for other changes. */
   readonly unknownTimeoutMs: number;
   /** When a connected compute may be restarted. */
   readonly fencing: RecoveryPolicy['fencing'];

@@ -6,7 +6,7 @@ import { type Lacking, LACKING_MAX, type RestoreSummary, type TimelineOutcome } 
 export interface RestoreListener {
   /** More timelines were found. */
   onFound(count: number): void;
-  /** One line for each peer or list that did not answer. */
+  /** One line for each peer or list that did not respond. */
   onSilence(problems: readonly string[]): void;
   /** The restore of a timeline waits, or will be repeated. Called once for each reason. */
   onLater(id: TenantTimelineId, reason: string, message: string): void;
@@ -65,7 +65,7 @@ export class Tally {
     return counts;
   }
 
-  /** What the restore still waits for, for people: silent peers, and timelines with their number. */
+  /** What the restore still waits for, for people: unreachable peers, and timelines with their number. */
   waitsFor(): readonly string[] {
     const messages = [...this.waiting.values(), ...this.lackingFirst.map(({ outcome }) => outcome)];
     const counts = new Map<string, number>();

@@ -185,7 +185,7 @@ export class TimelineRestore implements AsyncDisposable {
     return undefined;
   }
 
-  /** Waits for peers that may know more. If they do not answer in time, the replica is not reported as whole. */
+  /** Waits for peers that may know more. If they do not respond in time, the replica is not reported as intact. */
   private waitForAnswers(message: string): Step {
     const { clock, unknownTimeoutMs } = this.context;
     this.unansweredSinceMs ??= clock.monotonicMs();

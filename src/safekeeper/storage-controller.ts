@@ -22,8 +22,8 @@ const AWAY: ReadonlySet<number> = new Set([502, 503]);
 const LIST: Bounds = { timeoutMs: limits.timelineListTimeoutMs, bodyBytesMax: limits.timelineListBytesMax };
 
 /**
- * HTTP API of Neon's storage controller. Every call throws a Failure: `Unreachable` or `DeadlineExceeded` without an
- * answer, `CredentialsInvalid` for 401 and 403, `StorageControllerRefused` for any other unexpected status,
+ * HTTP API of Neon's storage controller. Every call throws a Failure: `Unreachable` or `DeadlineExceeded` without a
+ * response, `CredentialsInvalid` for 401 and 403, `StorageControllerRefused` for any other unexpected status,
  * `UnexpectedAnswer` or `BodyTooLarge` for an unreadable body.
  */
 export class StorageControllerClient {
@@ -128,7 +128,7 @@ export class StorageControllerClient {
   }
 }
 
-/** The router answers an unknown path in plain text, and everything else in JSON. */
+/** The router reports an unknown path in plain text, and everything else in JSON. */
 function isUnrouted({ status, text }: HttpResponse): boolean {
   return status === 404 && parseErrorMessage(text) === undefined;
 }

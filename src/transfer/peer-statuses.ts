@@ -15,13 +15,13 @@ export interface PeerStatus extends Peer {
   readonly status: TimelineStatus;
 }
 
-/** Scheme, and no trailing slash. Safekeepers treat any other host as one that does not answer. */
+/** Scheme, and no trailing slash. Safekeepers treat any other host as one that is unreachable. */
 const HOST_FORM = /^https?:\/\/.*[^/]$/;
 
 export type Connect = (url: string) => PeerClient;
 
 /**
- * Asks all hosts at once. One may be down if another one answers: with fewer than max(hosts − 1, 1) statuses it throws
+ * Asks all hosts at once. One may be down if another one responds: with fewer than max(hosts − 1, 1) statuses it throws
  * a Failure `NotEnoughAnswers`.
  */
 export async function askHosts(

@@ -12,7 +12,7 @@ import type { NameSource } from './candidates.ts';
 /** Nobody waits longer for a completion. */
 const TIMEOUT_MS = 2_000;
 
-/** Asks the API server that the command line selects. Returns no names when it does not answer quickly. */
+/** Asks the API server that the command line selects. Returns no names when it does not respond quickly. */
 export const objectNames: NameSource = async (completes, { before, current }, { kubeconfig, context, namespace }) => {
   const flags = {
     ...(kubeconfig === undefined ? {} : { kubeconfig }),

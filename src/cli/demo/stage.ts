@@ -92,7 +92,7 @@ export class Stage implements AsyncDisposable {
     this.script = await copyProgram(this.programDirectory);
   }
 
-  /** Starts the Kubernetes API, writes its kubeconfig, and creates both definitions. */
+  /** Starts the Kubernetes API, writes its kubeconfig, and creates both CRDs. */
   async startApi(runtime: Runtime, signal: AbortSignal): Promise<KubeClient> {
     const cluster = await startDevCluster({ clock: runtime.clock, log: runtime.log });
     this.cleanups.push(() => cluster.close());

@@ -95,7 +95,7 @@ export async function notFound(
       }
     }
   } catch {
-    // Without the right to list objects the answer has no similar names.
+    // Without permission to list objects the response has no similar names.
   }
   const what = { either: 'no timeline or cluster', cluster: 'no cluster', timeline: 'no timeline' }[kind];
   const near = didYouMean([
@@ -121,7 +121,7 @@ export function explained(error: unknown): unknown {
   return error;
 }
 
-/** The path itself is unknown. Such an answer names no object, and may not be JSON. */
+/** The path itself is unknown. Such a response names no object, and may not be JSON. */
 function isUnknownKind(error: unknown): boolean {
   return (
     error instanceof KubeApiError &&

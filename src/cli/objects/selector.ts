@@ -15,7 +15,7 @@ const REQUIREMENT = /^\s*([^\s=!(),]+)\s*(?:(==?|!=)\s*([^\s,()]*)|\s(in|notin)\
 /** Splits at commas outside of parentheses. */
 const REQUIREMENTS = /(?:[^,(]|\([^)]*\)?)+/g;
 
-/** A label selector in two parts: requirements that a timeline's spec answers, and the rest for the API server. */
+/** A label selector in two parts: requirements that a timeline's spec decides, and the rest for the API server. */
 export interface SplitSelector {
   readonly keys: readonly string[];
   readonly rest: string;

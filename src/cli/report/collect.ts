@@ -42,7 +42,7 @@ export async function collectReport(
   ];
 }
 
-/** People who report a problem may have fewer rights than an administrator. */
+/** People who report a problem may have fewer permissions than an administrator. */
 async function optional(title: string, read: () => Promise<readonly Section[]>): Promise<readonly Section[]> {
   try {
     return await read();

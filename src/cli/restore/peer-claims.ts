@@ -25,7 +25,7 @@ export interface PeerClaimsOptions {
 export interface PeerClaims extends AsyncDisposable {
   /**
    * False only when the API server says that the claim does not exist, and the claim of this safekeeper is found in the
-   * same way. Otherwise a wrong template would make every silent peer look like one that never had a disk.
+   * same way. Otherwise a wrong template would make every unreachable peer look like one that never had a disk.
    */
   readonly hasDisk: (url: string, signal: AbortSignal) => Promise<boolean>;
 }

@@ -9,7 +9,7 @@ import { readSafekeeperId } from '../../transfer/timelines/safekeeper-identity.t
 /** The kubelet cuts a termination message at 4 KiB, or earlier in pods with many containers. */
 const PROBLEM_LENGTH_MAX = 500;
 
-/** What the container tells the operator. Mistakes show here while the disk is whole, and do not stop its safekeeper. */
+/** What the container tells the operator. Mistakes show here while the disk is intact, and do not stop its safekeeper. */
 export class PodReport {
   private readonly log: Logger;
   private problem: string | undefined;

@@ -20,7 +20,7 @@ export type OnPartial = 'fail' | 'continue' | 'wait';
 const PREVENTING: ReadonlySet<string | undefined> = new Set([INTERRUPTED, 'SafekeeperIdConflict']);
 
 /**
- * A safekeeper with timelines may start without an answer of its peers: after a power cut they may all wait for each
+ * A safekeeper with timelines may start without a response of its peers: after a power cut they may all wait for each
  * other.
  */
 export function exitCodeOf(summary: RestoreSummary, onPartial: OnPartial): number {

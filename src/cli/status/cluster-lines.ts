@@ -19,7 +19,7 @@ const LABELS: Readonly<Record<Question, string>> = {
 };
 const LABEL_WIDTH = LABELS.maintenance.length + 1;
 
-/** A cluster in full, with only the verdicts of its answers, and in one sentence: the longest form first. */
+/** A cluster in full, with only the verdicts of its responses, and in one sentence: the longest form first. */
 export function clusterForms(view: ClusterView, context: ViewContext): Line[][] {
   const { key, severity, message, answers, counts } = view;
   const mark = span(`${severityMark(severity, context.glyphs)} `, severityStyle(severity));

@@ -30,7 +30,7 @@ import { WorstOf } from './worst.ts';
 
 export type LiveChange = Change<SafekeeperTimeline> | Change<SafekeeperCluster>;
 
-/** Since when the API server has not answered, and why. */
+/** Since when the API server has not responded, and why. */
 export interface Outage {
   readonly sinceMs: number;
   readonly message: string;
@@ -85,7 +85,7 @@ export class LiveStore implements AsyncDisposable {
     this.onFirstFailure = () => undefined;
   }
 
-  /** Undefined while the API server answers. */
+  /** Undefined while the API server responds. */
   outage(): Outage | undefined {
     return this.broken;
   }

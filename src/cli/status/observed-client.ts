@@ -6,7 +6,7 @@ import type { Runtime } from '../../kube/runtime.ts';
 /** Called with the result of each list and each start of a watch; undefined for success. */
 export type AnswerObserver = (error: unknown) => void;
 
-/** A client that reports whether the API server answers. */
+/** A client that reports whether the API server responds. */
 export class ObservedKubeClient extends KubeClient {
   private readonly onAnswer: AnswerObserver;
 

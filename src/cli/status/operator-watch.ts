@@ -45,7 +45,7 @@ export class OperatorWatch implements AsyncDisposable {
     return this.known;
   }
 
-  /** Throws when the API server does not answer. */
+  /** Throws when the API server is unreachable. */
   async check(): Promise<readonly OperatorNotice[]> {
     let findings = await this.lookOnce();
     if (findings.includes('Unsure')) {
@@ -56,7 +56,7 @@ export class OperatorWatch implements AsyncDisposable {
     return this.known;
   }
 
-  /** Reads repeatedly until disposed. While the API server does not answer the last result stays. */
+  /** Reads repeatedly until disposed. While the API server does not respond the last result stays. */
   async start(): Promise<void> {
     await this.check().catch(() => undefined);
     this.running = this.keepLooking();
@@ -143,7 +143,7 @@ function durationMs({ spec }: Lease): number {
   return seconds === undefined ? DEFAULT_LEASE_TIMES.durationMs : seconds * 1_000;
 }
 
-/** A notice for missing rights, so that everything else is still shown. Throws any other error. */
+/** A notice for missing permissions, so that everything else is still shown. Throws any other error. */
 function forbidden(error: unknown, what: string): OperatorNotice {
   if (isApiError(error, 'Forbidden')) return { kind: 'Unknown', problem: `you may not read ${what}` };
   throw error;

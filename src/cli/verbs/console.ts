@@ -2,11 +2,11 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { printableOutput } from '../../base/printable.ts';
 
-/** Output and questions of a command. */
+/** Output and prompts of a command. */
 export interface Console {
   /** Prints results, for people and scripts. */
   print(line: string): void;
-  /** Prints warnings, and what people should read before they answer. */
+  /** Prints warnings, and what people should read before they confirm. */
   warn(line: string): void;
   /** Undefined when there is nobody to ask. */
   readonly ask: ((question: string) => Promise<string | undefined>) | undefined;
@@ -37,7 +37,7 @@ export function withoutRepeats(console: Console): Console {
   return { ...console, warn };
 }
 
-/** Undefined when the input ended, or was interrupted, before an answer. */
+/** Undefined when the input ended, or was interrupted, before a response. */
 function ask(input: Readable, output: Writable, question: string): Promise<string | undefined> {
   const prompt = createInterface({ input, output, terminal: true });
   return new Promise((resolve) => {

@@ -17,7 +17,7 @@ interface DrainFlags extends NamespaceFlags {
   readonly yes?: boolean;
 }
 
-/** Duration of a migration while all its safekeepers answer. */
+/** Duration of a migration while all its safekeepers respond. */
 const MIGRATION_MS = 1_000;
 
 /** `drain 3 --to 4`: exit code 3 when that is not possible, or was not confirmed. */

@@ -60,7 +60,7 @@ export async function repair(session: Session, id: SafekeeperId, flags: RepairFl
   console.warn(`Pod ${name} is deleted. Its successor copies from the others, and commits pause for a moment.`);
   if (flags.yes !== true) {
     await confirm(id, 'to repair', console);
-    // A person may take long to answer.
+    // A person may take long to respond.
     const again = await check(session, id, flags);
     if (again.found.pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
   }

@@ -42,7 +42,7 @@ export async function forEachChosen(
   await using session = await openSession(flags);
   const targets = named ?? (await findSelected(session, selector, selected));
   const quieter = { ...session, console: withoutRepeats(session.console) };
-  // Named objects are answered in their order.
+  // Named objects are handled in their order.
   await forEachTarget(targets, (target) => work(quieter, target), named === undefined ? SELECTED_AT_ONCE : 1);
 }
 

@@ -13,7 +13,7 @@ import type { StorageControllerClient } from '../../safekeeper/storage-controlle
 /** Its database refuses transactions that meet. A repeat soon afterwards succeeds. */
 const COLLISION = 'could not serialize access';
 const COLLISION_DELAY_MS = 1_000;
-/** How long all requests wait after one that got no answer, for example because the storage controller restarts. */
+/** How long all requests wait after one that got no response, for example because the storage controller restarts. */
 const SILENCE_DELAY_MS = 2_000;
 const CONFIRMED_MAX = 100_000;
 const PRESENCE_INTERVAL_MS = 500;
@@ -94,7 +94,7 @@ export class Migrations {
     return failure?.kind === kind ? failure : undefined;
   }
 
-  /** Set from the first request without an answer until the next answer. */
+  /** Set from the first request without a response until the next response. */
   get silence(): Silence | undefined {
     return this.outage;
   }

@@ -26,7 +26,7 @@ export interface Notice extends ConditionClaim {
 
 export interface NoticesOptions {
   readonly lease: OperatorLease | undefined;
-  /** Names the fields that the definitions on the API server lack; undefined when there are none. */
+  /** Names the fields that the CRDs on the API server lack; undefined when there are none. */
   readonly outdated: () => string | undefined;
 }
 

@@ -35,8 +35,8 @@ function isOlder({ metadata: a }: SafekeeperCluster, { metadata: b }: Safekeeper
 }
 
 /**
- * Safekeepers that were found by their pods are only in the status. The address of one that does not answer may belong to
- * a pod of another cluster by now.
+ * Safekeepers that were found by their pods are only in the status. The address of one that is unreachable may belong
+ * to a pod of another cluster by now.
  */
 function locationsOf({ spec, status }: SafekeeperCluster): readonly SafekeeperLocation[] {
   return spec.safekeepers ?? status?.safekeepers?.filter(({ reachable }) => reachable) ?? [];

@@ -200,7 +200,7 @@ export class ClusterReconciler {
     const { source } = cluster.spec;
     if (source.kind === 'static') {
       const urls = source.safekeepers.map(({ url }) => url);
-      // Without the right to list pods, DNS has to be enough.
+      // Without permission to list pods, DNS has to be enough.
       const pods = await listNamedPods(client, object.metadata.namespace, urls, signal).catch(() => []);
       signal.throwIfAborted();
       cluster.connection.addresses.update(pods);

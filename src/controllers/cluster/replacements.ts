@@ -6,7 +6,7 @@ import type { TimelineRecord } from '../table/record.ts';
 import type { TimelineTable } from '../table/table.ts';
 import type { SafekeeperView } from './inventory/inventory.ts';
 
-/** Whether the silence of a safekeeper is as it should be, because it was replaced. */
+/** Whether a safekeeper is meant to be unreachable, because it was replaced. */
 export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, state }: SafekeeperView): boolean {
   return replace.has(id) && state.kind === 'Unreachable';
 }

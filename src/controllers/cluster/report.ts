@@ -21,7 +21,7 @@ export interface ClusterReporterOptions {
   /** Adds the parts of the protection controller. */
   readonly complete?: ProtectionReconciler['complete'];
   readonly outdated: NoticesOptions['outdated'];
-  /** Leaves out what the definition on the API server does not know, which would be news every time. */
+  /** Leaves out what the CRD on the API server does not know, which would be news every time. */
   readonly storable: (status: SafekeeperClusterStatus) => SafekeeperClusterStatus;
 }
 

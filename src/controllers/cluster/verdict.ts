@@ -93,14 +93,14 @@ function describeEmptied(count: number): string {
   );
 }
 
-/** Names the unreachable safekeepers and the first problem; undefined when all answer. */
+/** Names the unreachable safekeepers and the first problem; undefined when all respond. */
 function describeUnreachable({ discovery }: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
   const troubles = new Map(discovery?.safekeepers.map(({ id, trouble }) => [id, trouble]));
   const unreachable = views.flatMap(({ id, state }) =>
     state.kind === 'Unreachable' ? [{ who: `safekeeper ${id}`, problem: troubles.get(id) ?? state.problem }] : [],
   );
   const unidentified = (discovery?.unidentified ?? []).map(({ pod, problem }) => ({ who: `pod ${pod}`, problem }));
-  // A pod that does not answer says more than its safekeeper, as which then no pod answers.
+  // A pod that does not respond says more than its safekeeper, as which then no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
@@ -110,7 +110,7 @@ function describeUnreachable({ discovery }: ClusterRuntime, views: readonly Safe
 }
 
 /**
- * For a cluster in which all safekeepers answer but timelines are not redundant. A loss determines the reason,
+ * For a cluster in which all safekeepers respond but timelines are not redundant. A loss determines the reason,
  * otherwise the first timeline.
  */
 function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): Verdict {

@@ -236,7 +236,7 @@ async function takeFinalRead(
 
 /**
  * Asks replaced safekeepers whether they run, once for all timelines that are about to be copied: on a node that has
- * vanished each question takes its whole time.
+ * vanished each request takes its whole time.
  */
 async function askFormer(
   { cluster, clock }: RecoveryOrder,

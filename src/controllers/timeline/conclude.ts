@@ -36,7 +36,7 @@ export type RecoveryResult =
 
 export type Confirmed = Extract<Confirmation, { kind: 'Confirmed' }>;
 
-/** The recipient's answer to the pull. */
+/** The recipient's response to the pull. */
 export interface Copied {
   readonly kind: 'Copied';
   readonly reads: Observation;
@@ -44,13 +44,13 @@ export interface Copied {
   readonly pulled: PullResult;
 }
 
-/** How long a recipient may be silent after its pull, and how often it is asked in that time. */
+/** How long a recipient may be unreachable after its pull, and how often it is asked in that time. */
 const SILENCE_MS_MAX = 30_000;
 const ASK_AGAIN_MS = 1_000;
 
 type Verifier = Observer & { readonly intent: RecoveryIntent };
 
-/** Interprets the recipient's answer, and checks the restored replica. */
+/** Interprets the recipient's response, and checks the restored replica. */
 export async function conclude(
   order: Verifier,
   { reads, confirmed, pulled }: Copied,

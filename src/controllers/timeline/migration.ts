@@ -77,7 +77,7 @@ export async function exclude(
   }
 }
 
-/** A busy safekeeper may take seconds to answer. One that is down refuses connections at once. */
+/** A busy safekeeper may take seconds to respond. One that is down refuses connections at once. */
 async function isThere(
   safekeeper: Pick<SafekeeperHandle, 'id' | 'identity'> | undefined,
   signal: AbortSignal,

@@ -26,7 +26,7 @@ const CLUSTERS_MAX = 256;
 
 /**
  * Why a recovery must not continue although the caches allow it; undefined when the current objects do, too. A cache
- * may be outdated without knowing it: when etcd is restored from a backup, a watch can stay open and silent.
+ * may be outdated without knowing it: when etcd is restored from a backup, a watch can stay open and deliver nothing.
  */
 export async function objectionTo(
   { object, spec, cluster }: Basis,
@@ -74,7 +74,7 @@ export function sharedClusters(
   };
 }
 
-/** Returns undefined when the API server answers `NotFound`. */
+/** Returns undefined when the API server responds `NotFound`. */
 export async function unlessGone<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading;

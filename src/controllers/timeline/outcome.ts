@@ -84,7 +84,7 @@ function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor'
   return { kind: phase, message: `${doing} safekeeper ${recipient} from safekeeper ${donor}${why}.` };
 }
 
-/** A member that is not in the cluster will never answer. */
+/** A member that is not in the cluster will never respond. */
 function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readonly Replica[]): string {
   if (isDeclared)
     return `spec.members names safekeeper ${id}, which is not in the cluster. Correct spec.members, or add it to the cluster.`;

@@ -14,7 +14,7 @@ const INTERVAL_MS = 5_000;
 /**
  * Checks from time to time whether a pull makes progress, until the signal is aborted. Agents report the bytes that
  * have arrived. For safekeepers the only sign is the used space of their file system; without that only the pull's own
- * deadline is left. A missing answer means nothing. Never throws.
+ * deadline is left. A missing response means nothing. Never throws.
  */
 export async function watchPull(
   { clock, stallTimeoutMs, timeline }: Pick<Observer, 'clock' | 'timeline'> & { readonly stallTimeoutMs: number },
@@ -41,7 +41,7 @@ export async function watchPull(
       if (pull !== undefined) watcher.onBytes(pull.bytes);
       arrivedBytes = pull?.bytes;
     } catch {
-      // A missing answer means nothing.
+      // A missing response means nothing.
     }
   }
 }

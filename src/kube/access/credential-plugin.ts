@@ -14,7 +14,7 @@ type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
 
 /** Conditions under which a credential plugin runs. */
 export interface PluginTerms {
-  /** Whether a person reads standard error, and can answer if standard input is a terminal. */
+  /** Whether a person reads standard error, and can respond if standard input is a terminal. */
   readonly isAttended: boolean;
   readonly timeoutMs: number;
 }

@@ -68,7 +68,7 @@ export class FileKubeConfig extends KubeConfig {
 
   /**
    * Returns a user without credentials if the context has none. Otherwise the library would ignore the cluster's
-   * authorities.
+   * CAs.
    */
   override getCurrentUser(): KubeUser {
     return super.getCurrentUser() ?? { name: '' };

@@ -72,8 +72,8 @@ export class HeldLease implements Leadership {
   }
 
   /**
-   * For a renewal that has just been answered. Other processes count from when the API server stored it, which may be
-   * as early as its start, so that a slow answer cannot extend the time beyond the lease's duration.
+   * For a renewal that has just been confirmed. Other processes count from when the API server stored it, which may be
+   * as early as its start, so that a slow response cannot extend the time beyond the lease's duration.
    */
   private deadlineOf(startedMs: number): number {
     const { durationMs, renewDeadlineMs, retryPeriodMs } = this.options.times;
@@ -122,7 +122,7 @@ export class HeldLease implements Leadership {
     await Promise.all(renewals);
   }
 
-  /** Apart from the renewals, so that a slow answer delays none of them. */
+  /** Apart from the renewals, so that a slow response delays none of them. */
   private async watchSenior(): Promise<void> {
     const { runtime, times, findSenior } = this.options;
     while (!this.signal.aborted) {
@@ -134,7 +134,7 @@ export class HeldLease implements Leadership {
     }
   }
 
-  /** Waits until one of the renewals is answered, or the time is up. */
+  /** Waits until one of the renewals is confirmed, or the time is up. */
   private async untilAnswered(renewals: Iterable<Promise<void>>, timeoutMs: number): Promise<void> {
     const answered = new AbortController();
     const signal = AbortSignal.any([answered.signal, this.signal]);
@@ -150,7 +150,7 @@ export class HeldLease implements Leadership {
     const known = this.lease;
     try {
       const lease = await client.replace(LEASES, renewal(known), attempt.signal);
-      // A later renewal may have been answered first.
+      // A later renewal may have been confirmed first.
       if (startedMs < this.renewedAtMs) return;
       this.lease = lease;
       this.renewedAtMs = startedMs;
@@ -168,7 +168,8 @@ export class HeldLease implements Leadership {
   }
 
   /**
-   * The record was written or deleted: by another holder, by a renewal whose answer was lost, or by a restored backup.
+   * The record was written or deleted: by another holder, by a renewal whose response was lost, or by a restored
+   * backup.
    */
   private async lookAgain(known: Lease, signal: AbortSignal): Promise<void> {
     const { client, namespace, name, identity, renewal } = this.options;
@@ -197,7 +198,7 @@ export class HeldLease implements Leadership {
     try {
       await client.replace(LEASES, free(this.lease), limit).catch(async (error: unknown) => {
         if (!isApiError(error, 'Conflict')) throw error;
-        // The last renewal succeeded, but its answer was not awaited.
+        // The last renewal succeeded, but its response was not awaited.
         const current = await client.get(LEASES, { namespace, name }, limit);
         if (current.spec?.holderIdentity === identity) await client.replace(LEASES, free(current), limit);
       });

@@ -42,7 +42,7 @@ const FAIR_TURN = 8;
 
 /**
  * Keys that need a reconcile. Each key is in the queue once and is never processed twice at the same time: a key added
- * while it is processed comes again afterwards. A reconcile answers all earlier requests, so taking a key also drops
+ * while it is processed comes again afterwards. A reconcile serves all earlier requests, so taking a key also drops
  * its delayed add. Workers call `take`, then `forget` or `retry`, then `done`.
  */
 export class WorkQueue<Key extends string> {

@@ -4,7 +4,7 @@ import { KubeApiError } from '../api-error.ts';
 import { isRecord } from '../is-record.ts';
 import type { ResourceType } from '../object.ts';
 
-/** After this time everything is written again, because the definition may have been updated. */
+/** After this time everything is written again, because the CRD may have been updated. */
 const KNOWN_FOR_MS = 10 * 60_000;
 const GAPS_MAX = 100;
 /** Longer values are not remembered; their field is left out whatever it contains. */
@@ -32,7 +32,7 @@ export class CrdGaps {
     this.log = log;
   }
 
-  /** One sentence for people, or undefined when the definition knows everything. */
+  /** One sentence for people, or undefined when the CRD knows everything. */
   get problem(): string | undefined {
     if (this.unknown.size === 0) return undefined;
     const parts = [...this.unknown].sort().join(', ');

@@ -53,7 +53,7 @@ export class StatusWriter<Status, T extends WithStatus<Status>> {
       reflector.putOwnWrite(object);
       return { kind: 'Written', object };
     } catch (error) {
-      // Refused parts are left out, so that nothing has to wait for newer definitions.
+      // Refused parts are left out, so that nothing has to wait for newer CRDs.
       if (gaps?.learn(error, known) !== true) throw error;
       return await this.write(cached, status, signal);
     }

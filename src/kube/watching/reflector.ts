@@ -19,7 +19,7 @@ export interface ReflectorOptions<T extends KubeObject, IndexName extends string
   /** Removes unused fields before an object is stored. It must keep the metadata's name, uid and versions. */
   readonly transform?: (object: T) => T;
   readonly indexes?: Readonly<Record<IndexName, IndexFunction<T>>>;
-  /** A watch that is silent for longer is dead, because bookmarks come about once a minute. */
+  /** A watch that is unreachable for longer is dead, because bookmarks come about once a minute. */
   readonly stallTimeoutMs?: number;
 }
 
@@ -50,7 +50,7 @@ const LIVED_MS = 10_000;
 const UNCONFIRMED_MS_MAX = 5 * 60_000;
 /**
  * A watch closed earlier than this had an unknown version: some servers close it without a message, instead of
- * answering 410.
+ * responding 410.
  */
 const EARLY_CLOSE_MS = 2_000;
 
@@ -254,7 +254,7 @@ function withoutManagedFields<T extends KubeObject>(object: T): T {
  */
 function watchEndOf(error: unknown): WatchEnd {
   const keepsVersion = !(error instanceof KubeApiError) || error.code === 429 || error.code >= 500;
-  // A server answers 504 when it has not seen this version yet. After a restored backup it never will.
+  // A server responds 504 when it has not seen this version yet. After a restored backup it never will.
   const fromTheFuture = error instanceof KubeApiError && error.code === 504;
   return keepsVersion && !fromTheFuture ? { kind: 'Failed', error } : { kind: 'Expired' };
 }

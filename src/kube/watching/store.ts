@@ -124,9 +124,9 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
   }
 
   /**
-   * Stores the API server's answer to our own write, so that the next decision does not use the old state. Only a newer
-   * version of an existing object counts, because its deletion may have been seen before. Handlers are called now,
-   * because the answer may include changes of others, and not again by the watch.
+   * Stores the API server's response to our own write, so that the next decision does not use the old state. Only a
+   * newer version of an existing object counts, because its deletion may have been seen before. Handlers are called
+   * now, because the response may include changes of others, and not again by the watch.
    */
   putOwnWrite(object: T): void {
     const key = keyOf(object);

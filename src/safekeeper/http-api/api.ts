@@ -63,13 +63,13 @@ export interface TimelineStatus extends TenantTimelineId {
   readonly walreceivers: readonly WalReceiver[];
 }
 
-/** A safekeeper's answer about one timeline. Only a well-formed "not found" of its own counts as a loss. */
+/** A safekeeper's response about one timeline. Only a well-formed "not found" of its own counts as a loss. */
 export type TimelineAnswer =
   | { readonly kind: 'Status'; readonly status: TimelineStatus }
   | { readonly kind: 'NotFound' }
   | { readonly kind: 'Deleted' }
   | { readonly kind: 'Unreachable'; readonly problem: string }
-  /** No usable answer: an error, an unreadable body, or another timeline's status. */
+  /** No usable response: an error, an unreadable body, or another timeline's status. */
   | {
       readonly kind: 'Unknown';
       readonly problem: string;
@@ -187,7 +187,7 @@ export function parseUtilization(text: string): Utilization {
 
 const errorSchema = z.object({ msg: z.string() });
 
-/** The `msg` of an error answer; undefined when the body is something else, for example a proxy's. */
+/** The `msg` of an error response; undefined when the body is something else, for example a proxy's. */
 export function parseErrorMessage(text: string): string | undefined {
   try {
     return parseResponse(errorSchema, 'error', text).msg;

@@ -42,7 +42,7 @@ export type Call = Pick<HttpRequest, 'method'> & {
 
 /**
  * HTTP API of one safekeeper. Every call has a deadline, by default `limits.probeTimeoutMs`, and throws a Failure:
- * `Unreachable` or `DeadlineExceeded` without an answer, `CredentialsInvalid` for 401 and 403, `SafekeeperRefused` for
+ * `Unreachable` or `DeadlineExceeded` without a response, `CredentialsInvalid` for 401 and 403, `SafekeeperRefused` for
  * any other status than 200, `UnexpectedAnswer` for an unreadable body.
  */
 export class SafekeeperClient {
@@ -115,7 +115,7 @@ export class SafekeeperClient {
     return this.list(`/v1/debug_dump?${activityQuery(withTimes)}`, readActivity, signal);
   }
 
-  /** Throws only the signal's reason. Any other problem is an answer of the kind `Unknown`. */
+  /** Throws only the signal's reason. Any other problem is a response of the kind `Unknown`. */
   async timelineStatus(timeline: TenantTimelineId, signal: AbortSignal): Promise<TimelineAnswer> {
     const path = timelinePath(timeline);
     try {

@@ -1,6 +1,6 @@
 /**
  * Decoders turn parsed JSON into domain types and throw a Misfit for anything else. They take a fifth of the CPU time
- * of zod, for answers that are read thousands of times.
+ * of zod, for responses that are read thousands of times.
  */
 export type Decode<Value> = (json: unknown) => Value;
 

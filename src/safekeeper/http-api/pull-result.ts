@@ -22,7 +22,7 @@ export type PullResult =
   /** Nothing was pulled. The existing timeline adopts a configuration of a higher generation. */
   | { readonly kind: 'AlreadyExists' }
   | { readonly kind: PullRefusal; readonly message: string }
-  /** An unknown answer. */
+  /** An unknown response. */
   | { readonly kind: 'Failed'; readonly message: string };
 
 type PullRefusal =
@@ -51,7 +51,7 @@ const REFUSALS: ReadonlyArray<readonly [PullRefusal, RegExp]> = [
   ],
 ];
 
-/** Hosts get no trailing slash: a safekeeper would treat them as not answering. */
+/** Hosts get no trailing slash: a safekeeper would treat them as not responding. */
 export function pullRequestToJson({ timeline, hosts, membership }: PullRequest) {
   return {
     tenant_id: timeline.tenantId,
@@ -62,7 +62,7 @@ export function pullRequestToJson({ timeline, hosts, membership }: PullRequest) 
 }
 
 /**
- * When a donor refuses the recipient, the recipient answers only this; the donor's answer is in the recipient's log.
+ * When a donor refuses the recipient, the recipient returns only this; the donor's response is in the recipient's log.
  */
 const TOO_FEW_ANSWERS_CAUSE =
   "the recipient could not read the donor's status, which it asks for with its own token and certificates: " +

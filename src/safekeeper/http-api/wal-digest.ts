@@ -33,7 +33,7 @@ export function walDigestQuery({ from, until }: WalRange): string {
 }
 
 /**
- * Undefined for an answer that says nothing about the WAL. Throws a Failure `UnexpectedAnswer` for an unreadable
+ * Undefined for a response that says nothing about the WAL. Throws a Failure `UnexpectedAnswer` for an unreadable
  * success.
  */
 export function parseWalDigest(response: HttpResponse): WalDigest | undefined {

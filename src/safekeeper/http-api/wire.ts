@@ -10,7 +10,7 @@ import { isWalSegmentSize } from '../wal/wal-segment.ts';
 import { type Decode, list, Misfit, optional, record, scalar, text } from './decode.ts';
 
 /**
- * The values in safekeepers' JSON, with domain types as output: decoders, and zod schemas for answers that are read
+ * The values in safekeepers' JSON, with domain types as output: decoders, and zod schemas for responses that are read
  * rarely. Unknown fields are ignored.
  */
 
@@ -144,7 +144,8 @@ export function listField<Item extends z.ZodType>(item: Item) {
 }
 
 /**
- * Parses the body of an answer. Throws a Failure `UnexpectedAnswer` that names `what`, the field and the accepted form.
+ * Parses the body of a response. Throws a Failure `UnexpectedAnswer` that names `what`, the field and the accepted
+ * form.
  */
 export function parseResponse<Schema extends z.ZodType>(schema: Schema, what: string, body: string): z.output<Schema> {
   const parsed = schema.safeParse(parseResponseJson(what, body));

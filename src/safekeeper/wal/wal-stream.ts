@@ -39,8 +39,8 @@ const WAL_HEADER_BYTES = 24;
 /** Safekeepers close a connection from which nothing has arrived for 10 minutes. */
 const SIGN_OF_LIFE_MS = 60_000;
 /**
- * The status of a standby: three positions, a time, and whether it wants an answer. With all of them 0 it says only that
- * we are still there, and no WAL is kept for us.
+ * The status of a standby: three positions, a time, and whether it wants a response. With all of them 0 it says only
+ * that we are still there, and no WAL is kept for us.
  */
 const SIGN_OF_LIFE = `d${withLength(`r${'\0'.repeat(33)}`)}`;
 

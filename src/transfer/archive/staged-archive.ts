@@ -39,7 +39,7 @@ export interface StagedArchive extends AsyncDisposable {
 }
 
 /**
- * Unpacks an archive and checks that it is whole. Only the peers can tell whether it is recent enough. Failures: those
+ * Unpacks an archive and checks that it is complete. Only the peers can tell whether it is recent enough. Failures: those
  * of {@link requireAbsent}, `InvalidSnapshot`, those of the body, `DiskFull`, `DiskFailed`, or the signal's reason.
  */
 export async function stageArchive(

@@ -158,7 +158,7 @@ function isReadBy({ readers }: WalServiceView, { localAddress }: ByteConnection)
 
 /**
  * Fails before the end-of-archive marker unless everything is the donor's WAL of one history. After any failure but a new
- * leader, also a silent connection, the next copies from this donor are snapshots.
+ * leader, also an unreachable connection, the next copies from this donor are snapshots.
  */
 async function* archive(source: Source, options: WalCopyOptions, stopped: AbortSignal) {
   let isAtFault = true;

@@ -40,7 +40,7 @@ export function countBytes(body: SnapshotBody, rate: RateLimit): SnapshotBody {
   return { [Symbol.asyncIterator]: counted, destroy: (error) => body.destroy(error) };
 }
 
-/** How long a body may be silent, and how its errors are reported. */
+/** How long a body may stall, and how its errors are reported. */
 export interface BodyWatch {
   /** Longest wait for the next byte. */
   readonly stallTimeoutMs: number;

@@ -31,8 +31,8 @@ export interface LoadedTimelines {
 
 /**
  * Makes the directory entries durable. A killed process may have left renames that are visible but not yet on the disk,
- * and nothing may be built on those: neither the answer that a timeline exists, nor the removal of a deleted timeline's
- * files. Throws a Failure `DataDirectoryMissing` or `LinkBroken`.
+ * and nothing may be built on those: neither the response that a timeline exists, nor the removal of a deleted
+ * timeline's files. Throws a Failure `DataDirectoryMissing` or `LinkBroken`.
  */
 export async function syncNames(files: FileSystem, dataDirectory: string): Promise<void> {
   const tenants = await listTenantDirectories(files, dataDirectory);

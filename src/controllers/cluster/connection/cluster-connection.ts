@@ -39,7 +39,7 @@ interface Applied {
 /**
  * Connections of one cluster to its safekeepers and its storage controller, with the credentials that its spec refers
  * to. Secrets and ConfigMaps are read by name at every {@link read}, on a request when they are older than
- * `limits.secretRecheckMs`, and at once after a refusal. They are not watched, because that would need the right to
+ * `limits.secretRecheckMs`, and at once after a refusal. They are not watched, because that would need permission to
  * list all Secrets. A new token is used from the next request on, and new TLS material opens new connections.
  */
 export class ClusterConnection implements AsyncDisposable {
@@ -63,7 +63,7 @@ export class ClusterConnection implements AsyncDisposable {
     this.storageController = this.toStorageController;
   }
 
-  /** Reads what the settings refer to; {@link apply} puts it to use. Throws when the API server does not answer. */
+  /** Reads what the settings refer to; {@link apply} puts it to use. Throws when the API server is unreachable. */
   async read(settings: CredentialSettings, signal: AbortSignal): Promise<Readiness> {
     const { client, cluster, log, clock } = this.options;
     const known = sameReferences(this.applied?.settings, settings) ? this.applied?.credentials : undefined;

@@ -45,7 +45,7 @@ interface ReadObject {
 
 /**
  * Reads each referenced Secret and ConfigMap once, and no others. A certificate and its key come from the same version
- * of their Secret. Returns `known` when no object has changed. Throws when the API server does not answer.
+ * of their Secret. Returns `known` when no object has changed. Throws when the API server is unreachable.
  */
 export async function readCredentials(
   client: Pick<KubeClient, 'get'>,
@@ -148,7 +148,7 @@ async function readObject(
         `the operator may not read ${what}. Give it permission to get ${resource} there`,
       );
     }
-    // The rest of an unreadable answer may contain a part of the secret.
+    // The rest of an unreadable response may contain a part of the secret.
     const detail = error instanceof Failure ? error.message : describeError(error);
     throw new Failure('CredentialsUnread', `${reference.path}: ${what} cannot be read now: ${detail}`);
   }

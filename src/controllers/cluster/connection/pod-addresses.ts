@@ -2,7 +2,7 @@ import { lookup } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
 
 /**
- * Resolves the host names of pods. DNS servers cache an answer for up to half a minute, so the name of a replaced pod
+ * Resolves the host names of pods. DNS servers cache a response for up to half a minute, so the name of a replaced pod
  * has its old address for that long. Once DNS has returned the same address as the API server for a name, the API
  * server is used for it. Other names, for example of a load balancer, are left to DNS.
  */

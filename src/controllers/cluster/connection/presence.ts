@@ -4,13 +4,13 @@ import { describeError, Failure } from '../../../base/failure.ts';
 import type { Reading } from '../../../domain/observation.ts';
 import type { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 
-/** How long a replaced safekeeper may take to answer. Each copy waits for it, and it is normally silent. */
+/** How long a replaced safekeeper may take to respond. Each copy waits for it, and it is normally unreachable. */
 const PRESENCE_TIMEOUT_MS = 1_000;
 
-/** Whether a safekeeper answers anything at all, and when it was asked. */
+/** Whether a safekeeper responds at all, and when it was asked. */
 export type Presence = Omit<Reading, 'id'>;
 
-/** Asks for its id, which needs no token. Any answer, even a refusal, shows that a process runs there. */
+/** Asks for its id, which needs no token. Any response, even a refusal, shows that a process runs there. */
 export async function readPresence(
   client: Pick<SafekeeperClient, 'nodeStatus' | 'url'>,
   clock: Pick<Clock, 'monotonicMs'>,

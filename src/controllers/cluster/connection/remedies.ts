@@ -7,7 +7,7 @@ export function describeCredentialRemedy({ tokenSecretRef }: Pick<ClusterSpec, '
     : `Renew the token at key ${tokenSecretRef.key} of Secret ${tokenSecretRef.name}, to which spec.auth.tokenSecretRef refers`;
 }
 
-/** What to do when safekeepers answer with wrong ids; the end of a sentence. */
+/** What to do when safekeepers respond with wrong ids; the end of a sentence. */
 export function describeIdRemedy({ source }: Pick<ClusterSpec, 'source'>): string {
   return source.kind === 'static'
     ? 'Correct spec.safekeepers of the cluster'

@@ -21,9 +21,9 @@ export interface SafekeeperHandle {
   readonly client: WalClient;
   /** Client for `peerUrl`, if that is another address. It may only be reachable for safekeepers. */
   readonly peerClient: SafekeeperClient | undefined;
-  /** The safekeeper that answers at `url` now ("Verified ids" in docs/internals/safety.md). */
+  /** The safekeeper that responds at `url` now ("Verified ids" in docs/internals/safety.md). */
   readonly identity: SharedReading<NodeStatus>;
-  /** Whether anything answers at `url`; decided quickly, for safekeepers that should be silent. */
+  /** Whether anything responds at `url`; decided quickly, for safekeepers that should be unreachable. */
   readonly presence: SharedReading<Presence>;
   /** Free space on its disk. */
   readonly space: DiskSpace;

@@ -10,7 +10,7 @@ const NONE: ReadonlySet<SafekeeperId> = new Set();
 
 /**
  * Safekeepers that a person has taken out of the cluster by another selector: their pods are still there, but do not match
- * any more. A safekeeper whose pod is gone may return, and stays. Throws when the API server does not answer.
+ * any more. A safekeeper whose pod is gone may return, and stays. Throws when the API server is unreachable.
  */
 export async function findExcluded(
   client: Pick<KubeClient, 'list'>,

@@ -55,13 +55,13 @@ const FORGET_AFTER_MS = 60 * 60_000;
 
 /**
  * Knows which safekeeper is behind which pod. Each pod and address is asked for its id once; the scans then check it
- * every time. Known safekeepers are remembered: a missing pod means a safekeeper that does not answer, not a smaller
+ * every time. Known safekeepers are remembered: a missing pod means a safekeeper that is unreachable, not a smaller
  * cluster.
  *
  * When an id appears at a new address, its pod was restarted or replaced. After a replacement the new address is used
- * when the old pod is gone from the list and does not answer at the old address. Until then there may be two safekeepers
- * with one id, one of them on an old disk, so neither is used. A safekeeper of another cluster may have the same id, and
- * get the old address.
+ * when the old pod is gone from the list and does not respond at the old address. Until then there may be two
+ * safekeepers with one id, one of them on an old disk, so neither is used. A safekeeper of another cluster may have the
+ * same id, and get the old address.
  */
 export class PodDirectory {
   private readonly probes: PodProbes;
@@ -76,7 +76,7 @@ export class PodDirectory {
     this.homes = new Map([...known].map(([id, place]) => [id, home(place)]));
   }
 
-  /** Throws only the signal's reason. `isEmpty` tells whether a safekeeper had no timelines at its last answer. */
+  /** Throws only the signal's reason. `isEmpty` tells whether a safekeeper had no timelines at its last response. */
   async refresh(
     pods: readonly SafekeeperPod[],
     mayForget: (id: SafekeeperId) => boolean,
@@ -162,7 +162,7 @@ export class PodDirectory {
     if (home.podUid === pod.uid) return undefined;
     // Another pod at the old address that claims the same id is already a conflict.
     if (claims.some(({ pod }) => pod.url === home.url)) return undefined;
-    // Another pod has the old address and does not answer yet. If the old pod is unknown, it may be the same one.
+    // Another pod has the old address and does not respond yet. If the old pod is unknown, it may be the same one.
     if (pods.some((pod) => pod.url === home.url)) return home.podUid === undefined ? home.url : undefined;
     const answer = await this.probes.ask(home.url, signal).catch(() => undefined);
     signal.throwIfAborted();

@@ -19,7 +19,7 @@ export class EmptiedCluster {
   }
 
   /**
-   * Judges a scan. `expected` are the safekeepers that should answer; none while some are unknown. `namedCount`
+   * Judges a scan. `expected` are the safekeepers that should respond; none while some are unknown. `namedCount`
    * timelines are known by name, and report their own loss.
    */
   follow(

@@ -5,7 +5,7 @@ import type { ProcessStart } from '../../../domain/observation.ts';
 import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
 import type { TimelineName, TimelineNames } from './timeline-names.ts';
 
-/** Result of the last scan of a safekeeper, or of the last one that it answered. */
+/** Result of the last scan of a safekeeper, or of the last one that it responded to. */
 export interface SafekeeperView {
   readonly id: SafekeeperId;
   readonly url: string;
@@ -14,7 +14,7 @@ export interface SafekeeperView {
     /** `isUnreachable` means that the request took long to fail, as every other request would. */
     | { readonly kind: 'Unreachable'; readonly problem: string; readonly isUnreachable: boolean }
     /**
-     * It answers with a wrong id, or another address claims its id. Its answers are not used ("Verified ids" in
+     * It responds with a wrong id, or another address claims its id. Its responses are not used ("Verified ids" in
      * docs/internals/safety.md).
      */
     | { readonly kind: 'IdConflict'; readonly problem: string }
@@ -24,7 +24,7 @@ export interface SafekeeperView {
   readonly lastSeenMs: number | undefined;
   /** Start of its process, if it has reported one. */
   readonly process?: ProcessStart | undefined;
-  /** Monotonic time in ms since when nothing at all has answered there. */
+  /** Monotonic time in ms since when nothing at all has responded there. */
   readonly downSinceMs?: number | undefined;
   /** Monotonic time in ms at which it was last found running when it had not been. The first scan does not show that. */
   readonly foundAtMs?: number | undefined;
@@ -39,7 +39,7 @@ export interface Inventory {
 
 export const EMPTY_INVENTORY: Inventory = { views: new Map(), startedMs: 0 };
 
-/** A running safekeeper, or one that refuses connections, answers sooner. */
+/** A running safekeeper, or one that refuses connections, responds sooner. */
 const SILENCE_MS = 1_000;
 
 export interface ScanContext {
@@ -59,14 +59,14 @@ export async function scanCluster(
   signal: AbortSignal,
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
-  /** Ids that answered at a wrong address, with that address. */
+  /** Ids that responded at a wrong address, with that address. */
   const strays = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
     scanSafekeeper(safekeeper, before.views.get(safekeeper.id), strays, { names, clock }, signal);
   const views = await Promise.all([...safekeepers].map(scan));
   signal.throwIfAborted();
   const distinct = views.map((view): SafekeeperView => {
-    // Another safekeeper may have answered there, so the earlier result stays.
+    // Another safekeeper may have responded there, so the earlier result stays.
     const conflict = (problem: string): SafekeeperView => ({
       ...view,
       timelines: before.views.get(view.id)?.timelines,

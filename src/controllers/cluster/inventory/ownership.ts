@@ -41,8 +41,8 @@ export interface OwnershipOptions {
 
 /**
  * What the storage controller says of timelines ("No resurrection" in docs/internals/safety.md): its list for each
- * safekeeper, or its answer about a single timeline when it has no such lists. When a list fails, the previous one
- * stays, which is soon too old to permit anything. A missing answer never counts as "no".
+ * safekeeper, or its response about a single timeline when it has no such lists. When a list fails, the previous one
+ * stays, which is soon too old to permit anything. A missing response never counts as "no".
  */
 export class Ownership {
   /** Problem of the last reading, if there was one. */
@@ -79,7 +79,7 @@ export class Ownership {
     await this.waitFor(this.refreshing, signal);
   }
 
-  /** Whether the timeline belongs on the safekeeper, by an answer to a question of `sinceMs` or later. */
+  /** Whether the timeline belongs on the safekeeper, by a response to a request of `sinceMs` or later. */
   async of(
     id: SafekeeperId,
     timeline: TenantTimelineId,
@@ -124,7 +124,7 @@ export class Ownership {
 
   /**
    * Reads a few at a time, because each may be large. After a failure the others are not read. Without lists one request
-   * shows whether the storage controller still answers.
+   * shows whether the storage controller still responds.
    */
   private async readAll(ids: readonly SafekeeperId[]): Promise<void> {
     const before = this.takeProblem();
@@ -200,7 +200,7 @@ export class Ownership {
 
 /**
  * Whether the storage controller says that the timeline was deleted, or names it for none of these safekeepers. A missing
- * answer is no proof.
+ * response is no proof.
  */
 export async function isNamedNowhere(
   ownership: Pick<Ownership, 'of'>,

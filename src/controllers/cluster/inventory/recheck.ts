@@ -3,10 +3,10 @@ import type { SafekeeperView } from './inventory.ts';
 /** A safekeeper that just became unreachable is probably restarting, so it is asked again soon. */
 const RETURN_RECHECK_MS = 2_000;
 const RETURN_EXPECTED_MS = 2 * 60_000;
-/** Only scans read silent safekeepers, and timelines may be waiting for their return. */
+/** Only scans read unreachable safekeepers, and timelines may be waiting for their return. */
 const UNREACHABLE_RECHECK_MS = 10_000;
 
-/** Milliseconds until the next scan for safekeepers that do not answer; infinite when all answer. */
+/** Milliseconds until the next scan for safekeepers that are unreachable; infinite when all respond. */
 export function recheckMs(views: Iterable<Pick<SafekeeperView, 'state' | 'lastSeenMs'>>, wallTimeMs: number): number {
   const delays = [...views].map(({ state, lastSeenMs = 0 }) => {
     if (state.kind !== 'Unreachable') return Number.POSITIVE_INFINITY;
