@@ -87,7 +87,7 @@ describe('with keys', () => {
     },
   );
 
-  test.each(OF_THE_TENANT)('%s %s accepts the token of its tenant and one with all rights', async (method, path) => {
+  test.each(OF_THE_TENANT)('%s %s accepts the token of its tenant and one with all permissions', async (method, path) => {
     await using agent = await startGuarded();
     const refused = await exchange(agent.url, ask(method, path, headers.stranger));
     expect([refused.status, JSON.parse(refused.body.toString())]).toEqual([403, REFUSED]);

@@ -115,7 +115,7 @@ describe.skipIf(!hasKubectl)('deploy/', () => {
     expect(await output('apply', '--dry-run=server', '-f', 'deploy/restore/')).toContain('statefulset.apps/safekeeper');
   });
 
-  test('the role has the necessary rights and no others', async () => {
+  test('the role has the necessary permissions and no others', async () => {
     const can = async (...what: string[]) =>
       await output('auth', 'can-i', ...what, '--as', ACCOUNT, '-n', 'neon').catch(({ stdout }: { stdout: string }) =>
         stdout.trim(),

@@ -50,7 +50,7 @@ test('any other address is connected to', async () => {
   expect((await client.request(get(url), never)).text).toBe('ok');
 });
 
-test('a redirect is an answer, and is not followed', async () => {
+test('a redirect is a response, and is not followed', async () => {
   await using target = await serve();
   await using server = await serve(307, { location: target.url });
   await using client = new HttpClient();

@@ -53,7 +53,7 @@ async function client(
   return new HttpClient({ ...more, tls: await openClientTls(paths, source) });
 }
 
-test('a client accepts only certificates of its authorities', async () => {
+test('a client accepts only certificates of its CAs', async () => {
   const { source } = credentials();
   const { server } = await serve(SAFEKEEPER, source);
   await using _server = server;
