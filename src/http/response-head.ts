@@ -19,6 +19,8 @@ const HEAD_END = '\r\n\r\n';
  */
 export class ResponseHeadReader {
   private received = Buffer.alloc(0);
+  /** Behind the interim responses that were parsed already. */
+  private start = 0;
 
   /**
    * The head, and the number of bytes that belong to it; undefined while it is incomplete. Interim responses (1xx)
@@ -28,12 +30,12 @@ export class ResponseHeadReader {
     const before = this.received.length;
     const room = limits.responseHeadBytesMax - before;
     this.received = Buffer.concat([this.received, bytes.subarray(0, room)]);
-    for (let start = 0; ; ) {
-      const end = this.received.indexOf(HEAD_END, start, 'latin1');
+    for (;;) {
+      const end = this.received.indexOf(HEAD_END, this.start, 'latin1');
       if (end === -1) break;
-      const head = parseHead(this.received.toString('latin1', start, end));
-      start = end + HEAD_END.length;
-      if (head.status >= 200) return { head, usedBytes: start - before };
+      const head = parseHead(this.received.toString('latin1', this.start, end));
+      this.start = end + HEAD_END.length;
+      if (head.status >= 200) return { head, usedBytes: this.start - before };
       if (head.status === 101) throw invalid('it changes the protocol');
     }
     if (bytes.length >= room) throw invalid(`its headers have more than ${limits.responseHeadBytesMax} bytes`);
