@@ -212,7 +212,7 @@ describe('completion in shells', () => {
   test('every script is valid in its shell, if that is installed', async () => {
     for (const shell of SHELLS) {
       if (!(await exists(shell))) {
-        process.stderr.write(`NOT TRIED: ${shell} is not installed here, so nobody read its completion script\n`);
+        console.warn(`SKIPPED: ${shell} is not installed here, so nobody read its completion script`);
         expect(completionScript(shell, 'tool')).toContain('__complete');
         continue;
       }
@@ -225,18 +225,18 @@ describe('completion in shells', () => {
     if (await exists('fish')) {
       const script = 'safekeeper-operator completion fish | source; complete -C "safekeeper-operator status -o w"';
       expect(await run('fish', '-c', script)).toMatch(/^wide/m);
-    } else process.stderr.write('NOT TRIED: completion in fish, which is not installed here\n');
+    } else console.warn('SKIPPED: completion in fish, which is not installed here');
     if (await exists('zsh')) {
       const script = `autoload -Uz compinit && compinit -u -d ${join(bin, 'zcompdump')}; source <(safekeeper-operator completion zsh)
         _describe() { print -l -- "\${(@P)3}"; }
         words=(safekeeper-operator status -o w) CURRENT=4; _safekeeper_operator`;
       expect(await run('zsh', '-f', '-c', script)).toBe('wide\n');
-    } else process.stderr.write('NOT TRIED: completion in zsh, which is not installed here\n');
+    } else console.warn('SKIPPED: completion in zsh, which is not installed here');
   });
 
   test('kubectl completes its plugin, if it is installed', async () => {
     if (!(await exists('kubectl'))) {
-      process.stderr.write('NOT TRIED: completion by kubectl, which is not installed here\n');
+      console.warn('SKIPPED: completion by kubectl, which is not installed here');
       return;
     }
     expect((await run('kubectl', '__complete', 'safekeepers', 'app')).split('\n')[0]).toMatch(/^approve\t/);

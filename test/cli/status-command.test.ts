@@ -83,7 +83,7 @@ async function runInShell(line: string, environment: Record<string, string> = {}
 
 /** Makes a terminal. It belongs to Linux distributions, but not to every system with Node; on others it has other options. */
 const hasTerminals = spawnSync('script', ['-qec', 'true', '/dev/null']).status === 0;
-if (!hasTerminals) process.stderr.write('NOT TRIED: output on a terminal, without the program script of util-linux\n');
+if (!hasTerminals) console.warn('SKIPPED: output on a terminal, without the program script of util-linux');
 const testOnTerminal = test.skipIf(!hasTerminals);
 
 /** The same on a terminal of 80 columns. */

@@ -51,6 +51,7 @@ test('the namespace of a cluster is not replaced by that of the operator', () =>
 });
 
 const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
+if (!hasPromtool) console.warn('SKIPPED: promtool is not on the PATH, so the alerts were not evaluated');
 
 /** Names of the alerts that fire for these series, each with the labels that tell them apart. */
 type Firing = Readonly<Record<string, ReadonlyArray<Readonly<Record<string, string>>>>>;

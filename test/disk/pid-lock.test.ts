@@ -27,6 +27,7 @@ describe('acquirePidLock', () => {
   });
 
   const hasFlock = spawnSync('flock', ['--version']).status === 0;
+  if (!hasFlock) console.warn('SKIPPED: flock is not on the PATH, so the lock was not tried against another program');
   test.skipIf(!hasFlock)('excludes and is excluded by another program that uses flock', async () => {
     await using directory = await temporary();
     const path = join(directory.path, PID_FILE_NAME);

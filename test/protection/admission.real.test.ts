@@ -38,7 +38,10 @@ function podOf(name: string, container: object) {
 const safekeeper = (id: number) => podOf(`sk-${id}`, { command: ['safekeeper', '-D', '/data', `--id=${id}`] });
 
 /** The operator has the permissions of deploy/. No pod runs: test/node has that. */
-describe.skipIf(spawnSync('kubectl', ['version', '--client']).status !== 0)('admission', () => {
+const hasKubectl = spawnSync('kubectl', ['version', '--client']).status === 0;
+if (!hasKubectl) console.warn('SKIPPED: kubectl is not on the PATH, so admission was not tried');
+
+describe.skipIf(!hasKubectl)('admission', () => {
   let directory: string;
   let server: KubeApiserver;
   let operator: OperatorProcess;

@@ -2,11 +2,8 @@ import { dirname, relative } from 'node:path';
 import { DefaultReporter, type TestModule, type TestSpecification, type UserConsoleLog } from 'vitest/node';
 
 const SLOW_FILE_MS = 20_000;
-/** The line by which a test file reports what it skips on this machine; see `leftOut`. */
+/** The line by which a test file reports what it skips for want of a tool. */
 const LEFT_OUT = /^SKIPPED: (.+)$/gm;
-
-/** Longest message of a failure that is only listed. */
-const MESSAGE_CHARS_MAX = 500;
 
 /** Results of a folder's files so far. */
 interface Folder {
@@ -18,12 +15,11 @@ interface Folder {
 
 /**
  * Prints a line for each folder whose tests pass and for each slow file, and failures in full with the output of their
- * tests. Skipped tests are listed once at the end, and so are those that passed only when they were repeated.
+ * tests. Skipped tests are listed once at the end. In CI they fail the run.
  */
 export default class FolderReporter extends DefaultReporter {
   private readonly folders = new Map<string, Folder>();
   private readonly leftOut = new Set<string>();
-  private readonly flaky: string[] = [];
 
   constructor() {
     super({ silent: 'passed-only' });
@@ -43,7 +39,6 @@ export default class FolderReporter extends DefaultReporter {
   protected override printTestModule(module: TestModule): void {
     const { duration: durationMs } = module.diagnostic();
     const tests = [...module.children.allTests()].length;
-    this.flaky.push(...flakyTests(module).map((test) => `${this.relative(module.moduleId)} > ${test}`));
     if (module.state() === 'failed') super.printTestModule(module);
     else if (durationMs > SLOW_FILE_MS) this.log(`   slow: ${this.relative(module.moduleId)} ${seconds(durationMs)}`);
     const folder = this.folderOf(module.moduleId);
@@ -58,8 +53,10 @@ export default class FolderReporter extends DefaultReporter {
   override reportTestSummary(...results: Parameters<DefaultReporter['reportTestSummary']>): void {
     if (this.leftOut.size > 0) this.log('\nNot tried on this machine:');
     for (const what of this.leftOut) this.log(`  ${what}`);
-    if (this.flaky.length > 0) this.log('\nFAILED FIRST, and passed when repeated:');
-    for (const what of this.flaky) this.log(`  ${what}`);
+    if (this.leftOut.size > 0 && process.env.CI === 'true') {
+      this.log('FAILED: in CI no test may be skipped for want of a tool.');
+      process.exitCode = 1;
+    }
     super.reportTestSummary(...results);
   }
 
@@ -69,15 +66,6 @@ export default class FolderReporter extends DefaultReporter {
     this.folders.set(name, known);
     return known;
   }
-}
-
-/** Names of tests that failed before they passed, with their first failure. */
-function flakyTests(module: TestModule): string[] {
-  return [...module.children.allTests('passed')].flatMap((test) => {
-    if (test.diagnostic()?.flaky !== true) return [];
-    const [first] = test.result().errors ?? [];
-    return [`${test.fullName}: ${first?.message.slice(0, MESSAGE_CHARS_MAX) ?? 'unknown'}`];
-  });
 }
 
 function seconds(durationMs: number): string {
