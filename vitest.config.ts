@@ -9,7 +9,8 @@ export const COMMON: TestUserConfig = {
   sequence: { sequencer: FolderSequencer },
   setupFiles: ['./test/support/property-seed.ts'],
   pool: 'forks',
-  maxWorkers: 2,
+  // For two cores: many tests wait for a process, a lease or a grace period.
+  maxWorkers: 4,
   // Keeps transformed modules between runs, by their content.
   experimental: { fsModuleCache: true },
   testTimeout: 5 * PATIENCE_MS,
