@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { DEMO_TIMELINES } from '../../src/cli/demo/timelines.ts';
 import { commandLines } from '../support/command-lines.ts';
 
@@ -66,7 +66,11 @@ function stageDirectory(): string {
   return join(temporary, name ?? '');
 }
 
-test('deletes a disk, heals it, compares every byte, and leaves nothing behind', async () => {
+test('deletes a disk, heals it, compares every byte, and leaves nothing behind, though a build replaces its program', async () => {
+  await waitForOutput('timelines are Ready');
+  const program = join(installed, 'node_modules', 'safekeeper-operator', 'dist');
+  renameSync(program, `${program}-before`);
+  onTestFinished(() => renameSync(`${program}-before`, program));
   expect(await exitCode(), output).toBe(0);
   const count = DEMO_TIMELINES.length;
   expect(output).toContain(`All ${count} timelines are Ready`);
@@ -102,17 +106,6 @@ test('fails when a safekeeper ends unexpectedly, and says where the logs are', a
   for (const name of ['operator', 'safekeeper-1']) expect(output).toContain(`log: ${directory}/logs/${name}.log`);
   expect(readdirSync(directory).toSorted()).toEqual(['kubeconfig', 'logs']);
   expect(existsSync(join(directory, 'logs', 'operator.log'))).toBe(true);
-});
-
-test('continues when a build replaces its program', async () => {
-  await waitForOutput('timelines are Ready');
-  const program = join(installed, 'node_modules', 'safekeeper-operator', 'dist');
-  renameSync(program, `${program}-before`);
-  try {
-    expect(await exitCode(), output).toBe(0);
-  } finally {
-    renameSync(`${program}-before`, program);
-  }
 });
 
 test('leaves no processes when it is killed', async () => {

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { runProgram } from '../../src/cli/program.ts';
 import { peerUrlsOf } from '../../src/cli/restore/options.ts';
 import { readTimelinesFile } from '../../src/cli/restore/timelines-file.ts';
@@ -20,20 +20,17 @@ import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
 import { startTestAgent } from '../agent/test-agent.ts';
 import { configuration, OWN_ID, place, startPeer, temporaryData, TENANT, TIMELINES } from '../restore/harness.ts';
 import { PATIENCE_MS } from '../support/eventually.ts';
+import { PEER_WAIT_MS, skipWait } from '../support/deadlines.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { type BuiltProgram, buildProgram, type Ended } from './built-program.ts';
+import type { Ended } from './built-program.ts';
+import { runBuilt } from './run-built.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
 
 const never = new AbortController().signal;
 
-let program: BuiltProgram;
-beforeAll(async () => {
-  program = await buildProgram('cli-restore');
-});
-afterAll(() => program[Symbol.dispose]());
 afterEach(() => {
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
@@ -53,6 +50,12 @@ async function restore(dataDirectory: string, ...args: readonly string[]): Promi
   vi.restoreAllMocks();
   process.exitCode = undefined;
   return { code, ...printed };
+}
+
+/** For the log, which goes to the file descriptor. */
+async function runProcess(args: readonly string[]): Promise<Ended> {
+  const { code, output, errors } = await runBuilt(args);
+  return { code, stdout: output.toString(), stderr: errors };
 }
 
 /** The last line of standard output. */
@@ -76,7 +79,7 @@ describe('exit codes', () => {
     const metrics = join(data.path, '..', `${data.path.split('/').at(-1)}.prom`);
     const peers = ['--peer', `${first.url},${http.url}`, second.url, '--own-url', `${http.url}/`];
     const args = ['--data-dir', data.path, '--id', String(OWN_ID), ...peers, '--textfile', metrics];
-    const ended = await program.run(['restore', ...args]);
+    const ended = await runProcess(['restore', ...args]);
     expect(ended.code).toBe(0);
     expect(resultOf(ended)).toMatchObject({ result: 'Everything', safekeeper: '3', restored: 4, lacking: [] });
     expect(messagesOf(ended).filter((message) => message === 'timeline restored')).toHaveLength(4);
@@ -115,6 +118,7 @@ describe('exit codes', () => {
   });
 
   test('0: with timelines on the disk a safekeeper starts, also when nobody answers', async () => {
+    using _wait = skipWait(PEER_WAIT_MS);
     using data = temporaryData();
     await place(data.path, FIRST);
     // An earlier restore was incomplete, and all safekeepers start after a power cut.
@@ -247,7 +251,7 @@ test('a pipe is waited for until somebody writes to it, but not for ever', async
   const pipe = join(files.path, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const args = ['--id', '3', '--peer', REFUSING_URL, '--timelines-file', pipe, '--timeout', '100ms'];
-  const { code, stderr } = await program.run(['restore', '--data-dir', files.path, '--missing', ...args]);
+  const { code, stderr } = await runProcess(['restore', '--data-dir', files.path, '--missing', ...args]);
   expect(code).toBe(2);
   expect(stderr).toContain(`${pipe} cannot be read: the list took longer than 0.1 s`);
 

@@ -59,7 +59,7 @@ test('the annotation reconcile-at starts a read and writes its result', async ()
 test('a timeline reports Observing when the first scan of its cluster takes long', async () => {
   const world = new Stage();
   createPods(world);
-  world.api.react = onRequest(/^GET .*\/pods$/, { kind: 'Delay', delayMs: 20_000 }, 1);
+  world.api.react = onRequest(/^GET .*\/pods$/, { kind: 'Delay', delayMs: 20_000 });
   world.createCluster({ discovery: DISCOVERY });
   world.createTimeline(1);
   world.startOperator();

@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { systemClock } from '../../src/base/clock.ts';
 import { createLogger } from '../../src/base/log.ts';
 import { openPublicKeys, TokenVerifier } from '../../src/http/token-verifier.ts';
-import { type BuiltProgram, buildProgram } from '../cli/built-program.ts';
+import { runBuilt } from '../cli/run-built.ts';
 import { configuration, startPeer, temporaryData, TENANT, TIMELINES, walOf } from '../restore/harness.ts';
 import { freePort } from '../support/free-port.ts';
 import { tokenIssuer } from '../support/tokens.ts';
@@ -140,11 +140,6 @@ describe('the example in deploy/restore', () => {
 
 describe('run as written', () => {
   const issuer = tokenIssuer();
-  let program: BuiltProgram;
-  beforeAll(async () => {
-    program = await buildProgram('init-container');
-  });
-  afterAll(() => program[Symbol.dispose]());
 
   const guarded = async () => {
     const source = { read: () => Promise.resolve([issuer.publicKey]), clock: systemClock, log: createLogger('silent') };
@@ -173,8 +168,8 @@ describe('run as written', () => {
         const local = expanded.replace(/=\/data$/, `=${data.path}`).replace('=/token/', `=${secret.path}/`);
         return [...urls].reduce((text, [from, to]) => text.replace(from, to), local);
       });
-      const { code, stderr } = await program.run(args);
-      expect(stderr).not.toContain('"level":"error"');
+      const { code, errors } = await runBuilt(args);
+      expect(errors).not.toContain('"level":"error"');
       expect(code).toBe(0);
       expect(readdirSync(join(data.path, TENANT)).sort()).toEqual(TIMELINES);
       expect(readFileSync(join(data.path, 'safekeeper.id'), 'utf8')).toBe(String(own));

@@ -12,6 +12,7 @@ import { membershipToJson } from '../../src/safekeeper/control-file/shared-json.
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
 import { agentOptions } from '../agent/test-agent.ts';
 import { onRequest, type Proxy, startProxy } from '../controllers/sockets/proxy.ts';
+import { PEER_WAIT_MS, skipWait } from '../support/deadlines.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { TestStorageController } from '../support/storage-controller.ts';
@@ -208,6 +209,7 @@ describe('a replica stays where it is', () => {
   });
 
   test('without an answer, after a bounded time', async () => {
+    using _wait = skipWait(PEER_WAIT_MS);
     using data = temporaryData();
     await place(data.path, FIRST);
     await using controller = await TestStorageController.start();

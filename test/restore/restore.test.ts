@@ -26,6 +26,7 @@ import { decodeControlFile } from '../../src/safekeeper/control-file/control-fil
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { expectFence } from '../support/fences.ts';
+import { PEER_WAIT_MS, skipWait } from '../support/deadlines.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { TestStorageController } from '../support/storage-controller.ts';
@@ -244,6 +245,7 @@ describe('a directory that is not empty', () => {
   });
 
   test('can start its safekeeper after an incomplete restore by hand', async () => {
+    using _wait = skipWait(PEER_WAIT_MS);
     using data = temporaryData();
     await place(data.path, FIRST);
     const silent = { url: `http://127.0.0.1:${await freePort()}` };
@@ -255,6 +257,7 @@ describe('a directory that is not empty', () => {
   });
 
   test('does not count as whole while no peer can confirm a replica', async () => {
+    using _wait = skipWait(PEER_WAIT_MS);
     using data = temporaryData();
     await place(data.path, FIRST);
     const silent = { url: `http://127.0.0.1:${await freePort()}` };

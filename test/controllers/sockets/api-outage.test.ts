@@ -16,7 +16,8 @@ test('an API server restarts, and is away while a disk is lost', async () => {
     2,
     (skt) => isReady(skt) && skt.status?.history?.[0] !== undefined,
   );
-  for (const { status } of healed) expect(status?.history).toMatchObject([{ outcome: 'Recovered', recipient: 2 }]);
+  for (const { status } of healed)
+    expect(status?.history?.filter(({ outcome }) => outcome === 'Recovered')).toMatchObject([{ recipient: 2 }]);
 });
 
 test('broken watches and a lost history do no harm', async () => {

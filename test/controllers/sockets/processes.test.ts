@@ -32,7 +32,7 @@ async function untilLeading(operator: OperatorProcess, namespace: string): Promi
   await expect.poll(() => operator.metric(metric)).toBe(1);
 }
 
-/** Expects one recovery from a valid donor, and then no writes for 30 s. */
+/** Expects one recovery from a valid donor, and then no writes during three scans. */
 async function converged(world: TestWorld, leader: OperatorProcess): Promise<void> {
   const healed = await world.untilTimeline(
     '1',
@@ -51,7 +51,9 @@ async function converged(world: TestWorld, leader: OperatorProcess): Promise<voi
   const versions = async () =>
     [await world.cluster(), await world.timeline('1')].map(({ metadata }) => metadata.resourceVersion);
   const before = await versions();
-  await new Promise((resolve) => setTimeout(resolve, 30_000));
+  const scans = () => world.askedFor(1, /\/v1\/tenant\/timeline$/);
+  const first = scans();
+  await eventually('a fourth scan begins', () => scans() > first + 3);
   expect(await versions()).toEqual(before);
   expect(complaints(leader).filter((line) => line !== 'Safekeeper lost timelines')).toEqual([]);
 }
