@@ -87,14 +87,17 @@ describe('with keys', () => {
     },
   );
 
-  test.each(OF_THE_TENANT)('%s %s accepts the token of its tenant and one with all permissions', async (method, path) => {
-    await using agent = await startGuarded();
-    const refused = await exchange(agent.url, ask(method, path, headers.stranger));
-    expect([refused.status, JSON.parse(refused.body.toString())]).toEqual([403, REFUSED]);
-    for (const token of [headers.tenant, headers.everything]) {
-      expect([401, 403]).not.toContain((await exchange(agent.url, ask(method, path, token))).status);
-    }
-  });
+  test.each(OF_THE_TENANT)(
+    '%s %s accepts the token of its tenant and one with all permissions',
+    async (method, path) => {
+      await using agent = await startGuarded();
+      const refused = await exchange(agent.url, ask(method, path, headers.stranger));
+      expect([refused.status, JSON.parse(refused.body.toString())]).toEqual([403, REFUSED]);
+      for (const token of [headers.tenant, headers.everything]) {
+        expect([401, 403]).not.toContain((await exchange(agent.url, ask(method, path, token))).status);
+      }
+    },
+  );
 
   test.each(OF_THE_SAFEKEEPER)('%s %s accepts only a token with all rights', async (method, path) => {
     await using agent = await startGuarded();
