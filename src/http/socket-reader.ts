@@ -2,8 +2,8 @@ import { connect, type LookupFunction, type Socket } from 'node:net';
 import { BufferPool, type LentBuffer } from '../base/buffer-pool.ts';
 import { Failure } from '../base/failure.ts';
 
-/** About the size of one read from a busy connection, and small enough for the processor's cache. */
-const READ_BYTES = 256 * 1024;
+/** Few reads from a busy connection, and small enough for the processor's cache. */
+export const READ_BYTES = 512 * 1024;
 const BUFFERS_KEPT_MAX = 16;
 
 export interface SocketTarget {

@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { untilAborted } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
-import { localAddressOf, type SocketReader, type SocketTarget } from './socket-reader.ts';
+import type { SocketReader, SocketTarget } from './socket-reader.ts';
+import { TlsReader } from './tls-reader.ts';
 
 /** A connection with or without TLS. */
 export type ByteConnection = Pick<SocketReader, 'read' | 'write' | 'localAddress' | 'destroy' | typeof Symbol.dispose>;
@@ -28,20 +29,9 @@ export async function startTls(
     if ((plain.read() as Buffer | null)?.toString('latin1') !== prelude.consent) {
       throw new Failure('Unreachable', `port ${target.port} of ${target.host} does not offer TLS`);
     }
-    return toConnection(await untilAborted(secure(plain), signal));
+    return new TlsReader(await untilAborted(secure(plain), signal));
   } catch (error) {
     plain.destroy();
     throw error;
   }
-}
-
-function toConnection(socket: Socket): ByteConnection {
-  const chunks: AsyncIterator<Buffer, undefined> = socket[Symbol.asyncIterator]();
-  return {
-    localAddress: localAddressOf(socket),
-    read: async () => (await chunks.next()).value,
-    write: (text) => void socket.write(text, 'latin1'),
-    destroy: (error) => void socket.destroy(error),
-    [Symbol.dispose]: () => void socket.destroy(),
-  };
 }

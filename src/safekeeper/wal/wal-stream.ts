@@ -6,6 +6,7 @@ import type { Term } from '../../domain/term.ts';
 
 /** A connection that is read as in `src/http/socket-reader.ts`. */
 export interface WalConnection {
+  /** The reader may change the bytes. */
   read(): Promise<Uint8Array | undefined>;
   /** One byte for each character. */
   write(text: string): void;
@@ -36,6 +37,9 @@ const CLEARTEXT_PASSWORD = 3;
 const MESSAGE_BYTES_MAX = 64 * 1024;
 /** Start of the WAL, end of all WAL, and a time, of 8 bytes each. */
 const WAL_HEADER_BYTES = 24;
+/** Everything of a message before its WAL: `d`, the length, `w` and the header. */
+const WAL_PREFIX_BYTES = 6 + WAL_HEADER_BYTES;
+const [COPY_DATA, WAL_DATA] = Buffer.from('dw');
 /** Safekeepers close a connection from which nothing has arrived for 10 minutes. */
 const SIGN_OF_LIFE_MS = 60_000;
 /**
@@ -89,17 +93,31 @@ export class WalStream {
     }
   }
 
-  /** The next WAL without a gap, valid until the next call. Throws a Failure `WalNotStreamed` when there is no more. */
+  /**
+   * The next WAL without a gap, valid until the next call: all that has arrived, because each piece costs its reader more
+   * than moving the bytes together. Throws a Failure `WalNotStreamed` when there is no more.
+   */
   async read(): Promise<Uint8Array> {
+    this.showLife();
     if (this.left === 0) await this.nextMessage();
-    const piece = await this.messages.piece(this.left);
-    this.left -= piece.length;
-    this.position = lsn(this.position + BigInt(piece.length));
-    return piece;
+    const arrived = await this.messages.peek();
+    let [at, filled] = [0, 0];
+    for (;;) {
+      const count = Math.min(this.left, arrived.length - at);
+      if (at > filled) arrived.copyWithin(filled, at, at + count);
+      at += count;
+      filled += count;
+      this.left -= count;
+      this.position = lsn(this.position + BigInt(count));
+      if (this.left === 0) this.left = walBytesOf(arrived.subarray(at), this.position);
+      if (this.left === 0 || at === arrived.length) break;
+      at += WAL_PREFIX_BYTES;
+    }
+    this.messages.skip(at);
+    return arrived.subarray(0, filled);
   }
 
   private async nextMessage(): Promise<void> {
-    this.showLife();
     const { kind, sizeBytes } = await this.messages.next();
     const type = kind === 'd' ? (await this.messages.take(1)).toString('latin1') : kind;
     // A safekeeper without more WAL only shows that it is alive.
@@ -116,6 +134,14 @@ export class WalStream {
     this.connection.write(SIGN_OF_LIFE);
     this.wroteAtMs = nowMs;
   }
+}
+
+/** 0 unless `bytes` begin with the prefix of a message with the WAL at `position`. `nextMessage` judges all others. */
+function walBytesOf(bytes: Uint8Array, position: Lsn): number {
+  if (bytes.length < WAL_PREFIX_BYTES || bytes[0] !== COPY_DATA || bytes[5] !== WAL_DATA) return 0;
+  const prefix = new DataView(bytes.buffer, bytes.byteOffset, WAL_PREFIX_BYTES);
+  // The length does not count the first byte.
+  return prefix.getBigUint64(6) === position ? Math.max(0, prefix.getUint32(1) + 1 - WAL_PREFIX_BYTES) : 0;
 }
 
 function answerAuthentication(connection: WalConnection, method: number, token: string | undefined): void {
@@ -148,23 +174,26 @@ class Messages {
   async take(count: number): Promise<Buffer> {
     const taken = Buffer.allocUnsafe(count);
     for (let at = 0; at < count; ) {
-      const piece = await this.piece(count - at);
+      const piece = (await this.peek()).subarray(0, count - at);
       taken.set(piece, at);
+      this.skip(piece.length);
       at += piece.length;
     }
     return taken;
   }
 
-  /** At least one and at most `bytesMax` bytes. */
-  async piece(bytesMax: number): Promise<Uint8Array> {
+  /** The bytes that have arrived and were not skipped yet: at least one. */
+  async peek(): Promise<Uint8Array> {
     while (this.chunk.length === 0) {
       const chunk = await this.connection.read();
       if (chunk === undefined) throw notStreamed('the connection was closed');
       this.chunk = chunk;
     }
-    const piece = this.chunk.subarray(0, bytesMax);
-    this.chunk = this.chunk.subarray(piece.length);
-    return piece;
+    return this.chunk;
+  }
+
+  skip(count: number): void {
+    this.chunk = this.chunk.subarray(count);
   }
 }
 

@@ -1,0 +1,97 @@
+import type { Socket } from 'node:net';
+import { MessageChannel, type MessagePort } from 'node:worker_threads';
+import { Failure } from '../base/failure.ts';
+import { localAddressOf, READ_BYTES } from './socket-reader.ts';
+
+/**
+ * Reads a TLS connection like a `SocketReader`. TLS delivers 16 KiB at a time, so a read returns all that has arrived in
+ * one turn of the event loop. The socket is paused while a buffer's worth is waiting.
+ */
+export class TlsReader implements Disposable {
+  readonly localAddress: string | undefined;
+  private readonly socket: Socket;
+  private buffer = Buffer.alloc(0);
+  private arrived: Buffer[] = [];
+  private arrivedBytes = 0;
+  /** Without an error the peer has closed the connection. */
+  private end: { readonly error: Error | undefined } | undefined;
+  private wake: () => void = () => undefined;
+
+  constructor(socket: Socket) {
+    this.socket = socket;
+    this.localAddress = localAddressOf(socket);
+    socket.on('data', (chunk: Buffer) => this.collect(chunk));
+    socket.on('end', () => this.finish(undefined));
+    socket.on('error', (error) => this.finish(error));
+    socket.on('close', () => this.finish(CLOSED));
+  }
+
+  /** The next data, valid until the next call; undefined when the peer has closed the connection. */
+  async read(): Promise<Uint8Array | undefined> {
+    while (this.arrivedBytes === 0) {
+      if (this.end?.error !== undefined) throw this.end.error;
+      if (this.end !== undefined) return undefined;
+      await new Promise<void>((resolve) => (this.wake = resolve));
+    }
+    const { arrived, arrivedBytes } = this;
+    this.arrived = [];
+    this.arrivedBytes = 0;
+    this.socket.resume();
+    if (arrived.length === 1) return arrived[0];
+    if (this.buffer.length < arrivedBytes) this.buffer = Buffer.allocUnsafeSlow(2 * arrivedBytes);
+    let at = 0;
+    for (const chunk of arrived) at += chunk.copy(this.buffer, at);
+    free(arrived);
+    return this.buffer.subarray(0, at);
+  }
+
+  /** One byte for each character. Does not wait for the peer. */
+  write(text: string): void {
+    this.socket.write(text, 'latin1');
+  }
+
+  /** Closes the connection; the reader gets the error. */
+  destroy(error: Error): void {
+    this.arrived = [];
+    this.arrivedBytes = 0;
+    this.end = { error: this.end?.error ?? error };
+    this.wake();
+    this.socket.destroy();
+  }
+
+  [Symbol.dispose](): void {
+    this.destroy(CLOSED);
+  }
+
+  private collect(chunk: Buffer): void {
+    if (this.end !== undefined) return;
+    if (this.arrivedBytes === 0) setImmediate(() => this.wake());
+    this.arrived.push(chunk);
+    this.arrivedBytes += chunk.length;
+    if (this.arrivedBytes >= READ_BYTES) this.socket.pause();
+  }
+
+  private finish(error: Error | undefined): void {
+    this.end ??= { error };
+    this.wake();
+  }
+}
+
+let closedPort: MessagePort | undefined;
+
+/**
+ * Node allocates each chunk, and V8 would collect the whole heap for every 15 MiB of them. Memory that is transferred to a
+ * closed port is freed at once; Node 20 has no `ArrayBuffer.transfer`.
+ */
+function free(chunks: readonly Buffer[]): void {
+  if (closedPort === undefined) {
+    closedPort = new MessageChannel().port1;
+    closedPort.close();
+  }
+  const owned = chunks.flatMap(({ buffer, length }) =>
+    buffer instanceof ArrayBuffer && buffer.byteLength === length ? [buffer] : [],
+  );
+  closedPort.postMessage(undefined, owned);
+}
+
+const CLOSED = new Failure('Unreachable', 'the connection was closed');
