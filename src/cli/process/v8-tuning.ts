@@ -11,8 +11,11 @@ const LOOK_INTERVAL_MS = 250;
  */
 const BUDGET_UNTIL = 11;
 const HEAP_FLAGS_UNTIL = 13;
+const WASM_BUDGET_UNTIL = 13;
 /** Bytecode that a function runs before V8 considers optimizing it: about seven times the default. */
 const OPTIMIZE_AFTER_BYTES = 1_000_000;
+/** The same for undici's HTTP parser, whose optimization takes a twelfth of the CPU time for 50 timelines. */
+const OPTIMIZE_WASM_AFTER_BYTES = 2_000_000_000;
 
 /**
  * For commands that run for seconds: V8 would optimize much code that is not used often enough afterwards, on
@@ -20,6 +23,7 @@ const OPTIMIZE_AFTER_BYTES = 1_000_000;
  */
 export function optimizeLater(): void {
   setFlag(`--interrupt-budget=${OPTIMIZE_AFTER_BYTES}`, BUDGET_UNTIL);
+  setFlag(`--wasm-tiering-budget=${OPTIMIZE_WASM_AFTER_BYTES}`, WASM_BUDGET_UNTIL);
 }
 
 /** Without the flag the program works as well, but takes more memory or CPU time. */
