@@ -68,7 +68,8 @@ async function startReal(
   }
   // No compute and no broker takes part.
   const args = ['-D', dataDirectory, '--id', String(id), ...listen, '--broker-endpoint', REFUSING_URL, '--dev'];
-  const child = spawn(SAFEKEEPER ?? '', args, { stdio: 'ignore' });
+  // Otherwise each failed connection to the broker costs a backtrace.
+  const child = spawn(SAFEKEEPER ?? '', args, { stdio: 'ignore', env: { ...process.env, RUST_BACKTRACE: '0' } });
   const exit = once(child, 'exit');
   const kill = () => void child.kill('SIGKILL');
   const stop = async () => {
