@@ -157,13 +157,14 @@ describe('a download that fails', () => {
   });
 
   test('when the connection is reset in the middle: the iteration throws', async () => {
+    let reset: (() => void) | undefined;
     await using server = await serveSocket((socket) => {
-      socket.write('HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n4\r\nhalf\r\n', () => {
-        setTimeout(() => socket.resetAndDestroy(), 20);
-      });
+      socket.write('HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n4\r\nhalf\r\n');
+      reset = () => socket.resetAndDestroy();
     });
     await using client = new HttpClient();
     const { body } = await client.download(request(server.url), never);
+    reset?.();
     await expect(read(body)).rejects.toMatchObject({ code: 'ECONNRESET' });
   });
 
