@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lsn } from '../../src/domain/lsn.ts';
 import { WalStream } from '../../src/safekeeper/wal/wal-stream.ts';
