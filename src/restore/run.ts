@@ -140,11 +140,13 @@ export class Run {
     const bad = new Map(
       [...map.unloaded, ...this.options.faults.values()].map(({ id }) => [formatTenantTimelineId(id), id]),
     );
-    const badOnes = [...bad.values()].map((id) => ({ ...id, ...UNKNOWN }));
+    const badOnes = [...bad];
     for (let pauseMs = RESCAN_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, RESCAN_MAX_MS)) {
       const found = await this.inventory.scan(signal);
       tally.ofOthers(this.inventory.ofOthers);
-      this.take([...badOnes.splice(0), ...found.filter((known) => !bad.has(formatTenantTimelineId(known)))]);
+      const byKey = new Map(found.map((known) => [formatTenantTimelineId(known), known]));
+      const first = badOnes.splice(0).map(([key, id]) => byKey.get(key) ?? { ...id, ...UNKNOWN });
+      this.take([...first, ...found.filter((known) => !bad.has(formatTenantTimelineId(known)))]);
       const { missing } = this.inventory;
       tally.silent(missing);
       const isTimeOver = clock.monotonicMs() - sinceMs >= unknownTimeoutMs;
