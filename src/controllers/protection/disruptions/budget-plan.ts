@@ -53,10 +53,17 @@ export function planBudget(
   const unverified = needed.filter((id) => good.every((pod) => idOf(view, pod) !== id));
   const waiting = unverified.length === 0 ? undefined : `safekeeper ${unverified.join(', ')}: no verified pod`;
   const heldBy = (status.maintenance === undefined ? undefined : describeHolds(status.maintenance)) ?? waiting;
-  if (heldBy !== undefined) return { heldBy, spec: { minAvailable: Math.max(needed.length, pods.length), selector } };
+  if (heldBy !== undefined) return { heldBy, spec: { minAvailable: possiblePodCount(view), selector } };
   if (status.maintenance === undefined) return undefined;
   if (!mayLabel || !good.every((pod) => isLabelled(view, pod, 'verified')))
     return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
   const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
   return { heldBy, spec: { minAvailable: Math.max(1, good.length) - 1, selector: { ...selector, matchLabels } } };
+}
+
+/** With those that are away: a budget counts pods, and would open when one of them returns. */
+function possiblePodCount(view: ClusterView): number {
+  const { identities, pods } = view;
+  const isAway = (id: number) => !isReplaced(view, id) && pods.every((pod) => idOf(view, pod) !== id);
+  return pods.length + identities.filter(({ id }) => isAway(id)).length;
 }
