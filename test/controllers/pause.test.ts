@@ -67,8 +67,6 @@ test.each([
   ['disabled', { spec: { recovery: { mode: 'Disabled' } } }],
 ])('a cluster that was %s while its watch is silent is not touched', async (_what, change) => {
   const world = await Stage.ready();
-  // No status is written for a spec that the operator has not seen, until it gives the watch up.
-  world.waive('"Safe" is untrue');
   world.kubernetes.silenceWatches();
   world.patch('cluster', change);
   world.wipe(2);

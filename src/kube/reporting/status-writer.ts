@@ -61,7 +61,7 @@ export class StatusWriter<Status, T extends WithStatus<Status>> {
 
   /** Retries when others write unrelated fields all the time, so that the status is written eventually. */
   private async apply(cached: T, metadata: ObjectMeta, status: Status, signal: AbortSignal): Promise<T> {
-    const { client, type, fieldManager, stillHolds } = this.options;
+    const { client, type, fieldManager, stillHolds, reflector } = this.options;
     for (let tries = 1, { resourceVersion } = metadata; ; tries++) {
       const versioned = resourceVersion === undefined ? metadata : { ...metadata, resourceVersion };
       try {
@@ -69,7 +69,11 @@ export class StatusWriter<Status, T extends WithStatus<Status>> {
       } catch (error) {
         if (stillHolds === undefined || tries === TRIES_MAX || !isApiError(error, 'Conflict')) throw error;
         const current = await client.get(type, metadata, signal);
-        if (current.metadata.uid !== metadata.uid || !stillHolds(cached, current)) throw error;
+        if (current.metadata.uid !== metadata.uid || !stillHolds(cached, current)) {
+          // A watch that has gone silent would otherwise keep every status from being written until it is given up.
+          reflector.putOwnWrite(current);
+          throw error;
+        }
         ({ resourceVersion } = current.metadata);
       }
     }
