@@ -22,8 +22,6 @@ function name(world: Stage, lists: Readonly<Record<string, readonly number[]>>):
 
 test('a timeline that the storage controller does not name is not restored; the others are', async () => {
   const world = new Stage({ timelines: 2 });
-  // A timeline that counts as half deleted holds no maintenance up.
-  world.waive('"may be stopped" is untrue');
   name(world, { 1: [1, 2], 2: [1, 2], 3: [1, 2] });
   world.createCluster(SPEC);
   world.startOperator();
@@ -37,6 +35,7 @@ test('a timeline that the storage controller does not name is not restored; the 
   await world.pass(40);
   expect(world.pulls().map(({ timeline_id }) => timeline_id)).toEqual([timelineId(2)]);
   expect(stateOf(world.timeline(1), 2)).toBe('Lost');
+  expect(world.cluster().status?.maintenance?.allowed).toBe(false);
   name(world, { 1: [1, 2], 2: [1, 2], 3: [1, 2] });
   await world.untilTimelines('named again, restored', 2, isReady);
 });

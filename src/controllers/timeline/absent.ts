@@ -74,6 +74,6 @@ export function isGone(subject: Subject, { plan, replicas }: Planned): boolean {
 }
 
 /** Whether the storage controller lists the timeline for a safekeeper. */
-function isNamed({ cluster: { safekeepers, ownership }, record }: Subject): boolean {
+export function isNamed({ cluster: { safekeepers, ownership }, record }: Subject): boolean {
   return [...safekeepers.keys()].some((id) => ownership?.named(id)?.has(record.name.key) === true);
 }

@@ -13,7 +13,7 @@ import { mayServe, type Replica } from '../../domain/replica-state.ts';
 import { learnPositions, learnStanding } from '../../domain/timeline-facts.ts';
 import type { TimelineVerdict } from '../table/record.ts';
 import { cut } from '../text.ts';
-import { isGone } from './absent.ts';
+import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
@@ -71,6 +71,8 @@ function verdictOf(
   const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
   // A compute that still commits shows that one safekeeper has deleted it by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
+  // Nobody has reported a deletion, and the storage controller only leaves one member out.
+  const isInDoubt = record.standing.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isRemarkableOutcome(observed, planned, outcome);
   const problem = record.standing.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
   return {
@@ -81,7 +83,7 @@ function verdictOf(
     serving: idsOf(replicas.filter(mayServe)),
     having: idsOf(answersOf(observation)),
     unanswered: idsOf([...observation.values()].filter(({ answer }) => !hasAnswered(answer))),
-    isObsolete: reason === 'TimelineNotFound' || (reason === 'TimelineDeleted' && !isInUse),
+    isObsolete: reason === 'TimelineNotFound' || (reason === 'TimelineDeleted' && !isInUse && !isInDoubt),
     isRemarkable,
     needsAttention: isRemarkable || isUnderWay(observed, replicas, outcome),
     stuck: planned.plan.kind === 'Blocked' ? planned.plan.stuck : undefined,
