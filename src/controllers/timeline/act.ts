@@ -116,7 +116,7 @@ async function copy(
   const { intent, engine, tracking } = order;
   const lostSinceMs = tracking.memory.since.get(intent.recipient)?.sinceMs;
   const why = await order.objection(signal);
-  if (why !== undefined) return discarded(why);
+  if (why !== undefined) return { ...discarded(why), isByApiServer: true };
   const raised = await engine.fence(intent, signal);
   if (raised.kind === 'Election') return ELECTION;
   if (raised.interrupts) order.onElection();
@@ -150,7 +150,8 @@ function notAskedAgain(
   return async (signal) => {
     const nowMs = clock.monotonicMs();
     if (nowMs - allowedSinceMs <= CURRENT_MS) return undefined;
-    const answer = await objection(signal);
+    const answer = await objection(signal).catch(describeError);
+    signal.throwIfAborted();
     if (answer === undefined) allowedSinceMs = nowMs;
     return answer;
   };
@@ -190,7 +191,7 @@ async function confirmAndPull(
   if (recipient === undefined) return discarded(`safekeeper ${intent.recipient} left the cluster`);
   // Checked first, because the API server may be slow, and nothing may come between the reads and the pull.
   const why = await order.objection(signal);
-  if (why !== undefined) return discarded(why);
+  if (why !== undefined) return { ...discarded(why), isByApiServer: true };
   const { all, former } = intent.members;
   const reads = await askFormer(order, former ?? [], ready.raisedAtMs, signal);
   const others = all.filter((id) => id !== intent.recipient);

@@ -21,7 +21,12 @@ export type RecoveryResult =
       readonly reads: Observation;
     }
   /** The plan was no longer valid when everything was read again. Nothing was pulled; plan again. */
-  | { readonly kind: 'Discarded'; readonly message: string }
+  | {
+      readonly kind: 'Discarded';
+      readonly message: string;
+      /** The API server did not confirm the objects. That says nothing about safekeepers, so it is no failed attempt. */
+      readonly isByApiServer?: true;
+    }
   /** It did not get its turn in time. Nothing was pulled and nothing is wrong; plan again. */
   | { readonly kind: 'Overtaken'; readonly message: string }
   /** The recipient has a directory that it could not load. */

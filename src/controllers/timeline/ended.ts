@@ -67,13 +67,14 @@ export function takeEnded({
       // The cause may be on the donor's disk.
       tracking.disks.expire();
       // A discarded plan waits, too: the cause may repeat itself, and each new fence raises terms.
-      const delayMs = retryDelayMs(attempt);
+      const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
+      const delayMs = retryDelayMs(count);
       tracking.failed = {
-        count: attempt,
+        count,
         nextAttemptAtMs: clock.monotonicMs() + delayMs,
         reason: result.kind === 'Failed' ? result.reason : 'RecoveryFailed',
         message: result.message,
-        entry: { ...recoveryEntry(task), nextAttemptAt: formatTimestamp(clock.wallTimeMs() + delayMs) },
+        entry: { ...recoveryEntry(task), attempt: count, nextAttemptAt: formatTimestamp(clock.wallTimeMs() + delayMs) },
       };
       return task;
     }

@@ -25,3 +25,31 @@ test('two of five members that are gone for good are both replaced', async () =>
     expect(world.resources.saysSafe).toBe(true);
   });
 });
+
+test('an outage of the API server is no failed recovery, and healing follows its end', async () => {
+  await scenario({ inventory: 'None' }, async (world) => {
+    world.kubernetes.isUp = false;
+    world.wipe(world.neon.safekeeper(2));
+    await world.pass(400);
+    world.kubernetes.isUp = true;
+    expect(await world.within(20, () => world.neon.safekeeper(2).disk.size === 1)).toBe(true);
+  });
+});
+
+test('beside a spare safekeeper a replica is repaired, and its returning pod opens no budget', async () => {
+  await scenario({ source: 'Pods', isProtected: true, busy: 1 }, async (world) => {
+    const [timeline, bad] = [world.neon.timelines[0]!, world.neon.safekeeper(2)];
+    world.addSafekeeper();
+    await world.pass(5);
+    bad.replica(timeline)!.isCorrupt = true;
+    world.restart(bad);
+    await world.pass(15);
+    const least = new Set<unknown>();
+    const isRepaired = () => {
+      least.add((world.kubernetes.list('poddisruptionbudgets')[0]!.spec as { minAvailable: number }).minAvailable);
+      return world.isIntact(timeline, 2);
+    };
+    expect(await world.within(120, isRepaired)).toBe(true);
+    expect([...least]).toEqual([4]);
+  });
+});
