@@ -46,8 +46,9 @@ test('beside a spare safekeeper a replica is repaired, and its returning pod ope
     await world.pass(15);
     const least = new Set<unknown>();
     const isRepaired = () => {
+      if (world.isIntact(timeline, 2)) return true;
       least.add((world.kubernetes.list('poddisruptionbudgets')[0]!.spec as { minAvailable: number }).minAvailable);
-      return world.isIntact(timeline, 2);
+      return false;
     };
     expect(await world.within(120, isRepaired)).toBe(true);
     expect([...least]).toEqual([4]);
