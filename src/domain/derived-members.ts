@@ -125,7 +125,7 @@ function fromMemory(
 }
 
 function fromCluster(
-  { cluster, allowsSmallCluster, listedBy = [] }: MemberSources,
+  { cluster, allowsSmallCluster, listedBy = [], lastWhole = [] }: MemberSources,
   holders: readonly SafekeeperId[],
 ): MemberResolution {
   const stranger = cluster === undefined ? undefined : holders.find((id) => !cluster.includes(id));
@@ -134,6 +134,12 @@ function fromCluster(
     if (cluster.length === USUAL_MEMBER_COUNT) {
       const departed = listedBy.find((id) => !cluster.includes(id));
       if (departed === undefined) return { kind: 'Members', members };
+      // A copy on its successor, made by hand or by `restore`, does not show that computes have stopped using it.
+      const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
+      if (member !== undefined) {
+        const message = `Safekeeper ${member} kept this timeline, and was taken out of the cluster. If computes use ${formatIds(cluster)} by now, start one, or set spec.members to these. Otherwise add it again.`;
+        return { kind: 'MembersUnknown', message };
+      }
       const message = `Safekeeper ${departed} was taken out of the cluster, and may be a member of the timeline.`;
       return { kind: 'MembersUnsure', members, message };
     }

@@ -64,6 +64,17 @@ export class Knowledge {
     return !this.inDoubt.has(timeline) && this.areMembersGiven(timeline);
   }
 
+  /** Outside of a protected pod `restore` has only its flags, which name the safekeepers in the list. */
+  misleadsRestore({ membership, members }: Timeline): boolean {
+    const { protection, unlisted, retired, inService } = this.world;
+    return (
+      membership.generation === 0 &&
+      protection === undefined &&
+      members.some((id) => unlisted.has(id) && !retired.has(id)) &&
+      inService.some(({ id, initContainer }) => initContainer && !members.includes(id))
+    );
+  }
+
   private areMembersGiven(timeline: Timeline): boolean {
     const { resources, neon, moves } = this.world;
     if (timeline.membership.generation > 0 || (neon.safekeepers.length === 3 && timeline.members.length === 3))

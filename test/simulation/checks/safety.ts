@@ -49,7 +49,8 @@ export class Safety {
 
   *ofFence(timeline: Timeline): Generator<Finding> {
     if (this.spells.seconds(`${timeline.name} has all data`) <= IN_FLIGHT_S) return;
-    const assuming = { 'Members were seen': this.knowledge.knowsMembers(timeline) };
+    const { knowledge } = this;
+    const assuming = { 'Members were seen': knowledge.knowsMembers(timeline) && !knowledge.misleadsRestore(timeline) };
     yield { kind: 'a healthy timeline is fenced', detail: timeline.name, assuming };
   }
 
@@ -141,7 +142,8 @@ export class Safety {
     };
     return {
       'A rollback shows': !others.some(isHidden),
-      'Members were seen': knowledge.knowsMembers(timeline),
+      'Members were seen':
+        knowledge.knowsMembers(timeline) && !(by === 'restore' && knowledge.misleadsRestore(timeline)),
     };
   }
 

@@ -54,3 +54,16 @@ test('beside a spare safekeeper a replica is repaired, and its returning pod ope
     expect([...least]).toEqual([4]);
   });
 });
+
+test('a member that was exchanged in the list is not forgotten when restore fills the new safekeeper', async () => {
+  await scenario({}, async (world) => {
+    const { neon, resources } = world;
+    neon.safekeeper(1).stop();
+    world.unlisted.add(1);
+    world.wipeAndRestore(world.addSafekeeper());
+    await world.pass(60);
+    expect([neon.holdersOf(neon.timelines[0]!), resources.status.state]).toEqual([[1, 2, 3, 4], 'MembersUnknown']);
+    resources.editObject(neon.timelines[0]!, { members: [2, 3, 4] });
+    expect(await world.within(20, () => resources.saysSafe)).toBe(true);
+  });
+});
