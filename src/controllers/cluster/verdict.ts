@@ -105,8 +105,10 @@ function describeUnreachable({ discovery }: ClusterRuntime, views: readonly Safe
   if (first === undefined) {
     return discovery?.safekeepers.length === 0 ? 'no pod matches spec.discovery.pods.selector' : undefined;
   }
-  const who = [first, ...others].map((each) => each.who).join(', ');
-  return `${who} ${others.length === 0 ? 'is' : 'are'} unreachable (${first.problem})`;
+  // A new pod that has not reported its id is mostly that of an unreachable safekeeper.
+  const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
+  const problem = named.includes(first) ? first.problem : `${first.who}: ${first.problem}`;
+  return `${named.map(({ who }) => who).join(', ')} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
 }
 
 /**
