@@ -8,12 +8,10 @@ export const PROGRESS_INTERVAL_MS = 5_000;
 /** While only a person can change anything, or an event will follow. */
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
-/**
- * How soon a compute is looked for that uses the new list of safekeepers: each minute, and for many timelines so that 50 a
- * second are read.
- */
+/** How soon a compute is looked for that uses the new list of safekeepers. */
 const NEW_LIST_MS_MIN = 60_000;
-const NEW_LIST_MS_EACH = 20;
+/** Of many timelines that only wait, 50 a second are read. */
+const POLL_MS_EACH = 20;
 
 /** Most of many timelines that queue together are restored before a status that says so would be useful. */
 const QUEUE_UNREPORTED_MS = 20_000;
@@ -41,15 +39,22 @@ export function pace(subject: Subject, judged: Judged): number {
   if (!isBusy) cluster.trackings.end(record, 'nothing is left to do');
   const { replaced, computeHasList } = record.standing;
   const nowMs = clock.monotonicMs();
+  const againMs = isPassing(judged) ? QUEUE_UNREPORTED_MS - waitedMs : isBusy ? againAfterMs(outcome, clock) : Infinity;
   return Math.min(
-    isPassing(judged) ? QUEUE_UNREPORTED_MS - waitedMs : isBusy ? againAfterMs(outcome, clock) : Infinity,
+    Math.max(againMs, Math.min(cluster.trackings.size * POLL_MS_EACH, idleForMs(outcome, nowMs))),
     isGone && outcome.kind === 'Deleting' ? cluster.spec.inventory.intervalMs : Infinity,
     replaced.length > 0 && !computeHasList
-      ? Math.max(NEW_LIST_MS_MIN, cluster.timelines.size * NEW_LIST_MS_EACH)
+      ? Math.max(NEW_LIST_MS_MIN, cluster.timelines.size * POLL_MS_EACH)
       : Infinity,
     (tracking.refused?.againMs ?? Infinity) - nowMs,
     subject.resumesAfterMs,
   );
+}
+
+/** Time in ms for which a reconcile would only refresh the status. Scans and the queue's turn do not wait for it. */
+function idleForMs(outcome: Outcome, nowMs: number): number {
+  if (outcome.kind === 'Queued') return Infinity;
+  return outcome.kind === 'Wait' && outcome.reason === 'GracePeriod' ? outcome.untilMs - nowMs : 0;
 }
 
 /** Time in ms until the next reconcile after this outcome, unless something happens before. */

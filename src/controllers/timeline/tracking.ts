@@ -86,6 +86,10 @@ const ITEMIZED_COUNT_MAX = 500;
 export class Trackings {
   private readonly all = new Map<TimelineRecord, Tracking>();
 
+  get size(): number {
+    return this.all.size;
+  }
+
   get freeCount(): number {
     return COUNT_MAX - this.all.size;
   }
