@@ -80,8 +80,8 @@ export class Ledger {
         standings.get(standing) ??
         (isTroubled(standing) ? troubled : isDerivable(standing, cluster) ? derivable : needed);
       standings.set(standing, kind);
-      const wasSeen = record.isInherited || standing.holders.length + standing.deletedOn.length > 0;
-      if (object?.isStored !== true && wasSeen) (losses.size > 0 && kind === derivable ? needed : kind).push(record);
+      if (object?.isStored !== true && (record.wasSeen || standing.replaced.length > 0))
+        (losses.size > 0 && kind === derivable ? needed : kind).push(record);
     }
     const groups = new Groups();
     for (const { members, membersWhenWhole, holders, isConfigured } of standings.keys()) {

@@ -90,6 +90,12 @@ export class TimelineRecord {
     return this.lastVerdict === undefined || this.voidedAtMs !== undefined;
   }
 
+  /** Whether a safekeeper is known to have had it, even one that was replaced since. An object alone may have a wrong id. */
+  get wasSeen(): boolean {
+    const { holders, membersWhenWhole, deletedOn } = this.currentStanding;
+    return this.isInherited || holders.length + membersWhenWhole.length + deletedOn.length > 0;
+  }
+
   /** Whether the timeline has, or had, anything to do with the safekeeper. */
   involves(id: SafekeeperId): boolean {
     const { members, holders, replaced } = this.currentStanding;

@@ -26,7 +26,7 @@ export function neverComplete(subject: Subject, { reason }: Blocked): Outcome | 
   if ((reason !== 'QuorumLost' && reason !== 'AllReplicasLost') || wasThere) return undefined;
   if (reason === 'AllReplicasLost' && !isNamed(subject)) {
     // The inventory creates objects only for timelines that a safekeeper has listed.
-    if (holders.length > 0 || isMadeByInventory(object?.metadata.labels)) return undefined;
+    if (record.wasSeen || isMadeByInventory(object?.metadata.labels)) return undefined;
     const message = `No safekeeper has timeline ${timeline.timelineId} of tenant ${timeline.tenantId}, and none was ever seen to have it. Check both ids. If one is mistyped, create the object again.`;
     return { kind: 'Problem', reason: 'TimelineNotFound', message, remedy: 'DeleteObject' };
   }

@@ -67,3 +67,19 @@ test('a member that was exchanged in the list is not forgotten when restore fill
     expect(await world.within(20, () => resources.saysSafe)).toBe(true);
   });
 });
+
+test('a timeline all of whose members were replaced stays an alarm after a restart', async () => {
+  await scenario({ inventory: 'None' }, async (world) => {
+    const replace = [1, 2, 3].map((id) => {
+      world.retired.add(id);
+      world.deletePod(world.neon.safekeeper(id));
+      return { safekeeper: id, by: world.addSafekeeper().id };
+    });
+    world.resources.edit({ replace });
+    await world.pass(60);
+    const said = world.resources.status.state;
+    world.operator.start();
+    await world.pass(60);
+    expect([said, world.resources.status.state]).toEqual(['AllReplicasLost', 'AllReplicasLost']);
+  });
+});
