@@ -92,7 +92,7 @@ bench-transfer: build
 bench-control: build envtest
 	@npx tsx test/bench/bench-control.ts $(ARGS)
 
-## bench-restore: measure refilling of an empty disk, against a safekeeper's own pulls (SAFEKEEPER=path of Neon's program; BENCH_SCALE=0.1)
+## bench-restore: measure refilling of an empty disk, against a safekeeper's own pulls and cp (SAFEKEEPER=path of Neon's program; BENCH_SCALE=0.1)
 bench-restore: build
 	@npx tsx test/bench/bench-restore.ts $(ARGS)
 

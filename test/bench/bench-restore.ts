@@ -67,6 +67,7 @@ async function compareSmall(bench: Bench, count: number) {
     small_vs_8_pulls: rounds.ratio('restore', 'eightPulls'),
     small_vs_cp: rounds.ratio('restore', 'cp'),
     small_tls_vs_plain: rounds.ratio('tls', 'restore'),
+    small_cpu_vs_pulls: rounds.ratio('restore', 'pulls', 'allCpuSeconds'),
     small_donor_cpu_vs_snapshots: rounds.ratio('restore', 'snapshots', 'donorCpuSeconds'),
     small_donor_reads_vs_snapshots: rounds.ratio('restore', 'snapshots', 'donorReadBytes'),
   };
@@ -83,6 +84,7 @@ async function compareLarge(bench: Bench, segments: number) {
     large_vs_pulls: rounds.ratio('restore', 'pulls'),
     large_vs_cp: rounds.ratio('restore', 'cp'),
     large_tls_vs_plain: rounds.ratio('tls', 'restore'),
+    large_cpu_vs_pulls: rounds.ratio('restore', 'pulls', 'allCpuSeconds'),
     large_donor_cpu_vs_snapshots: rounds.ratio('restore', 'snapshots', 'donorCpuSeconds'),
     large_donor_reads_vs_snapshots: rounds.ratio('restore', 'snapshots', 'donorReadBytes'),
     large_donor_cpu_s_per_gib: rounds.cost('restore', 'donorCpuSeconds') / gib,

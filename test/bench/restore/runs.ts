@@ -5,6 +5,7 @@ import type { Run } from '../pairs.ts';
 import { runProgram, runShell, type ServerProcess } from '../processes.ts';
 import { pullFromAny, timelinePath } from '../pull.ts';
 import { type SafekeeperKind, startPeer } from '../safekeepers.ts';
+import type { MeasuredRun } from './rounds.ts';
 import type { Site } from './site.ts';
 
 const RECIPIENT_ID = 3;
@@ -22,9 +23,15 @@ export function restoreRun(site: Site, donors: readonly ServerProcess[], onPeakM
 }
 
 /** A running safekeeper's own pulls: without lists, fences, and checks of donors or records. */
-export function pullsRun(site: Site, donors: readonly ServerProcess[], kind: SafekeeperKind, atOnce: number): Run {
+export function pullsRun(
+  site: Site,
+  donors: readonly ServerProcess[],
+  kind: SafekeeperKind,
+  atOnce: number,
+): MeasuredRun {
   let safekeeper: ServerProcess | undefined;
   return {
+    recipient: () => safekeeper,
     prepare: async () => {
       await site.emptyTarget();
       safekeeper = await startPeer(kind, site.target, RECIPIENT_ID);
