@@ -10,7 +10,7 @@ const EMBEDDED_API = 'cli/demo/dev-cluster';
 const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   base: { folders: [], packages: ['pino', 'fastest-levenshtein'] },
   observability: { folders: ['base'], packages: ['prom-client'] },
-  http: { folders: ['base'], packages: ['undici', 'jose', 'json-custom-numbers'] },
+  http: { folders: ['base'], packages: ['undici', 'jose', 'json-custom-numbers', 'koffi'] },
   domain: { folders: ['base'], packages: [] },
   safekeeper: { folders: ['base', 'http', 'domain'], packages: ['zod', '@node-rs/crc32'] },
   recovery: { folders: ['base', 'http', 'domain', 'safekeeper'], packages: ['lru-cache'] },

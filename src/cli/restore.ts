@@ -7,6 +7,7 @@ import { RateLimit } from '../base/rate-limit.ts';
 import { nodeDiskUsage } from '../disk/disk-usage.ts';
 import { nodeFileSystem, openDataFileSystem } from '../disk/node-file-system.ts';
 import { HttpClient } from '../http/client.ts';
+import { acknowledgeAtOnce } from '../http/quick-ack.ts';
 import { openRemoteStorage } from '../remote-storage/open-remote-storage.ts';
 import { restore, type RestoreResult } from '../restore/restore.ts';
 import type { RestoreOptions } from '../restore/restore-options.ts';
@@ -85,7 +86,12 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   const ownTls = { ...(tlsCert === undefined ? {} : { tlsCert }), ...(tlsKey === undefined ? {} : { tlsKey }) };
   const connect = async ({ connection }: Placement) => {
     const outgoing = await openOutgoing(flags, process.env, log);
-    return new HttpClient({ ...outgoing, ...connection, connectionsPerHostMax: flags.concurrency + SPARE_CONNECTIONS });
+    return new HttpClient({
+      ...outgoing,
+      ...connection,
+      connectionsPerHostMax: flags.concurrency + SPARE_CONNECTIONS,
+      onPooled: acknowledgeAtOnce,
+    });
   };
   const restoreAs = async (placement: Placement, signal: AbortSignal): Promise<RestoreResult> => {
     await using http = await connect(placement);

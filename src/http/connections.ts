@@ -26,6 +26,8 @@ export interface ConnectionOptions {
   readonly proxy?: URL;
   /** Resolves host names instead of the system. */
   readonly lookup?: LookupFunction;
+  /** Gets each new connection for requests, unless there is a proxy. It must not read. */
+  readonly onPooled?: (socket: Socket) => void;
 }
 
 const COMMON = {
@@ -48,7 +50,9 @@ export class Connections {
     const connect = createConnector(options);
     this.connect = connect;
     this.dispatcher =
-      options.proxy === undefined ? new Agent({ ...common, connect }) : openProxy(options, options.proxy, common);
+      options.proxy === undefined
+        ? new Agent({ ...common, connect: reporting(connect, options.onPooled) })
+        : openProxy(options, options.proxy, common);
   }
 
   /** Repeats a read when its pooled connection turns out to be closed. */
@@ -85,6 +89,18 @@ export class Connections {
   async destroy(): Promise<void> {
     await this.dispatcher.destroy();
   }
+}
+
+function reporting(
+  connect: buildConnector.connector,
+  onPooled: ConnectionOptions['onPooled'],
+): buildConnector.connector {
+  if (onPooled === undefined) return connect;
+  return (target, callback) =>
+    connect(target, (...result) => {
+      if (result[0] === null) onPooled(result[1]);
+      callback(...result);
+    });
 }
 
 function openProxy(options: ConnectionOptions, proxy: URL, common: typeof COMMON): Dispatcher {
