@@ -68,10 +68,11 @@ export function planRefill(
     // One fence for each start of the process: if it does not help, another one would not either.
     return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
   }
-  // The hollow replica may vote for the next leader, so every other voter must have all committed WAL.
+  // A hollow replica that may vote for the next leader needs all committed WAL on every other voter. One that is barred must
+  // not wait for that: on a busy timeline a later read nearly always shows a later commit.
   const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
-  if (!areLevel || interruption(input, members, replicas, hollow) !== undefined) return alarm;
+  if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
   return { kind: 'Fence', refill };
 }
 
