@@ -1,5 +1,6 @@
-import { formatLsn, INVALID_LSN, type Lsn, minLsn } from './lsn.ts';
-import type { ReplicaStatus } from './observation.ts';
+import type { SafekeeperId } from './ids.ts';
+import { formatLsn, INVALID_LSN, type Lsn, maxLsn, minLsn } from './lsn.ts';
+import type { RecordedReplica, ReplicaStatus } from './observation.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 // Replicas are judged by their peers. When all of them lost their disks, and a compute has created the timeline again, they
@@ -27,17 +28,31 @@ export function baselineOf(witnesses: readonly Witness[]): Baseline | undefined 
 }
 
 /**
- * Makes all witnesses hollow if none of them has the baseline. While one of them has it, the others are judged by what that
- * one knows.
+ * Makes witnesses hollow that end before the baseline, and all if none of them has it. While one has it, another may begin
+ * later, because a compute has refilled it.
  */
 export function judgeByBaseline(baseline: Baseline | undefined, replicas: readonly Replica[]): readonly Replica[] {
   if (baseline === undefined) return replicas;
   const hasAll = (replica: Replica) => isWitness(replica) && describeMissing(replica.status, baseline) === undefined;
-  if (replicas.some(hasAll)) return replicas;
+  const isKept = replicas.some(hasAll);
   return replicas.map((replica) => {
-    if (!isWitness(replica)) return replica;
+    if (!isWitness(replica) || (isKept && replica.status.flushLsn >= baseline.commitLsn)) return replica;
     return { ...replica, state: 'Hollow', message: describeMissing(replica.status, baseline) ?? '' };
   });
+}
+
+/**
+ * Makes all witnesses hollow if every member responds, and none has what one of them had committed before it went back. The
+ * others then went back too, though not behind what was known of them.
+ */
+export function judgeByCommits(
+  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
+  replicas: readonly Replica[],
+): readonly Replica[] {
+  const committed = replicas.map(({ id }) => recorded.get(id)?.commitLsn ?? INVALID_LSN).reduce(maxLsn, INVALID_LSN);
+  if (replicas.some(({ status }) => status === undefined || status.flushLsn >= committed)) return replicas;
+  const message = `no member has the WAL up to ${formatLsn(committed)}, which was committed`;
+  return replicas.map((replica) => (isWitness(replica) ? { ...replica, state: 'Hollow', message } : replica));
 }
 
 /** Whether a compute has created the timeline anew, with WAL that begins where a pageserver ended. */

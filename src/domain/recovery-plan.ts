@@ -1,4 +1,4 @@
-import { judgeByBaseline } from './baseline.ts';
+import { judgeByBaseline, judgeByCommits } from './baseline.ts';
 import { commitsWait } from './commits-wait.ts';
 import { planDeletion } from './deletion.ts';
 import type { SafekeeperId } from './ids.ts';
@@ -88,7 +88,7 @@ function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const { observation, recorded, evidence, baseline } = input;
   const judge = (records: typeof recorded) =>
     judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence)));
-  const replicas = judge(recorded);
+  const replicas = judgeByCommits(recorded, judge(recorded));
   if (replicas.some(({ state }) => state === 'Lost')) return replicas;
   const caughtUp = replicas.filter((replica) => hasCaughtUp(input, members, replicas, replica)).map(({ id }) => id);
   if (caughtUp.length === 0) return replicas;
@@ -272,7 +272,7 @@ function planUnsureMembers(input: PlanInput, members: Members, replicas: readonl
   );
 }
 
-function judgeAll(input: PlanInput): Replica[] {
+function judgeAll(input: PlanInput): readonly Replica[] {
   const ids = [...input.observation.keys()].sort((a, b) => (a < b ? -1 : 1));
-  return judgeReplicas(ids, input.observation, input.recorded, input.evidence);
+  return judgeByBaseline(input.baseline, judgeReplicas(ids, input.observation, input.recorded, input.evidence));
 }

@@ -23,10 +23,10 @@ test('replicas that agree with each other are hollow when none has what all of t
   expect(statesOf({ 1: anew, 2: LOST, 3: SILENT })).toBe('Hollow,Lost,Unreachable');
 });
 
-test('one replica that has it shows that the others are only behind', () => {
+test('a replica that ends before it has gone back, whatever the others have', () => {
   const older = present({ flushLsn: 799, commitLsn: 799 });
-  expect(statesOf({ 1: older, 2: present(), 3: older })).toBe('Present,Present,Present');
-  expect(statesOf({ 1: present({ flushLsn: 800, commitLsn: 800 }), 2: older, 3: LOST })).toBe('Present,Present,Lost');
+  expect(statesOf({ 1: older, 2: present(), 3: older })).toBe('Hollow,Present,Hollow');
+  expect(statesOf({ 1: present({ flushLsn: 800, commitLsn: 800 }), 2: older, 3: LOST })).toBe('Present,Hollow,Lost');
 });
 
 test('a start that was not known before says nothing', () => {
