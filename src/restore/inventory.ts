@@ -100,9 +100,12 @@ export class Inventory {
     return this.source.kind === 'List' || holderCount === 0 || othersCount > 1;
   }
 
-  /** Whether a running safekeeper has any. One that is being restored reports no activity. */
-  hasTimelines(peer: SafekeeperId): boolean {
-    return (this.views.get(peer)?.activity.size ?? 0) > 0;
+  /** Running safekeepers that had timelines at their scan, and have not lost them since. One that is being restored reports none. */
+  async readHolders(signal: AbortSignal): Promise<SafekeeperId[]> {
+    const holders = this.options.peers.known.filter(({ id }) => (this.views.get(id)?.activity.size ?? 0) > 0);
+    const counts = await Promise.all(holders.map(({ client }) => client.utilization(signal).catch(() => undefined)));
+    signal.throwIfAborted();
+    return holders.flatMap(({ id }, at) => ((counts[at]?.timelineCount ?? 0) > 0 ? id : []));
   }
 
   /** Number of timelines that the last scan left out. */

@@ -21,7 +21,8 @@ import type { FreeSpace } from './free-space.ts';
 export interface RestoreContext {
   readonly map: TimelineMap;
   readonly peers: Peers;
-  readonly hasTimelines: (peer: SafekeeperId) => boolean;
+  /** The peers that run, and have timelines now. */
+  readonly readHolders: (signal: AbortSignal) => Promise<readonly SafekeeperId[]>;
   readonly declared: readonly SafekeeperId[] | undefined;
   readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
   readonly replaceHollow: boolean;

@@ -38,7 +38,6 @@ export interface RunOptions
 /** Defaults for a bad replica, whose timeline no peer need have reported. */
 const UNKNOWN = {
   listedBy: [],
-  isNamed: true,
   isReported: false,
   hasGeneration: false,
   flushLsn: INVALID_LSN,
@@ -78,7 +77,7 @@ export class Run {
       peers,
       space: new FreeSpace(options.diskUsage, options.dataDirectory),
       readOwnership: async (id, signal) => (ownership === undefined ? 'NotConfigured' : await ownership.of(id, signal)),
-      hasTimelines: (peer) => this.inventory.hasTimelines(peer),
+      readHolders: (signal) => this.inventory.readHolders(signal),
       claimDirectory: () => (claiming ??= claimDataDirectory(map.files, map.dataDirectory, ownId)),
       permitsOf: (donor) => {
         const known = permits.get(donor) ?? new Semaphore(perDonorMax);
@@ -145,7 +144,7 @@ export class Run {
       const found = await this.inventory.scan(signal);
       tally.ofOthers(this.inventory.ofOthers);
       const byKey = new Map(found.map((known) => [formatTenantTimelineId(known), known]));
-      const first = badOnes.splice(0).map(([key, id]) => byKey.get(key) ?? { ...id, ...UNKNOWN });
+      const first = badOnes.splice(0).map(([key, id]) => ({ ...id, ...UNKNOWN, ...byKey.get(key), isNamed: true }));
       this.take([...first, ...found.filter((known) => !bad.has(formatTenantTimelineId(known)))]);
       const { missing } = this.inventory;
       tally.silent(missing);

@@ -125,7 +125,7 @@ export class TimelineRestore implements AsyncDisposable {
         return { kind: 'Later', atMs: decision.untilMs, reason: decision.reason, message: decision.message };
       case 'Refused':
         if (decision.reason !== 'RecipientDiskFull' || (this.measured?.reservedBytes ?? 0) === 0)
-          return this.refuse(decision);
+          return await this.refuse(decision, signal);
         // Other restores have reserved some of it, and may return it.
         return this.waitForSpace(decision.message);
       case 'Act':
@@ -134,15 +134,16 @@ export class TimelineRestore implements AsyncDisposable {
     }
   }
 
-  private refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>): Step {
-    const { map, peers, hasTimelines, clock, sinceMs, unknownTimeoutMs, log } = this.context;
+  private async refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>, signal: AbortSignal): Promise<Step> {
+    const { map, peers, readHolders, clock, sinceMs, unknownTimeoutMs, log } = this.context;
     const [holder] = this.known.listedBy;
     if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
       const message = `Safekeeper ${holder} lists the timeline but does not serve it. If it is being restored, too, it has the last replica: keep its disk.`;
       return ended({ ...outcome, message });
     }
+    const holders = outcome.reason === 'QuorumLost' ? await readHolders(signal) : [];
     const deletion = judgeDeletion(outcome.reason, this.recovery.observation, map.safekeeperId, {
-      hasTimelines,
+      hasTimelines: (id) => holders.includes(id),
       areAllReachable: peers.silent.length === 0,
     });
     if (deletion === undefined) return ended(outcome);
