@@ -76,7 +76,7 @@ test('a pod without an id is none of the known safekeepers, and the size of the 
   const { at, refresh } = rig();
   Object.assign(at, { A: 1, B: 2, C: 3 });
   const seen = await refresh({ ...THREE, d: 'u4@D', e: 'u5' });
-  expect(seen).toMatchObject({ found: ['1 A', '2 B', '3 C'], unidentified: ['e', 'd'], isComplete: false });
+  expect(seen).toMatchObject({ found: ['1 A', '2 B', '3 C'], unidentified: ['d', 'e'], isComplete: false });
   at.D = 4;
   expect(await refresh({ ...THREE, d: 'u4@D' })).toMatchObject({ unidentified: [], isComplete: true });
 });

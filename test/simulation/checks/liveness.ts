@@ -22,9 +22,12 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   if (restoring !== undefined) {
     if (!neon.liveTimelines.every((timeline) => canHeal(world, timeline))) return;
     // It has no memory, and no --members here.
+    // Beside fewer than three, a new pod may be a member that nobody has seen, so it waits for a person.
+    const hasUnseen = world.protection && world.setup.safekeepers < Math.min(3, neon.safekeepers.length);
     const premises = {
       'Members were seen':
-        world.setup.generations !== 'None' || (neon.safekeepers.length === 3 && world.setup.safekeepers === 3),
+        !hasUnseen &&
+        (world.setup.generations !== 'None' || (neon.safekeepers.length === 3 && world.setup.safekeepers === 3)),
       'A deletion was seen': neon.timelines.every(
         (each) => !each.isDeleted || neon.holdersOf(each).length === 0 || showsDeletion(world, each),
       ),

@@ -1,3 +1,4 @@
+import { isMadeByInventory } from '../../../src/api/names.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
@@ -45,9 +46,16 @@ export function straysOf(world: World, timeline: Timeline): number[] {
     .map(({ id }) => id);
 }
 
-/** A deleted timeline still has a replica. That is worth a warning, but endangers nothing. */
-export function hasLeftovers({ neon, inService }: World): boolean {
-  return neon.timelines.some((timeline) => timeline.isDeleted && inService.some(({ disk }) => disk.has(timeline)));
+/** A deleted timeline still has a replica, or a person's object. That is worth a warning, but endangers nothing. */
+export function hasLeftovers(world: World): boolean {
+  const isLeft = (timeline: Timeline) =>
+    world.inService.some(({ disk }) => disk.has(timeline)) || hasPersonsObject(world, timeline);
+  return world.neon.timelines.some((timeline) => timeline.isDeleted && isLeft(timeline));
+}
+
+export function hasPersonsObject({ resources }: World, timeline: Timeline): boolean {
+  const object = resources.objectOf(timeline);
+  return object !== undefined && !isMadeByInventory(object.metadata.labels);
 }
 
 /** Safekeepers that `spec.replace` calls gone for good, and that respond. */

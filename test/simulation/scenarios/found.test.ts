@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { scenario } from '../play.ts';
+import { historyOf } from '../history.ts';
+import { play, scenario } from '../play.ts';
 
 // Faults that random histories have found.
 
@@ -82,4 +83,15 @@ test('a timeline all of whose members were replaced stays an alarm after a resta
     await world.pass(60);
     expect([said, world.resources.status.state]).toEqual(['AllReplicasLost', 'AllReplicasLost']);
   });
+});
+
+test.each([
+  // Only one member was read between the backup and the rollback.
+  [1201486069, 'commits that were seen and are gone from all members'],
+  [1201485657, 'a barred replica of a busy timeline'],
+  [1201485876, 'replicas that were all created again, without their configuration'],
+  [1201486318, 'a peer that loses its disk during a restore'],
+  [1201486080, 'two pods that wait'],
+])('seed %i: %s', async (seed) => {
+  expect([...(await play(historyOf(seed))).failures]).toEqual([]);
 });

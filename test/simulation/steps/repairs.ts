@@ -1,4 +1,4 @@
-import { hasGoneBack } from '../checks/truth.ts';
+import { hasGoneBack, hasPersonsObject } from '../checks/truth.ts';
 import type { World } from '../world.ts';
 import { bringBack } from './outages.ts';
 
@@ -44,6 +44,10 @@ export function* followAdvice(world: World): Generator<string> {
   )) {
     neon.deleteTimeline(timeline, neon.holdersOf(timeline));
     yield `deletes what is left of ${timeline.name}`;
+  }
+  for (const timeline of neon.timelines.filter((each) => each.isDeleted && hasPersonsObject(world, each))) {
+    resources.deleteObject(timeline);
+    yield `deletes the object of ${timeline.name}`;
   }
   for (const timeline of neon.liveTimelines) {
     const strays = world.inService.filter(

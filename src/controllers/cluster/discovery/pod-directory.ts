@@ -147,7 +147,7 @@ export class PodDirectory {
         unreachable.push({ pod: name, url, problem: trouble ?? describeError(error) });
       }
     });
-    return { claims, unreachable };
+    return { claims, unreachable: unreachable.sort((a, b) => (a.pod < b.pod ? -1 : 1)) };
   }
 
   /** The old address, if the former process may still be there. */
