@@ -5,8 +5,8 @@ const NOW_MS = 1_767_225_600_000;
 const MINUTE_MS = 60_000;
 
 test('a safekeeper that has just gone is looked for every two seconds, one that stays away with every scan', () => {
-  const away = (minutes: number, isSilent = false) => ({
-    state: { kind: 'Unreachable', problem: 'refused', isSilent } as const,
+  const away = (minutes: number, hasTimedOut = false) => ({
+    state: { kind: 'Unreachable', problem: 'refused', hasTimedOut } as const,
     lastSeenMs: NOW_MS - minutes * MINUTE_MS,
   });
   const there = { state: { kind: 'Reachable' } as const, lastSeenMs: NOW_MS };

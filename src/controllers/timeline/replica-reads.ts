@@ -29,7 +29,7 @@ export async function readAll(
 ): Promise<Observation> {
   const readUnlessUnreachable = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
     const state = observer.cluster.inventory.views.get(id)?.state;
-    return state?.kind === 'Unreachable' && state.isUnreachable
+    return state?.kind === 'Unreachable' && state.hasTimedOut
       ? { kind: 'Unreachable', problem: state.problem }
       : await ask(observer, id, signal);
   };

@@ -11,8 +11,8 @@ export interface SafekeeperView {
   readonly url: string;
   readonly state:
     | { readonly kind: 'Reachable' }
-    /** `isUnreachable` means that the request took long to fail, as every other request would. */
-    | { readonly kind: 'Unreachable'; readonly problem: string; readonly isUnreachable: boolean }
+    /** `hasTimedOut` means that the request took long to fail, as every other request would. */
+    | { readonly kind: 'Unreachable'; readonly problem: string; readonly hasTimedOut: boolean }
     /**
      * It responds with a wrong id, or another address claims its id. Its responses are not used ("Verified ids" in
      * docs/internals/safety.md).
@@ -120,11 +120,11 @@ async function scanSafekeeper(
     if (error instanceof Failure && error.reason === 'CredentialsInvalid') {
       return { ...earlier, state: { kind: 'Refused', problem } };
     }
-    const isUnreachable = !hasAnswered && context.clock.monotonicMs() - startedMs >= SILENCE_MS;
+    const hasTimedOut = !hasAnswered && context.clock.monotonicMs() - startedMs >= SILENCE_MS;
     const isDown =
       !hasAnswered && error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
     const downSinceMs = isDown ? (before?.downSinceMs ?? context.clock.monotonicMs()) : undefined;
-    return { ...earlier, state: { kind: 'Unreachable', problem, isUnreachable }, downSinceMs };
+    return { ...earlier, state: { kind: 'Unreachable', problem, hasTimedOut }, downSinceMs };
   }
 }
 

@@ -11,7 +11,7 @@ export function recheckMs(views: Iterable<Pick<SafekeeperView, 'state' | 'lastSe
   const delays = [...views].map(({ state, lastSeenMs = 0 }) => {
     if (state.kind !== 'Unreachable') return Number.POSITIVE_INFINITY;
     if (wallTimeMs - lastSeenMs < RETURN_EXPECTED_MS) return RETURN_RECHECK_MS;
-    return state.isUnreachable ? UNREACHABLE_RECHECK_MS : Number.POSITIVE_INFINITY;
+    return state.hasTimedOut ? UNREACHABLE_RECHECK_MS : Number.POSITIVE_INFINITY;
   });
   return Math.min(...delays);
 }
