@@ -26,8 +26,8 @@ export const MEMBER_ACTIONS = {
     const isPossible = setup.generations === 'None' ? setup.safekeepers >= 3 : canMigrate(world);
     if (!isPossible || !canGrow(world) || isMoving(world, safekeeper.id)) return;
     const by = world.addSafekeeper().id;
-    world.retired.add(safekeeper.id);
     world.deletePod(safekeeper);
+    world.retired.add(safekeeper.id);
     if (setup.generations === 'None') for (const timeline of neon.liveTimelines) handOver(timeline, safekeeper.id, by);
     resources.edit({ replace: [...(resources.spec.replace ?? []), { safekeeper: safekeeper.id, by }] });
     return `safekeeper ${safekeeper.id} is gone for good, and replaced by ${by}`;
