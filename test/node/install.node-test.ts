@@ -8,8 +8,8 @@ import { diskOf, explainFailure, removeAll, withNewDisk } from './safekeepers.ts
 beforeAll(removeAll);
 beforeEach(explainFailure);
 
-/** By .ci/run, and for each layout by protection.node-test.ts. */
-const RUN_ELSEWHERE = new Set(['Try it', 'Protect them']);
+/** By .ci/run. */
+const RUN_ELSEWHERE = new Set(['Try it']);
 
 test('each shell block of the README and the install guides has a test', () => {
   const tests = readdirSync(import.meta.dirname)

@@ -36,7 +36,7 @@ async function fewestServingDuring(steps: () => Promise<void>): Promise<number> 
 let image: string;
 beforeAll(async () => {
   await removeAll();
-  await run('make build image deploy');
+  await run('make build image deploy; npm install --global --ignore-scripts .');
   image = await run("kubectl kustomize deploy/restore | awk '/image: ghcr.io/ { image = $2 } END { print image }'");
 });
 beforeEach(explainFailure);
@@ -66,7 +66,8 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
     await apply();
     await untilServing(3);
     const before = await kubectl('get pods -o jsonpath={.items[*].metadata.uid}');
-    await run('(node dist/kubectl-safekeepers.js check -n neon || true) | kubectl apply -f -');
+    // `check` has findings, and a person's shell lets that pass in a pipe.
+    await follow('docs/start/install.md', 'Protect them', { '^kubectl': 'set +o pipefail; kubectl' });
     await expect.poll(() => status('protection.findings[*].reason')).toBe('NoRestore MajorityOnOneNode');
     await untilOpen();
     expect(await kubectl('get pods -o jsonpath={.items[*].metadata.uid}')).toBe(before);
@@ -118,7 +119,7 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
       await set({ paused: true, protection: { injectRestore: false } });
       await expect.poll(() => status('conditions[?(@.type=="Protected")].observedGeneration')).toBe('2');
       const fewest = await fewestServingDuring(async () => {
-        await run('node dist/kubectl-safekeepers.js check -n neon --patch | sh -e');
+        await run('kubectl safekeepers check -n neon --patch | sh -e');
         await set({ paused: false, protection: { guardRollouts: false } });
         await kubectl('rollout status deployment --timeout=10m');
       });

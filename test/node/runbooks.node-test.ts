@@ -61,6 +61,8 @@ async function placeholders(): Promise<Placeholders> {
     CLUSTER: 'neon',
     VOLUME: '"$(kubectl get pvc data-safekeeper-3 -o jsonpath={.spec.volumeName})"',
     POD: 'safekeeper-3',
+    'repair ID': 'repair 3 --yes',
+    'inspect ID': 'inspect 3',
     DIR: 'old-disk',
     URLS: urls.slice(0, 2).join(),
     TENANT,
