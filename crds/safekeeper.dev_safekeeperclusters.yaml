@@ -917,6 +917,10 @@ spec:
                           format: date-time
                           maxLength: 64
                           type: string
+                        isCrashing:
+                          description: Set until the repair ends if its safekeeper keeps crashing, so that the container has to find the bad
+                            replicas.
+                          type: boolean
                         podUid:
                           description: UID of the pod that is restarted.
                           maxLength: 253

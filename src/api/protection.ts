@@ -85,6 +85,11 @@ const repairSchema = z.object({
   timelines: atomicList(patterned(TIMELINE_FORM), REPAIR_TIMELINES_MAX).describe(
     'What its restore container replaces, as tenant/timeline. Empty once the repair has ended.',
   ),
+  isCrashing: flag()
+    .describe(
+      'Set until the repair ends if its safekeeper keeps crashing, so that the container has to find the bad replicas.',
+    )
+    .optional(),
   restarts: count().describe(
     'Restarts since the last two days without one. Each quadruples the pause before the next.',
   ),

@@ -104,6 +104,37 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
     await run(`ls ${disk}/quarantine/*; diff -r --exclude=safekeeper.control ${disk}/${TENANT} ${other}/${TENANT}`);
   });
 
+  // Only a real safekeeper crashes on it.
+  test.runIf(workloads === 'deployment' && (process.env['SAFEKEEPER'] ?? process.env['SAFEKEEPER_IMAGE']))(
+    `${name}: the operator restarts a pod that crashes on an empty control file`,
+    async () => {
+      const [disk, other] = await Promise.all([diskOf(2), diskOf(3)]);
+      const pod = await kubectl('get pods -l workload=sk-1 -o name');
+      await kubectl(`exec ${pod} -- sh -c ': >/wal/sk/${TENANT}/${'a'.repeat(32)}/safekeeper.control; kill 1'`);
+      await expect.poll(() => status('protection.quarantines[*].entries'), { timeout: 180_000 }).toBe('1');
+      await untilOpen();
+      await run(`diff -r --exclude=safekeeper.control ${disk}/${TENANT} ${other}/${TENANT}`);
+    },
+  );
+
+  test.runIf(workloads === 'statefulset')(
+    `${name}: repair --new-disk replaces a volume whose node is gone`,
+    async () => {
+      const volume = await kubectl(`get pvc ${claimOf(3)} -o jsonpath={.spec.volumeName}`);
+      // The scheduler also obeys the zone of a volume, which can be changed, unlike its node.
+      await run(
+        `kubectl label pv ${volume} topology.kubernetes.io/zone=gone; kubectl label node node1 topology.kubernetes.io/zone=here`,
+      );
+      await kubectl('delete pod sk-2');
+      await expect.poll(() => status('message')).toContain('no node takes the pod');
+      await run('kubectl safekeepers -n neon repair 3 --new-disk --yes');
+      await run('kubectl label node node1 topology.kubernetes.io/zone-');
+      await untilServing(3);
+      await untilOpen();
+      await run(`diff -r --exclude=safekeeper.control ${await diskOf(3)}/${TENANT} ${await diskOf(1)}/${TENANT}`);
+    },
+  );
+
   test.runIf(workloads === 'statefulset')(`${name}: a fourth pod starts, and can be scaled away`, async () => {
     await kubectl('scale statefulset sk --replicas=4');
     await expect.poll(() => kubectl('get pdb -o jsonpath={..currentHealthy}')).toBe('4');

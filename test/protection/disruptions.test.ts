@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Repair } from '../../src/api/protection.ts';
 import { planBudget } from '../../src/controllers/protection/disruptions/budget-plan.ts';
-import { planRepair } from '../../src/controllers/protection/disruptions/repair-plan.ts';
+import { crashingIds, planRepair } from '../../src/controllers/protection/disruptions/repair-plan.ts';
 import { needsGuard, planRollout } from '../../src/controllers/protection/disruptions/rollout-plan.ts';
 import { fateOf, type PodFate, type Workload } from '../../src/controllers/protection/disruptions/workloads.ts';
 import type { Pod } from '../../src/controllers/protection/pods/pod.ts';
@@ -127,6 +127,30 @@ describe('a repair', () => {
       { spec: { volumes: [{ name: 'data', emptyDir: {} }] } },
     ])
       expect(planRepair(recorded(undefined, [pod(1, changes), second, third]), wanted, 0)).toBeUndefined();
+  });
+
+  test('of a safekeeper that crashes at each start names no timeline, and lasts until it is back', () => {
+    const withState = (restartCount: number, state: object, reachable = false) => {
+      const container = {
+        name: first.spec.containers[0]!.name,
+        restartCount,
+        state,
+        lastState: { terminated: { exitCode: 101 } },
+      };
+      const crashed = { ...first, status: { containerStatuses: [container] } };
+      const view = recorded(undefined, [crashed as never, second, third]);
+      const safekeepers = view.status.safekeepers?.map((each) =>
+        each.podUid === first.metadata.uid ? { ...each, reachable } : each,
+      );
+      return { ...view, status: { ...view.status, safekeepers } };
+    };
+    const view = withState(2, { waiting: {} });
+    const [id] = crashingIds(view);
+    expect([withState(1, {}), withState(2, { running: {} }), withState(2, {}, true)].flatMap(crashingIds)).toEqual([]);
+    const repair = planRepair(view, new Map([[id!, []]]), 0)!;
+    expect(repair).toMatchObject({ podUid: first.metadata.uid, timelines: [], isCrashing: true });
+    expect(planRepair(recorded(repair, [second, third]), new Map(), 0)).toBe(repair);
+    expect(planRepair(recorded({ ...repair, podUid: 'old' }), new Map(), 0)?.isCrashing).toBeUndefined();
   });
 
   test('that has not helped is repeated ever more rarely', () => {

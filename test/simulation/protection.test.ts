@@ -143,3 +143,15 @@ test('under Propose a restart by a person repairs the replica', async () => {
     expect(await world.within(40, () => isAllWell(world))).toBe(true);
   });
 });
+
+test('a pod whose safekeeper crashes at each start is restarted once', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const kept = watchDisruptions(world);
+    world.neon.safekeeper(2).stop();
+    const state = { waiting: { reason: 'CrashLoopBackOff' } };
+    const container = { name: 'safekeeper', restartCount: 2, state, lastState: { terminated: { exitCode: 101 } } };
+    world.kubernetes.patch('pods', 'safekeeper-2', { status: { containerStatuses: [container] } });
+    await world.pass(60);
+    expect([kept, world.resources.describe()]).toEqual([[2], expect.stringContaining('Safe')]);
+  });
+});

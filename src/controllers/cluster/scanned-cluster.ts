@@ -14,9 +14,9 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     isPaused: cluster.paused !== undefined,
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
     isVerified: (id) => cluster.timelines.isVerified(toSafekeeperId(id)),
-    repairs: () =>
+    repairs: (crashing) =>
       cluster.brake === undefined && cluster.spec.recovery.mode === 'Automatic' && !isMigrating()
-        ? findRepairs([...cluster.timelines.values()])
+        ? findRepairs([...cluster.timelines.values()], crashing.map(toSafekeeperId))
         : new Map(),
     badReplicas: (id) => badReplicas(cluster.timelines.values(), toSafekeeperId(id)),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,

@@ -9,7 +9,7 @@ import { applyBudget, type BudgetState } from './disruptions/budget.ts';
 import { isLabelled, planBudget, podToRepair } from './disruptions/budget-plan.ts';
 import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
 import { mark, marksFor, releasePods } from './disruptions/marks.ts';
-import { planRepair } from './disruptions/repair-plan.ts';
+import { crashingIds, planRepair } from './disruptions/repair-plan.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
 import { type PodFate, readFates } from './disruptions/workloads.ts';
 import { runChecks } from './findings/checks.ts';
@@ -228,7 +228,7 @@ export class ClusterProtection {
     view: ClusterView,
     cluster: ScannedCluster | undefined,
   ): Promise<Repair | undefined> {
-    const repair = planRepair(view, cluster?.repairs() ?? new Map(), this.options.clock.wallTimeMs());
+    const repair = planRepair(view, cluster?.repairs(crashingIds(view)) ?? new Map(), this.options.clock.wallTimeMs());
     if (cluster !== undefined && repair === view.status.protection?.repair && podToRepair(view) !== undefined)
       await attempt(round, 'restart a pod for a repair', () => restartForRepair(this.options, round, view, cluster));
     return repair;

@@ -66,7 +66,8 @@ export async function restartForRepair(
     !semanticEqual(stored.status?.protection?.repair, view.status.protection?.repair)
   )
     return;
-  await Promise.all(neededIds(view).map(async (id) => await cluster.clientOf(id)?.nodeStatus(signal)));
+  const others = neededIds(view).filter((id) => id !== view.status.protection?.repair?.safekeeper);
+  await Promise.all(others.map(async (id) => await cluster.clientOf(id)?.nodeStatus(signal)));
   const current = await readView(options.client, object, view.spec, signal);
   const pod = podToRepair(current);
   if (pod !== undefined && mayRestart(current, pod)) await replacePod(options, round, { kind: 'Repair', pod });

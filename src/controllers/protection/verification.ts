@@ -10,8 +10,8 @@ export interface ScannedCluster {
   readonly conflicts: readonly string[];
   /** Whether the safekeeper has all its replicas, read and sound. */
   readonly isVerified: (id: number) => boolean;
-  /** Timelines to repair, for each safekeeper that may be restarted now. */
-  readonly repairs: () => ReadonlyMap<number, readonly string[]>;
+  /** Timelines to repair, for each safekeeper that may be restarted now. Of `crashing` ones none is known. */
+  readonly repairs: (crashing: readonly number[]) => ReadonlyMap<number, readonly string[]>;
   /** Timelines that a restart of the safekeeper would repair, whoever does it. */
   readonly badReplicas: (id: number) => readonly string[];
   readonly clientOf: (id: number) => SafekeeperClient | undefined;

@@ -3,9 +3,15 @@ import { areMajority } from '../../domain/membership.ts';
 import type { TimelineRecord } from './record.ts';
 
 /** Timelines that need a restart of a safekeeper, for each one without which all its timelines keep a sound majority. */
-export function findRepairs(records: readonly TimelineRecord[]): Map<number, string[]> {
+export function findRepairs(
+  records: readonly TimelineRecord[],
+  crashing: readonly SafekeeperId[] = [],
+): Map<number, string[]> {
   const allowed = records.filter(({ verdict }) => verdict?.repair !== undefined && verdict.allowsRestart === true);
-  const wanted = new Set(allowed.flatMap(({ verdict }) => verdict?.repair ?? []));
+  // Any timeline of a crashing safekeeper may be the one that is repaired.
+  const isFree = (id: SafekeeperId) =>
+    records.every((record) => !record.involves(id) || record.verdict?.allowsRestart === true);
+  const wanted = new Set([...allowed.flatMap(({ verdict }) => verdict?.repair ?? []), ...crashing.filter(isFree)]);
   return new Map(
     [...wanted]
       .filter((id) => records.every((record) => canSpare(record, id)))

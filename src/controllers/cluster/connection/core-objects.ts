@@ -32,6 +32,7 @@ export interface ContainerStatus {
   readonly name: string;
   readonly image: string;
   readonly user?: { readonly linux?: { readonly uid: number } };
+  readonly restartCount?: number;
   readonly state?: ContainerState;
   /** How it ended before it was started again. */
   readonly lastState?: ContainerState;

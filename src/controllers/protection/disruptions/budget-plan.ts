@@ -1,4 +1,4 @@
-import { podMarks } from '../../../api/protection.ts';
+import { podMarks, type Repair } from '../../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { PodSelector } from '../../cluster/discovery/selector.ts';
 import { describeHolds } from '../../cluster/maintenance.ts';
@@ -15,10 +15,16 @@ export function isLabelled({ name }: ClusterView, pod: Pod, mark: 'verified' | '
   return pod.metadata.labels?.[podMarks[mark]] === name;
 }
 
+export function isUnderWay(repair: Repair | undefined): boolean {
+  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true);
+}
+
 /** The pod of the recorded repair, until it is restarted. */
 export function podToRepair({ status, pods }: ClusterView): Pod | undefined {
-  const { podUid, timelines = [] } = status.protection?.repair ?? {};
-  return timelines.length === 0 ? undefined : pods.find((pod) => pod.metadata.uid === podUid && !isTerminating(pod));
+  const repair = status.protection?.repair;
+  return isUnderWay(repair)
+    ? pods.find((pod) => pod.metadata.uid === repair?.podUid && !isTerminating(pod))
+    : undefined;
 }
 
 /** The safekeepers that timelines depend on: not those that were replaced, drained or never used. */

@@ -2,12 +2,13 @@ import { type Repair, REPAIR_TIMELINES_MAX } from '../../../api/protection.ts';
 import { formatTimestamp } from '../../../base/clock.ts';
 import { type ClusterView, entryOf, idOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
-import { findRestore, isPersistent, readsRoster } from '../pods/layout.ts';
+import { findRestore, findSafekeeper, isPersistent, readsRoster } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
-import { neededIds, podToRepair } from './budget-plan.ts';
+import { isLabelled, isUnderWay, neededIds, podToRepair } from './budget-plan.ts';
 
 const FIRST_PAUSE_MS = 5 * 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
+const CRASHES_MIN = 2;
 
 /**
  * The cluster's one repair as it should be recorded now. `wanted` has the timelines of each safekeeper that may be
@@ -19,7 +20,7 @@ export function planRepair(
   nowMs: number,
 ): Repair | undefined {
   const last = view.status.protection?.repair;
-  if (last !== undefined && last.timelines.length > 0) return follow(view, last, wanted.has(last.safekeeper));
+  if (last !== undefined && isUnderWay(last)) return follow(view, last, wanted.has(last.safekeeper));
   // After a step of the clock the record may be from the future.
   const ageMs = last === undefined ? Infinity : Math.abs(nowMs - Date.parse(last.decidedAt));
   const restarts = ageMs > 2 * PAUSE_MAX_MS ? 0 : (last?.restarts ?? 0);
@@ -31,21 +32,36 @@ export function planRepair(
       .uid;
     if (podUid === undefined) continue;
     const timelines = names.slice(0, REPAIR_TIMELINES_MAX);
-    return { safekeeper, podUid, timelines, restarts: restarts + 1, decidedAt: formatTimestamp(nowMs) };
+    const isCrashing = names.length === 0 || undefined;
+    return { safekeeper, podUid, timelines, isCrashing, restarts: restarts + 1, decidedAt: formatTimestamp(nowMs) };
   }
   return last;
 }
 
 function follow(view: ClusterView, repair: Repair, isWanted: boolean): Repair {
   const pod = podToRepair(view);
+  const ended = { ...repair, timelines: [], isCrashing: undefined };
   if (pod !== undefined)
-    return isWanted && mayRestart(view, pod)
-      ? repair
-      : { ...repair, timelines: [], restarts: Math.max(0, repair.restarts - 1) };
+    return isWanted && mayRestart(view, pod) ? repair : { ...ended, restarts: Math.max(0, repair.restarts - 1) };
   const isBack = view.pods.some(
     (each) => idOf(view, each) === repair.safekeeper && entryOf(view, each)?.reachable === true && !isTerminating(each),
   );
-  return isBack || !neededIds(view).includes(repair.safekeeper) ? { ...repair, timelines: [] } : repair;
+  return isBack || !neededIds(view).includes(repair.safekeeper) ? ended : repair;
+}
+
+/**
+ * Safekeepers that have served from their pod, and now end at each start: an empty control file does that. The kubelet
+ * restarts only their container, so no `restore` looks at the disk.
+ */
+export function crashingIds(view: ClusterView): number[] {
+  return view.pods.flatMap((pod) => {
+    const entry = entryOf(view, pod);
+    const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
+    const { restartCount = 0, state, lastState } = container ?? {};
+    const { exitCode = 0 } = state?.terminated ?? lastState?.terminated ?? {};
+    const isCrashing = restartCount >= CRASHES_MIN && state?.running === undefined && exitCode !== 0;
+    return isCrashing && entry?.reachable === false && isLabelled(view, pod, 'verified') ? entry.id : [];
+  });
 }
 
 /** Whether the pod comes back, with its disk and a `restore` that reads the roster, and all others still serve. */
