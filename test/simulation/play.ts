@@ -112,7 +112,9 @@ class Game {
     });
     referee.findings.add(referee.unfinishedWork());
     const hasDamage = world.inService.some(({ disk }) => [...disk.values()].some(({ damage }) => damage));
-    if (hasDamage) await world.within(SCRUB_S, () => !world.resources.saysSafe);
+    if (!hasDamage || !world.resources.saysSafe) return;
+    await world.within(SCRUB_S, () => !world.resources.saysSafe);
+    await this.expectRest();
   }
 
   /** A whole round has to pass in which nothing changes; in a healthy cluster, without any write. */

@@ -143,6 +143,10 @@ export class World {
   }
 
   /** Ends the wait of its `restore`. */
+  isInitializing(safekeeper: Safekeeper): boolean {
+    return safekeeper.initContainer !== undefined || this.protection?.isWaiting(safekeeper) === true;
+  }
+
   letStart(safekeeper: Safekeeper): void {
     this.restoring.delete(safekeeper);
     safekeeper.start(this.time.wallMs);

@@ -22,6 +22,8 @@ export const NO_LOSSES: Losses = new Map();
 /** A refused pull has downloaded everything in vain, and only a person can change that disk. */
 export const UNLOADABLE_RETRY_MS = 60 * 60_000;
 
+const CLOCK_STEP_MS = 5_000;
+
 type Now = Pick<Clock, 'monotonicMs' | 'wallTimeMs'>;
 
 /** The loss after `process` has reported it. A new process voids all that was known but its start. */
@@ -34,6 +36,12 @@ export function reportedLoss(known: Loss | undefined, process: ProcessStart | un
     process,
     reportedSinceMs: nowMs,
   };
+}
+
+/** Follows a clock that was set: the next operator learns from these dates which losses came together. */
+export function redated(loss: Loss, clock: Now): Loss {
+  const wallMs = clock.wallTimeMs() - (clock.monotonicMs() - loss.sinceMs);
+  return Math.abs(wallMs - Date.parse(loss.since)) > CLOCK_STEP_MS ? { ...loss, since: formatTimestamp(wallMs) } : loss;
 }
 
 /** An entry without `lostSince` is that of a directory that could not be loaded. */

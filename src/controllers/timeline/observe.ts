@@ -8,7 +8,7 @@ import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import { readProcess } from '../cluster/connection/safekeeper-handle.ts';
 import { isNamedNowhere } from '../cluster/inventory/ownership.ts';
 import { movesOf } from '../cluster/replacements.ts';
-import { type Loss, reportedLoss } from '../table/losses.ts';
+import { type Loss, redated, reportedLoss } from '../table/losses.ts';
 import type { Check } from '../table/schedule.ts';
 import { mustQueue } from './claim.ts';
 import { isReconcileRequested } from './decisions.ts';
@@ -135,7 +135,7 @@ async function followLosses(
       record.standing.holders.includes(id) || known !== undefined
         ? await readProcess(cluster.safekeepers.get(id), signal)
         : cluster.inventory.views.get(id)?.process;
-    const loss = isUnbroken ? known : reportedLoss(known, await process(), clock);
+    const loss = redated(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
     const isUnloadable = clock.monotonicMs() < (loss.unloadableUntilMs ?? Number.NEGATIVE_INFINITY);
     losses.set(id, isUnloadable ? loss : { ...loss, unloadableUntilMs: undefined });
     if (isUnloadable) observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });

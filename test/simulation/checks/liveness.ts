@@ -18,7 +18,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   const { neon, resources } = world;
   if (needsPerson(world)) return;
   const assuming = premisesOfCalm(world, knowledge);
-  const restoring = world.inService.find(({ initContainer }) => initContainer);
+  const restoring = world.inService.find((each) => world.isInitializing(each));
   if (restoring !== undefined) {
     if (!neon.liveTimelines.every((timeline) => canHeal(world, timeline))) return;
     // It has no memory, and no --members here.

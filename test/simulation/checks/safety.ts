@@ -60,6 +60,7 @@ export class Safety {
     const detail = `${by} copies ${describeReplicas(world, timeline)} from ${donor.id} to ${recipient.id}`;
     const hasLasted = (spell: string) => spells.seconds(spell) > IN_FLIGHT_S;
     if (by === 'operator' && hasLasted('told to wait')) yield { kind: 'a copy ignores a pause or the mode', detail };
+    this.storm.update();
     if (by === 'operator' && this.storm.isKnown) yield { kind: 'a copy ignores the storm brake', detail };
     if (timeline.isDeleted) {
       const wasSeen =

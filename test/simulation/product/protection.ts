@@ -25,6 +25,8 @@ export class Protection {
   private readonly host: Host;
   /** Disks with the mark of a restore that has not finished. */
   private readonly unfinished = new WeakSet<object>();
+  /** Pods whose container does not know yet what to do with an empty disk, by URL. */
+  private readonly waiting = new Set<string | undefined>();
   private revision = 0;
 
   constructor(world: World, host: Host) {
@@ -121,7 +123,7 @@ export class Protection {
   async start(safekeeper: Safekeeper): Promise<void> {
     const { world } = this;
     const { podUrl } = safekeeper;
-    for (let waitedMs = 0; safekeeper.podUrl === podUrl; waitedMs += 1_000) {
+    for (let waitedMs = 0; safekeeper.podUrl === podUrl && !safekeeper.process; waitedMs += 1_000) {
       const roster = this.rosterOf(safekeeper);
       if (roster === undefined) return world.letStart(safekeeper);
       const isWhole = safekeeper.disk.size > 0 && !this.unfinished.has(safekeeper.disk);
@@ -137,8 +139,14 @@ export class Protection {
       const kind = isWhole ? 'Start' : planEmptyDisk({ roster, peers, id: roster.id, podIp: undefined, waitedMs }).kind;
       if (kind === 'Start' || (kind === 'Restore' && (await this.restore(safekeeper, roster))))
         return world.letStart(safekeeper);
+      this.waiting.add(podUrl);
       await world.pass(1);
+      this.waiting.delete(podUrl);
     }
+  }
+
+  isWaiting({ podUrl, process }: Safekeeper): boolean {
+    return process === undefined && this.waiting.has(podUrl);
   }
 
   /** False when the pod has ended or its peers have changed. */

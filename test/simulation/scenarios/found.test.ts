@@ -92,6 +92,7 @@ test.each([
   [1201485876, 'replicas that were all created again, without their configuration'],
   [1201486318, 'a peer that loses its disk during a restore'],
   [1201486080, 'two pods that wait'],
+  [779874762, 'a clock that is set in the middle of a storm, and a restart'],
 ])('seed %i: %s', async (seed) => {
   expect([...(await play(historyOf(seed))).failures]).toEqual([]);
 });

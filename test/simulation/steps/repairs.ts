@@ -34,7 +34,7 @@ export function* followAdvice(world: World): Generator<string> {
       world.setListed(safekeeper, true);
       bringBack(world, safekeeper);
       yield `brings safekeeper ${id} back`;
-    } else if (safekeeper.initContainer) {
+    } else if (world.isInitializing(safekeeper)) {
       world.letStart(safekeeper);
       yield `lets safekeeper ${id} start`;
     }
