@@ -93,7 +93,9 @@ class Game {
     await this.expectHealing();
     if (this.hasFailed) return;
     await this.expectRest();
+    const toldCount = this.story.length;
     await this.expectHealing();
+    if (this.story.length > toldCount) await this.expectRest();
     await this.referee.checkMetrics();
     await this.expectSameAfterRestart();
     if (this.hasFailed) return;

@@ -18,6 +18,7 @@ export class Reports {
   /** No replica of a live timeline has lacked anything since the operator last said "Safe" and was right. */
   private isDataUntouched = true;
   private wasRightlySafe = false;
+  private revenantAtMs = -Infinity;
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
@@ -29,8 +30,11 @@ export class Reports {
     const { neon, resources } = world;
     for (const timeline of neon.liveTimelines) yield* this.checkReassurance(timeline);
 
-    const hasRevenant = revenantsOf(world).some((id) =>
-      neon.liveTimelines.some((each) => neon.safekeeper(id).replica(each)),
+    // Until its successor has a replica, it is a member like before.
+    const hasRevenant = world.moves.some(
+      ({ from, to }) =>
+        revenantsOf(world).includes(from) &&
+        neon.liveTimelines.some((each) => [from, to].every((id) => neon.safekeeper(id).replica(each))),
     );
     if (knowledge.watched('safe with a revenant', hasRevenant && resources.saysSafe) > SCAN_S) {
       yield { kind: '"Safe" while a replaced safekeeper runs', detail: resources.describe() };
@@ -93,8 +97,9 @@ export class Reports {
   private *checkReassurance(timeline: Timeline): Generator<Finding> {
     const { world, knowledge } = this;
     const { resources } = world;
-    // Computes with the old list still use a replaced safekeeper that runs.
-    const members = revenantsOf(world).length > 0 ? timeline.computeList : timeline.members;
+    // Computes with the old list still use a replaced safekeeper that runs, and it takes a scan to see it stop.
+    if (revenantsOf(world).length > 0) this.revenantAtMs = world.time.nowMs;
+    const members = world.time.nowMs - this.revenantAtMs > SCAN_S * 1_000 ? timeline.members : timeline.computeList;
     const lacking = members.filter((id) => this.isOverdue(timeline, id));
     const stoppedS = knowledge.watched(
       `${timeline.name} has no majority`,
