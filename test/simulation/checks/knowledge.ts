@@ -156,9 +156,13 @@ export class Knowledge {
 }
 
 /** Whether a member or the storage controller would say so now. */
-export function showsDeletion({ neon, setup, storageController }: World, timeline: Timeline): boolean {
-  if (setup.storageController && storageController.isUp && !storageController.isTenantDetached)
-    return timeline.isDeleted;
+export function showsDeletion(world: World, timeline: Timeline): boolean {
+  const { setup, storageController } = world;
+  const isAsked = setup.storageController && storageController.isUp && !storageController.isTenantDetached;
+  return isAsked ? timeline.isDeleted : memberShowsDeletion(world, timeline);
+}
+
+export function memberShowsDeletion({ neon, setup }: World, timeline: Timeline): boolean {
   const saysSo = (id: number) => neon.isReachable(id) && neon.safekeeper(id).hasTombstone(timeline, Infinity);
   return !setup.oldSafekeepers && timeline.members.some(saysSo);
 }

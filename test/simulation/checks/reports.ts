@@ -18,7 +18,7 @@ export class Reports {
   /** No replica of a live timeline has lacked anything since the operator last said "Safe" and was right. */
   private isDataUntouched = true;
   private wasRightlySafe = false;
-  private revenantAtMs = -Infinity;
+  private readonly revenantAtMs = new Map<number, number>();
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
@@ -98,15 +98,23 @@ export class Reports {
     const { world, knowledge } = this;
     const { resources } = world;
     // Computes with the old list still use a replaced safekeeper that runs, and it takes a scan to see it stop.
-    if (revenantsOf(world).length > 0) this.revenantAtMs = world.time.nowMs;
-    const members = world.time.nowMs - this.revenantAtMs > SCAN_S * 1_000 ? timeline.members : timeline.computeList;
+    for (const id of revenantsOf(world)) this.revenantAtMs.set(id, world.time.nowMs);
+    const isInUse = (id: number) =>
+      timeline.computeList.includes(id) &&
+      world.time.nowMs - (this.revenantAtMs.get(id) ?? -Infinity) <= SCAN_S * 1_000;
+    const members = timeline.members.map(
+      (id) => world.moves.find(({ from, to }) => to === id && isInUse(from))?.from ?? id,
+    );
     const lacking = members.filter((id) => this.isOverdue(timeline, id));
     const stoppedS = knowledge.watched(
       `${timeline.name} has no majority`,
       !isMajority(members, world.neon.isReachable),
     );
     // A budget counts pods, so it takes a scan to follow one that was added.
-    const sameSizeS = knowledge.watched(`${world.neon.safekeepers.length} safekeepers`, true);
+    const sameSizeS = Math.min(
+      knowledge.watched(`${world.neon.safekeepers.length} safekeepers`, true),
+      knowledge.watched(`${revenantsOf(world).length} revenants`, true),
+    );
     if (lacking.length === 0) return;
     const spare = members.find((id) => !lacking.includes(id));
     const hasSpare = isMajority(members, (id) => id !== spare && !lacking.includes(id));

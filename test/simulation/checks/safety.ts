@@ -5,7 +5,7 @@ import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
-import { type Knowledge, SCAN_S, showsDeletion } from './knowledge.ts';
+import { type Knowledge, memberShowsDeletion, SCAN_S, showsDeletion } from './knowledge.ts';
 import { Spells } from './spell.ts';
 import { Storm } from './storm.ts';
 import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts';
@@ -63,8 +63,11 @@ export class Safety {
     this.storm.update();
     if (by === 'operator' && this.storm.isKnown) yield { kind: 'a copy ignores the storm brake', detail };
     if (timeline.isDeleted) {
+      // The injected container asks only peers.
+      const canAsk = by === 'operator' || world.protection === undefined || memberShowsDeletion(world, timeline);
       const wasSeen =
-        hasLasted(`${timeline.name} shows its deletion`) || (by === 'operator' && knowledge.of(timeline).deletion);
+        (canAsk && hasLasted(`${timeline.name} shows its deletion`)) ||
+        (by === 'operator' && knowledge.of(timeline).deletion);
       return yield { kind: 'a deleted timeline returns', detail, assuming: { 'A deletion was seen': wasSeen } };
     }
     if (timeline.hasLostCommits) return;
