@@ -72,13 +72,18 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['replace', 'replacedReturns'],
   },
   'Hollow replicas': {
-    edits: [['domain/replica-state.ts', 'hollow !== undefined', 'false']],
+    edits: [
+      ['domain/replica-state.ts', 'hollow !== undefined', 'false'],
+      stub('baseline', 'judgeByCommits', 'given[1]'),
+      stub('baseline', 'judgeByBaseline', 'given[1]'),
+    ],
     fails: '"Safe" is untrue',
     needs: ['rollBack', 'compute'],
   },
   'Created again': {
     edits: [
       stub('baseline', 'judgeByBaseline', 'given[1]'),
+      stub('baseline', 'judgeByCommits', 'given[1]'),
       ['domain/replica-state.ts', 'before === undefined', 'true'],
     ],
     fails: '"Safe" is untrue',
