@@ -1118,7 +1118,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     positions:
-                      description: "For a sample of the timelines: tenant/timeline, START:COMMITTED, and for each replica
+                      description: "For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION, and for each replica
                         ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal."
                       items:
                         maxLength: 16384

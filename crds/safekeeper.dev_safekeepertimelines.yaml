@@ -227,6 +227,11 @@ spec:
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
+                    generation:
+                      description: Generation of their membership configuration, if they had one.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
+                      type: string
                     startLsn:
                       description: Start of its WAL.
                       maxLength: 17

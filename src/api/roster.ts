@@ -60,6 +60,8 @@ export function parseRestoreReport(text: string): RestoreReport | undefined {
 }
 
 function parseJson<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> | undefined {
+  // The usual case, for which an exception would cost more than all else.
+  if (text === '') return undefined;
   try {
     return schema.parse(JSON.parse(text));
   } catch {

@@ -81,6 +81,7 @@ const replicaSchema = z.object({
 const baselineSchema = z.object({
   startLsn: lsn().describe('Start of its WAL.'),
   commitLsn: lsn().describe('End of the WAL that every member knew to be committed.'),
+  generation: decimal().describe('Generation of their membership configuration, if they had one.').optional(),
 });
 
 const proposalSchema = z.object({

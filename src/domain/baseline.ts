@@ -1,5 +1,6 @@
 import type { SafekeeperId } from './ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn, maxLsn, minLsn } from './lsn.ts';
+import { type Generation, generation } from './membership.ts';
 import type { RecordedReplica, ReplicaStatus } from './observation.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
@@ -12,6 +13,8 @@ export interface Baseline {
   readonly startLsn: Lsn;
   /** Every member knew the WAL to be committed up to here. */
   readonly commitLsn: Lsn;
+  /** Of their configuration; 0 without one, and when that is not known. */
+  readonly generation: Generation;
 }
 
 /**
@@ -24,12 +27,13 @@ export function baselineOf(witnesses: readonly Witness[]): Baseline | undefined 
   const { timelineStartLsn } = first;
   const doAgree = others.every((other) => other.timelineStartLsn === timelineStartLsn);
   const commitLsn = others.reduce((least, other) => minLsn(least, other.commitLsn), first.commitLsn);
-  return { startLsn: doAgree ? timelineStartLsn : INVALID_LSN, commitLsn };
+  const oldest = Math.min(...witnesses.map(({ status }) => status.membership.generation));
+  return { startLsn: doAgree ? timelineStartLsn : INVALID_LSN, commitLsn, generation: generation(oldest) };
 }
 
 /**
  * Makes witnesses hollow that end before the baseline, and all if none of them has it. While one has it, another may begin
- * later, because a compute has refilled it.
+ * later, because a compute has refilled it, or get its configuration again.
  */
 export function judgeByBaseline(baseline: Baseline | undefined, replicas: readonly Replica[]): readonly Replica[] {
   if (baseline === undefined) return replicas;
@@ -64,6 +68,9 @@ function describeMissing(status: ReplicaStatus, baseline: Baseline): string | un
   if (isCreatedAgain(status, baseline)) {
     return `it was created again: its WAL begins at ${formatLsn(status.timelineStartLsn)}, and that of the timeline at ${formatLsn(baseline.startLsn)}`;
   }
-  if (status.flushLsn >= baseline.commitLsn) return undefined;
-  return `its WAL ends at ${formatLsn(status.flushLsn)}, though all members had committed WAL up to ${formatLsn(baseline.commitLsn)}`;
+  if (status.flushLsn < baseline.commitLsn) {
+    return `its WAL ends at ${formatLsn(status.flushLsn)}, though all members had committed WAL up to ${formatLsn(baseline.commitLsn)}`;
+  }
+  if (status.membership.generation >= baseline.generation) return undefined;
+  return `its configuration has generation ${status.membership.generation}, though all members had ${baseline.generation}`;
 }

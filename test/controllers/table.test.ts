@@ -125,7 +125,8 @@ test('a cluster counts as emptied only when every safekeeper has sent an empty l
 });
 
 test('positions are read as they were written, and malformed ones are left out', () => {
-  const line = '10:20 1:20:ffffffffffffffff:5:4:1 2:1f';
+  expect(packPositions(unpackPositions('10:20'))).toBe('10:20:0');
+  const line = '10:20:3 1:20:ffffffffffffffff:5:4:1 2:1f';
   expect(packPositions(unpackPositions(line))).toBe(line);
   expect(packPositions(unpackPositions('x 1:-1 2:10000000000000000 3:1:1:1:1:100000000 :'))).toBe('- 3:1');
 });

@@ -3,9 +3,9 @@ import { baselineOf } from '../../src/domain/baseline.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { planRecovery } from '../../src/domain/recovery-plan.ts';
 import type { Witness } from '../../src/domain/replica-state.ts';
-import { id, LOST, planInput, present, SILENT, type StatusValues, statusOf } from './support.ts';
+import { configuration, id, LOST, planInput, present, SILENT, type StatusValues, statusOf } from './support.ts';
 
-const baseline = { startLsn: lsn(1n), commitLsn: lsn(800n) };
+const baseline = { startLsn: lsn(1n), commitLsn: lsn(800n), generation: 0 };
 /** A replica whose timeline begins at `startLsn`. */
 const since = (startLsn: number, values: StatusValues = {}) =>
   ({ kind: 'Status', status: { ...statusOf(values), timelineStartLsn: lsn(BigInt(startLsn)) } }) as const;
@@ -27,6 +27,13 @@ test('a replica that ends before it has gone back, whatever the others have', ()
   const older = present({ flushLsn: 799, commitLsn: 799 });
   expect(statesOf({ 1: older, 2: present(), 3: older })).toBe('Hollow,Present,Hollow');
   expect(statesOf({ 1: present({ flushLsn: 800, commitLsn: 800 }), 2: older, 3: LOST })).toBe('Present,Hollow,Lost');
+});
+
+test('an older configuration is hollow only when no member has the newer one', () => {
+  const [older, newer] = [1, 3].map((value) => present({ membership: configuration(value, [1, 2, 3]) }));
+  const known = { ...baseline, generation: 3 };
+  expect(statesOf({ 1: older, 2: older, 3: older }, known)).toBe('Hollow,Hollow,Hollow');
+  expect(statesOf({ 1: older, 2: newer, 3: newer }, known)).toBe('Present,Present,Present');
 });
 
 test('a start that was not known before says nothing', () => {
@@ -55,6 +62,7 @@ test('a baseline is what all members have', () => {
   expect(baselineOf([witness(1, { commitLsn: 900 }), witness(2, { commitLsn: 850 })])).toEqual({
     startLsn: lsn(1n),
     commitLsn: lsn(850n),
+    generation: 0,
   });
   expect(baselineOf([])).toBeUndefined();
   const refilled = { ...witness(3, {}), status: since(500).status };

@@ -124,7 +124,7 @@ class Game {
     const { world, referee } = this;
     const isAllWell = () => world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline));
     const activity = () =>
-      `${this.outcome()}, ${referee.counts.fences} fences, ${isAllWell() && referee.counts.writes}`;
+      `${this.outcome()}, ${referee.counts.fences} fences, ${referee.counts.waits} waits, ${isAllWell() && referee.counts.writes}`;
     for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs; ) {
       const before = activity();
       if (!(await world.within(ROUND_S, () => activity() !== before))) return;

@@ -11,7 +11,7 @@ const U32_MAX = 2n ** 32n - 1n;
 
 export function packPositions({ baseline, replicas }: Positions): string {
   const pack = (...numbers: readonly (bigint | number)[]) => numbers.map((number) => number.toString(16)).join(':');
-  const parts = [baseline === undefined ? '-' : pack(baseline.startLsn, baseline.commitLsn)];
+  const parts = [baseline === undefined ? '-' : pack(baseline.startLsn, baseline.commitLsn, baseline.generation)];
   for (const [id, at] of replicas) {
     if ('term' in at) parts.push(pack(id, at.commitLsn ?? 0, at.flushLsn, at.term, at.lastLogTerm, at.generation));
     else if (at.commitLsn !== undefined) parts.push(pack(id, at.commitLsn));
@@ -21,7 +21,7 @@ export function packPositions({ baseline, replicas }: Positions): string {
 
 /** Leaves out what is malformed. */
 export function unpackPositions(line: string): Positions {
-  const [[start, committed] = [], ...rest] = line.split(' ').map((part) => {
+  const [[start, committed, common = 0n] = [], ...rest] = line.split(' ').map((part) => {
     const numbers = part.split(':');
     return numbers.every((digits) => NUMBERS.test(digits)) ? numbers.map((digits) => BigInt(`0x${digits}`)) : [];
   });
@@ -39,7 +39,9 @@ export function unpackPositions(line: string): Positions {
           };
     replicas.set(id as SafekeeperId, { commitLsn: lsn(commit), ...log });
   }
-  const baseline =
-    start === undefined || committed === undefined ? undefined : { startLsn: lsn(start), commitLsn: lsn(committed) };
-  return { baseline, replicas };
+  if (start === undefined || committed === undefined || common > U32_MAX) return { baseline: undefined, replicas };
+  return {
+    baseline: { startLsn: lsn(start), commitLsn: lsn(committed), generation: generation(Number(common)) },
+    replicas,
+  };
 }

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/baseline.ts';
 import { parseSafekeeperId, type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
-import { generation } from '../../domain/membership.ts';
+import { type Generation, generation } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replica-state.ts';
 import { parseTerm } from '../../domain/term.ts';
 import type { KnownPosition, Standing } from '../../domain/timeline-facts.ts';
@@ -38,7 +38,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     computeHasList: replacement?.computeHasList ?? false,
   };
   const positions = {
-    baseline: parseBaseline(baseline?.startLsn, baseline?.commitLsn),
+    baseline: parseBaseline(baseline?.startLsn, baseline?.commitLsn, baseline?.generation),
     replicas: new Map(
       replicas.flatMap((entry) => parseIds([entry.safekeeperId]).map((id) => [id, parsePosition(entry)] as const)),
     ),
@@ -58,7 +58,11 @@ export function factEntries({ standing, positions: { baseline } }: Facts, isRead
     baseline:
       baseline === undefined
         ? undefined
-        : { startLsn: formatLsn(baseline.startLsn), commitLsn: formatLsn(baseline.commitLsn) },
+        : {
+            startLsn: formatLsn(baseline.startLsn),
+            commitLsn: formatLsn(baseline.commitLsn),
+            generation: baseline.generation === 0 ? undefined : String(baseline.generation),
+          },
   };
 }
 
@@ -95,16 +99,21 @@ export function idEntries(ids: readonly SafekeeperId[]): number[] | undefined {
     : ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.safekeeperCountMax);
 }
 
-export function parseBaseline(start = '', committed = ''): Baseline | undefined {
+export function parseBaseline(start = '', committed = '', configured?: string): Baseline | undefined {
   const [startLsn, commitLsn] = [parseLsn(start), parseLsn(committed)];
-  return startLsn === undefined || commitLsn === undefined ? undefined : { startLsn, commitLsn };
+  if (startLsn === undefined || commitLsn === undefined) return undefined;
+  return { startLsn, commitLsn, generation: parseGeneration(configured) };
+}
+
+function parseGeneration(text = '0'): Generation {
+  return generation(Number(text) >>> 0);
 }
 
 function parsePosition(entry: ReplicaEntry): KnownPosition {
   const [commitLsn, flushLsn] = [parseLsn(entry.commitLsn ?? ''), parseLsn(entry.flushLsn ?? '')];
   const [term, lastLogTerm] = [parseTerm(entry.term ?? ''), parseTerm(entry.lastLogTerm ?? '')];
   if (flushLsn === undefined || term === undefined || lastLogTerm === undefined) return { commitLsn };
-  return { commitLsn, flushLsn, term, lastLogTerm, generation: generation(Number(entry.generation ?? 0) >>> 0) };
+  return { commitLsn, flushLsn, term, lastLogTerm, generation: parseGeneration(entry.generation) };
 }
 
 /** Stored positions of a timeline that is being written are renewed at this age, or later in a large cluster. */

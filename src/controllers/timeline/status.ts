@@ -142,7 +142,7 @@ function significantFields(status: SafekeeperTimelineStatus, isPassing: boolean)
     status.redundancy,
     [status.members, status.holders, status.deletedOn, status.remedy],
     // Absent in statuses of earlier versions, and 0/0 until a compute has written.
-    status.baseline?.startLsn,
+    [status.baseline?.startLsn, status.baseline?.generation],
     status.replicas?.map(({ safekeeperId, state, generation, processStartedAt }) => [
       safekeeperId,
       state,

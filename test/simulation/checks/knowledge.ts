@@ -9,6 +9,7 @@ export const SCAN_S = 35;
 export const ROUND_S = 75;
 /** After an outage: the longest backoff of a watch, and of the list that follows it. */
 const RECONNECT_S = 60;
+export const GRACE_S = 30;
 
 export interface Known {
   exists: boolean;
@@ -18,7 +19,12 @@ export interface Known {
   /** A position that all members had committed, and the next one, which has not been there for a round yet. */
   committed: number;
   nextCommitted: number;
+  /** The generation that all members have had for a round. */
+  generation: number;
   holderCount: number;
+  highestFence: number;
+  /** No fence was below an earlier one because of a wrong clock. */
+  areFencesInOrder: boolean;
 }
 
 /**
@@ -26,6 +32,7 @@ export interface Known {
  * whether it did look, or where it keeps it. A restart takes nothing away but the newest position.
  */
 export class Knowledge {
+  haveClocksAgreed = true;
   private readonly world: World;
   private readonly spells: Spells;
   private readonly timelines = new Map<Timeline, Known>();
@@ -49,7 +56,10 @@ export class Knowledge {
         members: [],
         committed: 0,
         nextCommitted: 0,
+        generation: 0,
         holderCount: 0,
+        highestFence: 0,
+        areFencesInOrder: true,
       });
     }
     return this.timelines.get(timeline)!;
@@ -58,6 +68,12 @@ export class Knowledge {
   /** For how many seconds the condition has been true while the operator could watch. Call it at each update. */
   watched(name: string, isTrue: boolean): number {
     return this.spells.track(name, this.isWatching && isTrue);
+  }
+
+  noteFence(timeline: Timeline, term: number): void {
+    const known = this.of(timeline);
+    if (term < known.highestFence && !this.haveClocksAgreed) known.areFencesInOrder = false;
+    known.highestFence = Math.max(known.highestFence, term);
   }
 
   knowsMembers(timeline: Timeline): boolean {
@@ -90,6 +106,9 @@ export class Knowledge {
 
   update(): void {
     const { operator, kubernetes, network, resources, neon } = this.world;
+    this.haveClocksAgreed &&= Object.values(this.world.clockErrorsMs).every(
+      (errorMs) => 2 * Math.abs(errorMs) < GRACE_S * 1_000,
+    );
     const hasRestarted = operator.starts !== this.operatorStarts;
     this.operatorStarts = operator.starts;
     if (!kubernetes.isUp || !network.isReliable) this.reconnectedAtMs = neon.time.nowMs + RECONNECT_S * 1_000;
@@ -97,9 +116,9 @@ export class Knowledge {
       operator.isRunning && !hasRestarted && neon.time.nowMs >= this.reconnectedAtMs && !resources.spec.auth;
     for (const timeline of neon.timelines) {
       const known = this.of(timeline);
-      if (hasRestarted || !operator.isRunning) known.committed = 0;
+      if (hasRestarted || !operator.isRunning) Object.assign(known, { committed: 0, generation: 0 });
       if (resources.acceptedAtMs.get(timeline) === neon.time.nowMs)
-        Object.assign(known, { exists: false, deletion: false, committed: 0, nextCommitted: 0 });
+        Object.assign(known, { exists: false, deletion: false, committed: 0, nextCommitted: 0, generation: 0 });
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);
       known.holderCount = neon.holdersOf(timeline).length;
@@ -136,6 +155,11 @@ export class Knowledge {
     const areGiven = this.areMembersGiven(timeline);
     if (!areGiven) this.inDoubt.add(timeline);
     if (this.watched(`${name} has members`, areGiven) >= SCAN_S) this.inDoubt.delete(timeline);
+
+    const { generation } = timeline.membership;
+    const isCommon = members.every((id) => neon.safekeeper(id).replica(timeline)?.membership.generation === generation);
+    if (this.watched(`${name} has generation ${generation}`, isWhole && isCommon) >= ROUND_S)
+      known.generation = generation;
 
     const round = `${name} is healthy`;
     const healthyS = this.watched(round, isWhole && this.knowsMembers(timeline));

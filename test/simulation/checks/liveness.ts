@@ -42,6 +42,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
       assuming: {
         ...(resources.status.state === 'StormBrake' && assuming),
         'Members were seen': knowledge.knowsMembers(timeline),
+        'Clocks agree': knowledge.of(timeline).areFencesInOrder,
       },
     });
     if (timeline.members.some((id) => isAbsent(world, timeline, id))) yield found('a lost replica is not restored');

@@ -12,7 +12,7 @@ const INTERVAL_MS = 2_000;
 export class Referee {
   readonly findings: Findings;
   /** What the product has done. Writes are to Kubernetes objects, but for events. */
-  readonly counts = { requests: 0, writes: 0, fences: 0, copies: 0 };
+  readonly counts = { requests: 0, writes: 0, fences: 0, copies: 0, waits: 0 };
   private readonly world: World;
   private readonly knowledge: Knowledge;
   private readonly safety: Safety;
@@ -62,14 +62,16 @@ export class Referee {
     const { neon, network, kubernetes } = this.world;
     neon.on('pod', () => this.noteDisturbance());
     neon.on('disruption', (safekeeper) => findings.add(reports.ofDisruption(safekeeper)));
-    neon.on('fence', (timeline) => {
+    neon.on('fence', (timeline, term) => {
       counts.fences++;
+      this.knowledge.noteFence(timeline, term);
       findings.add(safety.ofFence(timeline));
     });
     neon.on('copy', (copy) => {
       counts.copies++;
       findings.add(safety.ofCopy(copy));
     });
+    neon.on('restoreWaits', () => counts.waits++);
     neon.on('exclusion', (timeline, safekeeper) => findings.add(safety.ofExclusion(timeline, safekeeper)));
     neon.on('restored', (safekeeper) => findings.add(safety.ofRestoredStart(safekeeper)));
     neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));

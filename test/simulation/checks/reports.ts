@@ -90,7 +90,7 @@ export class Reports {
     return {
       'A timeline was seen': this.knowledge.of(timeline).exists,
       'Members were seen': this.knowledge.knowsMembers(timeline),
-      'A rollback shows': lacking.every((id) => !this.isHidden(timeline, id)),
+      'A rollback shows': !this.isMigrationHidden(timeline) && lacking.every((id) => !this.isHidden(timeline, id)),
     };
   }
 
@@ -131,7 +131,8 @@ export class Reports {
   /** Whether the member has been of no use for longer than it may take to notice that. */
   private isOverdue(timeline: Timeline, id: number): boolean {
     const safekeeper = this.world.neon.safekeeper(id);
-    const isAway = safekeeper.process === undefined || safekeeper.partition === 'All';
+    const isAway = isOut(safekeeper);
+    this.awayS(safekeeper);
     const isDamaged = !isAway && safekeeper.replica(timeline)?.damage !== undefined;
     const isLacking = isAway || !this.world.isIntact(timeline, id);
     const damagedS = this.knowledge.watched(`${timeline.name} is damaged on ${id}`, isDamaged);
@@ -140,11 +141,23 @@ export class Reports {
     );
   }
 
+  private awayS(safekeeper: Safekeeper): number {
+    return this.knowledge.watched(`${safekeeper.id} is away`, isOut(safekeeper));
+  }
+
+  /** All that respond went back to a configuration that is the newest one that the operator has to know. */
+  private isMigrationHidden(timeline: Timeline): boolean {
+    const { neon } = this.world;
+    const replicas = neon.safekeepers.flatMap((each) => (each.isReachable && each.replica(timeline)) || []);
+    const shown = Math.max(0, ...replicas.map(({ membership }) => membership.generation));
+    return shown > 0 && shown < timeline.membership.generation && shown >= this.knowledge.of(timeline).generation;
+  }
+
   /** A replica that went back, but not behind what the operator knows, looks like one that lags. */
   private isHidden(timeline: Timeline, id: number): boolean {
     const { neon } = this.world;
     const replica = neon.safekeeper(id).replica(timeline);
-    if (replica === undefined || replica.damage !== undefined || !neon.isReachable(id)) return false;
+    if (replica === undefined || replica.damage !== undefined || this.awayS(neon.safekeeper(id)) > SCAN_S) return false;
     const horizons = timeline.members
       .filter(neon.isReachable)
       .map((peer) => neon.safekeeper(peer).replica(timeline)?.horizon ?? 0);
@@ -152,10 +165,15 @@ export class Reports {
   }
 }
 
+function isOut({ process, partition }: Safekeeper): boolean {
+  return process === undefined || partition === 'All';
+}
+
 /** Without these the operator cannot tell that all is well. */
 export function premisesOfCalm({ neon }: World, knowledge: Knowledge): Premises {
   return {
     'Members were seen': neon.liveTimelines.every((timeline) => knowledge.knowsMembers(timeline)),
     'A deletion was seen': neon.timelines.every((timeline) => !timeline.isDeleted || knowledge.of(timeline).deletion),
+    'Clocks agree': neon.liveTimelines.every((timeline) => knowledge.of(timeline).areFencesInOrder),
   };
 }

@@ -5,21 +5,19 @@ import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
-import { type Knowledge, memberShowsDeletion, SCAN_S, showsDeletion } from './knowledge.ts';
+import { GRACE_S, type Knowledge, memberShowsDeletion, SCAN_S, showsDeletion } from './knowledge.ts';
 import { Spells } from './spell.ts';
 import { Storm } from './storm.ts';
 import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts';
 
 /** From a decision to its effect: a final read and a request, both of which the network may delay. */
 const IN_FLIGHT_S = 30;
-const GRACE_S = 30;
 
 /** Judges what the product does to safekeepers, at the moment at which it does it. */
 export class Safety {
   private readonly world: World;
   private readonly knowledge: Knowledge;
   private readonly spells: Spells;
-  private haveClocksAgreed = true;
   private readonly storm: Storm;
 
   constructor(world: World, knowledge: Knowledge) {
@@ -34,9 +32,6 @@ export class Safety {
     const { paused, recovery } = world.resources.spec;
     spells.track('told to wait', paused === true || recovery?.mode !== 'Automatic');
     this.storm.update();
-    this.haveClocksAgreed &&= Object.values(world.clockErrorsMs).every(
-      (errorMs) => 2 * Math.abs(errorMs) < GRACE_S * 1_000,
-    );
     for (const id of world.retired)
       spells.track(`${id} is back`, world.neon.isReachable(id) && world.network.isReliable);
     for (const timeline of world.neon.timelines) {
@@ -85,7 +80,7 @@ export class Safety {
       yield {
         kind: 'a copy does not wait for the grace period',
         detail,
-        assuming: { ...assuming, 'Clocks agree': this.haveClocksAgreed },
+        assuming: { ...assuming, 'Clocks agree': knowledge.haveClocksAgreed },
       };
     if (isDoubled && by === 'operator')
       yield { kind: 'a copy goes to the successor of a safekeeper that runs', detail };

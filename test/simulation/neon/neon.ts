@@ -27,12 +27,14 @@ interface Events {
   pod: [];
   /** A drain, a guarded rollout or the operator is about to take a protected pod away. */
   disruption: [Safekeeper];
-  fence: [Timeline];
+  fence: [Timeline, term: number];
   copy: [Copy];
   /** `restore` begins to copy committed WAL before its fence. */
   copyAhead: [Timeline];
   prefixRemoved: [];
   exclusion: [Timeline, Safekeeper];
+  /** `restore` begins to wait for an election, which takes `--unknown-timeout` at most. */
+  restoreWaits: [];
   /** `restore` lets the safekeeper start. */
   restored: [Safekeeper];
   commitsLost: [Timeline, voters: readonly number[]];

@@ -105,7 +105,7 @@ export class SafekeeperApi {
 
   private bumpTerm(timeline: Timeline, replica: Replica, term: number): Response {
     const previous_term = replica.term;
-    if (term > previous_term) this.neon.emit('fence', timeline);
+    if (term > previous_term) this.neon.emit('fence', timeline, term);
     replica.term = Math.max(previous_term, term);
     return json({ previous_term, current_term: replica.term });
   }

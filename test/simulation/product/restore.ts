@@ -113,7 +113,10 @@ export class Restore {
     const tally = new Tally({
       onFound: () => undefined,
       onSilence: (problems) => log.info({ problems }, 'unreachable'),
-      onLater: ({ timelineId }, reason, message) => log.info({ timelineId, message }, reason),
+      onLater: ({ timelineId }, reason, message) => {
+        log.info({ timelineId, message }, reason);
+        if (reason === 'WaitingForCompute') this.neon.emit('restoreWaits');
+      },
       onEnded: ({ timelineId }, outcome) => log.info({ timelineId, ...outcome }, 'ended'),
     });
     return {

@@ -85,6 +85,22 @@ test('a timeline all of whose members were replaced stays an alarm after a resta
   });
 });
 
+test.each(['All', 'None'] as const)(
+  'volumes that all went back to before a migration are an alarm (%s)',
+  async (inventory) => {
+    await scenario({ generations: 'Everywhere', storageController: true, inventory }, async (world) => {
+      await world.storageController.move(world.neon.timelines[0]!, [2, 3, world.addSafekeeper().id]);
+      await world.pass(90);
+      for (const safekeeper of world.inService) world.rollBack(safekeeper);
+      await world.pass(40);
+      const said = world.resources.status.state;
+      world.operator.start();
+      await world.pass(40);
+      expect([said, world.resources.status.state]).toEqual(['QuorumLost', 'QuorumLost']);
+    });
+  },
+);
+
 test.each([
   // Only one member was read between the backup and the rollback.
   [1201486069, 'commits that were seen and are gone from all members'],
