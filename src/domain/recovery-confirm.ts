@@ -80,9 +80,12 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
     : hasWitnessBound(resolution.members, planned.filter(isRaised));
   if (!enough) return discarded(`too few witnesses reached term ${fence.term}`);
   // The new term begins with the WAL of the most advanced witness, so a lagging one cannot replace it.
-  const donors = possibleDonors(witnesses).filter(isRaised);
+  const best = possibleDonors(witnesses).filter(isRaised);
+  if (best.length === 0) return discarded('the most advanced witness was not raised');
+  // Only the planned witnesses have shown their disks.
+  const donors = best.filter((witness) => planned.includes(witness));
   const donor = donors.find(({ id }) => id === intent.donor) ?? donors[0];
-  if (donor === undefined) return discarded('the most advanced witness was not raised');
+  if (donor === undefined) return discarded('the most advanced member was no witness when the disks were checked');
   const { lastLogTerm, flushLsn } = donor.status;
   return {
     kind: 'Confirmed',

@@ -135,12 +135,9 @@ export function inspectRecipient(input: PlanInput, replicas: readonly Replica[],
   return { kind: 'Inspect', disks: [], processes: unknown.map(({ id }) => id), space: lost.id };
 }
 
-/** The donor, and every witness that reports all of its WAL as committed, must show that WAL on its disk. */
+/** Every witness must show its WAL on its disk: each may be the most advanced one behind the fence. */
 export function inspectDisks(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
-  const witnesses = witnessesOf(replicas);
-  const donor = chooseDonor(witnesses, input.donorTurn);
-  const suspects = witnesses.filter(({ id, status }) => id === donor?.id || status.flushLsn === status.commitLsn);
-  const disks = suspects.map(({ id }) => id).filter((id) => !input.evidence.disks.has(id));
+  const disks = witnessesOf(replicas).flatMap(({ id }) => (input.evidence.disks.has(id) ? [] : [id]));
   return disks.length > 0 ? { kind: 'Inspect', disks, processes: [], space: lost.id } : undefined;
 }
 

@@ -74,6 +74,15 @@ describe('the final read', () => {
     });
   });
 
+  test('takes no donor whose disk was not checked', () => {
+    const five = (values: StatusValues = {}) => present({ membership: configuration(4, [1, 2, 3, 4, 5]), ...values });
+    const answers = { 1: five(), 2: five(), 3: LOST, 4: five(), 5: five() };
+    const intent = { ...intentOf(answers), witnesses: ids(1, 2, 4) };
+    const raised = five({ term: FENCE_TERM });
+    const ahead = { 1: raised, 2: raised, 3: LOST, 4: raised, 5: five({ term: FENCE_TERM, flushLsn: 2_000 }) };
+    expect(confirm(intent, readAgain(ahead))).toEqual(discarded(/when the disks were checked/));
+  });
+
   test('keeps to the planned donor where others have as much', () => {
     const level = { 1: here(), 2: here(), 3: LOST };
     const second = intentOf(level, { donorTurn: 1 });

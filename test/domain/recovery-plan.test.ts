@@ -389,14 +389,14 @@ describe('generations', () => {
   });
 });
 
-test('first checks the donor, witnesses that report everything as committed, and the space', () => {
+test('first checks the space, and then the disk of every witness', () => {
   const answers = { 1: OK, 2: present({ flushLsn: 500, commitLsn: 500 }), 3: LOST };
   const none = inspected(observe(answers), { disks: new Map(), spaces: new Map() });
   const first = { kind: 'Inspect', disks: [], processes: ids(3), space: id(3) };
   expect(plan(answers, { evidence: { ...none, processes: new Map() } })).toEqual(first);
   const evidence = { ...inspected(observe(answers)), disks: new Map() };
   expect(plan(answers, { evidence })).toEqual({ kind: 'Inspect', disks: ids(1, 2), processes: [], space: id(3) });
-  expect(plan(ONE_LOST, { evidence })).toMatchObject({ disks: ids(1) });
+  expect(plan(ONE_LOST, { evidence })).toMatchObject({ disks: ids(1, 2) });
 });
 
 test('waits for a donor whose snapshot would lack its WAL', () => {
