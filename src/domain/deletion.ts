@@ -26,7 +26,7 @@ export function deletersOf(
 
 /** Undefined unless the timeline was deleted. This program deletes nothing of what is left. */
 export function planDeletion(
-  { sources: { deletedOn = [], listedBy = [] } }: Pick<PlanInput, 'sources'>,
+  { sources: { deletedOn = [], listedBy = [] }, evidence }: Pick<PlanInput, 'sources' | 'evidence'>,
   members: Members | undefined,
   replicas: readonly Replica[],
 ): Plan | undefined {
@@ -36,7 +36,8 @@ export function planDeletion(
   // Without known members a minority may be safekeepers that the timeline has left.
   const holderCount = new Set([...deleters, ...left, ...listedBy]).size;
   if (members === undefined && deleters.length < quorumSize(holderCount)) return undefined;
-  const what = `Safekeeper ${deleters[0]} reported that the timeline was deleted, so nothing is restored.`;
+  const orController = evidence.ownership === 'NotConfigured' ? '' : ' or the storage controller';
+  const what = `Safekeeper ${deleters[0]}${orController} reported that the timeline was deleted, so nothing is restored.`;
   if (left.length === 0) return blocked('TimelineDeleted', `${what} You can delete this object.`, 'DeleteObject');
   return blocked(
     'TimelineDeleted',

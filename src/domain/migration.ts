@@ -1,9 +1,11 @@
+import { isConnected } from './fence.ts';
 import type { SafekeeperId } from './ids.ts';
+import { compareLogEnds } from './log-position.ts';
 import type { Members } from './members.ts';
 import { quorumSize } from './membership.ts';
 import type { Observation } from './observation.ts';
 import type { Replacements } from './replacement.ts';
-import { isWitness, type Replica } from './replica-state.ts';
+import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 /**
  * Migrations at once. With a dead member each takes the storage controller 8 to 15 s, most of it waiting. When many begin
@@ -95,6 +97,19 @@ export function planMigration(input: MigrationInput): Migration | undefined {
   // The storage controller may have begun a change that it has told no safekeeper yet.
   const unwanted = input.isConfirmed ? undefined : begun.find((id) => !replacements.has(id));
   return unwanted === undefined ? undefined : change('Abort', unwanted, current, []);
+}
+
+/**
+ * Members of `target` whose WAL has to grow before the storage controller can finish: it waits until a majority has the
+ * most advanced log. Empty while a compute is connected, which sends them the rest.
+ */
+export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
+  const witnesses = replicas.filter(isWitness);
+  if (kind === 'Abort' || witnesses.some(isConnected)) return [];
+  const isBehind = ({ status }: Witness) => witnesses.some((other) => compareLogEnds(status, other.status) < 0);
+  const lagging = witnesses.filter((witness) => target.includes(witness.id) && isBehind(witness));
+  const levelCount = witnesses.filter(({ id }) => target.includes(id)).length - lagging.length;
+  return levelCount < quorumSize(target.length) ? lagging.map(({ id }) => id) : [];
 }
 
 /**

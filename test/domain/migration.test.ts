@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
-import { leftBehind, type MigrationInput, planMigration } from '../../src/domain/migration.ts';
+import { laggardsOf, leftBehind, type MigrationInput, planMigration } from '../../src/domain/migration.ts';
 import type { Membership } from '../../src/domain/membership.ts';
 import { type Answer, NO_EVIDENCE } from '../../src/domain/observation.ts';
 import type { Members } from '../../src/domain/members.ts';
@@ -53,6 +53,16 @@ test('a change that was begun goes on in the order of its beginning, whether the
     givenUpBy: ids(3),
     absent: [],
   });
+});
+
+test('members that keep a majority from being level are named while no compute is connected', () => {
+  const migration = plan({ members: members(2, [1, 2, 3], [1, 2, 4]) })!;
+  const laggards = (answers: Record<number, Answer>) =>
+    laggardsOf(migration, judgeReplicas(ids(1, 2, 3, 4), observe(answers), new Map(), NO_EVIDENCE));
+  const [ahead, behind] = [present({ flushLsn: 2_000 }), present()];
+  expect(laggards({ 1: behind, 2: behind, 3: ahead, 4: ahead })).toEqual(ids(1, 2));
+  expect(laggards({ 1: behind, 2: ahead, 3: ahead, 4: ahead })).toEqual([]);
+  expect(laggards({ 1: present({ compute: 'Streaming' }), 2: behind, 3: ahead, 4: ahead })).toEqual([]);
 });
 
 test('a change is taken back that waits for an empty member which cannot be filled', () => {

@@ -1,4 +1,4 @@
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
 import type { Condition } from '../../domain/reasons.ts';
 import { NO_POSITIONS, NO_STANDING, type Positions, type Standing } from '../../domain/timeline-facts.ts';
@@ -106,6 +106,11 @@ export class TimelineRecord {
     if (standing !== undefined) this.currentStanding = shared(standing);
     if (positions !== undefined) this.packed = packPositions(positions);
     if (losses !== undefined) this.currentLosses = losses.size === 0 ? NO_LOSSES : losses;
+  }
+
+  /** The timeline was reported to be deleted on these safekeepers, which lack it. */
+  learnDeletion(ids: readonly SafekeeperId[]): void {
+    this.learn({ standing: { ...this.standing, deletedOn: sortedIds([...this.standing.deletedOn, ...ids]) } });
   }
 
   judge(verdict: TimelineVerdict, readAtMs: number): void {

@@ -1,7 +1,7 @@
 import { bounds } from '../../api/bounds.ts';
 import { assertNever } from '../../base/assert.ts';
 import { type Clock, formatTimestamp } from '../../base/clock.ts';
-import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import type { Observation } from '../../domain/observation.ts';
 import { retryDelayMs } from '../../domain/recovery-policy.ts';
 import { UNLOADABLE_RETRY_MS } from '../table/losses.ts';
@@ -59,11 +59,7 @@ export function takeEnded({
         const { baseline, replicas } = record.positions;
         record.learn({ positions: { baseline, replicas: new Map(replicas).set(recipient, result.promised) } });
       }
-      if (result.kind === 'Failed' && result.reason === 'TimelineDeleted') {
-        record.learn({
-          standing: { ...record.standing, deletedOn: sortedIds([...record.standing.deletedOn, recipient]) },
-        });
-      }
+      if (result.kind === 'Failed' && result.reason === 'TimelineDeleted') record.learnDeletion([recipient]);
       // The cause may be on the donor's disk.
       tracking.disks.expire();
       // A discarded plan waits, too: the cause may repeat itself, and each new fence raises terms.

@@ -3,6 +3,7 @@ import { Failure } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import { type Action, type Veto, vetoOf } from '../../domain/actions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import { laggardsOf } from '../../domain/migration.ts';
 import type { PlanInput } from '../../domain/plan.ts';
 import type { RecoveryIntent } from '../../domain/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery-plan.ts';
@@ -72,7 +73,10 @@ export class Executor {
     }
     const migration = decision.actions.find((action) => action.kind === 'Migrate')?.migration;
     const { migrations } = cluster;
-    const wanted = migration === undefined || migrations === undefined ? undefined : { migration, migrations };
+    const wanted =
+      migration === undefined || migrations === undefined
+        ? undefined
+        : { migration, migrations, laggards: laggardsOf(migration, planned.replicas) };
     // Otherwise it would keep its place in the queue, in which others wait for their turn.
     if (wanted === undefined) migrations?.withdraw(key);
     // Recoveries wait meanwhile, because the storage controller has the new members copy the timeline itself.
@@ -243,7 +247,10 @@ function engineOf(subject: Subject): RecoveryEngine {
         .catch(() => undefined),
     readOwnership: async (id, signal) => {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
-      return (await cluster.ownership?.of(id, timeline, sinceMs, signal)) ?? 'NoAnswer';
+      const answer = (await cluster.ownership?.of(id, timeline, sinceMs, signal)) ?? 'NoAnswer';
+      // It cannot say so any more once the tenant is detached.
+      if (answer === 'Deleted') record.learnDeletion([id]);
+      return answer;
     },
   });
 }

@@ -133,7 +133,8 @@ export function beforeMigration(subject: Subject, wanted: WantedMigration, other
   return isAboutMembers ? waitForMigration(subject, wanted) : otherwise;
 }
 
-export function waitForMigration(subject: Subject, { migration, migrations }: WantedMigration): Outcome {
+export function waitForMigration(subject: Subject, wanted: WantedMigration): Outcome {
+  const { migration, migrations } = wanted;
   const { key, clock, tracking, settings } = subject;
   const failure = migrations.failure(key, migration.kind);
   const nowMs = clock.monotonicMs();
@@ -150,8 +151,13 @@ export function waitForMigration(subject: Subject, { migration, migrations }: Wa
     stalled: isOverdue ? 'ReplicaUnreachable' : isFailing ? 'RecoveryKeepsFailing' : undefined,
     // It is enqueued when its turn comes.
     untilMs: failure !== undefined && failure.againMs > nowMs ? failure.againMs : nowMs + BLOCKED_RECHECK_MS,
-    message: describe(migration, migrations, key),
+    message: describe(migration, migrations, key) + (failure === undefined ? '' : describeLaggards(wanted)),
   };
+}
+
+function describeLaggards({ laggards }: WantedMigration): string {
+  if (laggards.length === 0) return '';
+  return ` The WAL on safekeeper ${laggards.join(' and ')} is behind, and no compute is connected. Start one: it sends the rest.`;
 }
 
 function describe(migration: Migration, migrations: Migrations, key: ObjectKey): string {

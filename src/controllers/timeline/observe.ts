@@ -113,7 +113,7 @@ async function askWhetherDeleted(
     left[0] === undefined
       ? await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)
       : (await ownership.of(left[0].id, timeline, sinceMs, signal)) === 'Deleted';
-  if (isDeleted) record.learn({ standing: { ...record.standing, deletedOn: lacking } });
+  if (isDeleted) record.learnDeletion(lacking);
 }
 
 /** Records which process reports each loss. A safekeeper that does not respond may return with the same one. */

@@ -4,6 +4,7 @@ import type { TimelineSpec } from '../../api/timeline-spec.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Action, Veto } from '../../domain/actions.ts';
 import type { Outcome } from '../../domain/conditions.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import type { Migration } from '../../domain/migration.ts';
 import type { Observation } from '../../domain/observation.ts';
 import type { PlanInput } from '../../domain/plan.ts';
@@ -56,6 +57,8 @@ export interface Decision {
 export interface WantedMigration {
   readonly migration: Migration;
   readonly migrations: Migrations;
+  /** Result of `laggardsOf`. */
+  readonly laggards: readonly SafekeeperId[];
 }
 
 /** What has become of a decision. */
