@@ -192,7 +192,7 @@ export class TimelineTable {
     };
   }
 
-  /** Replicas that the storm brake counts: those that were there, of timelines that can still be restored. */
+  /** Replicas that the storm brake counts: those that were there and are gone, of timelines that can still be restored. */
   *lostReplicas(): Generator<LostReplica> {
     for (const record of this.records.values()) {
       const { losses, standing, name, isInherited } = record;
@@ -203,7 +203,8 @@ export class TimelineTable {
         this.listers(record).length === 0
       )
         continue;
-      for (const [safekeeperId, { sinceMs }] of losses) {
+      for (const [safekeeperId, { sinceMs, unloadableUntilMs }] of losses) {
+        if (unloadableUntilMs !== undefined) continue;
         const wasThere = standing.holders.includes(safekeeperId) || (isInherited && standing.replaced.length === 0);
         if (wasThere && !standing.replaced.includes(safekeeperId)) yield { ...name, safekeeperId, sinceMs };
       }

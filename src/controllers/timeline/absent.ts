@@ -67,9 +67,8 @@ export function isGone(subject: Subject, { plan, replicas }: Planned): boolean {
     state !== 'Lost' && state !== 'Deleted' && cluster.expected.some((view) => view.id === id);
   if (!isListedNowhere || replicas.some(mayHaveIt)) return false;
   const isOfOthers =
-    holders.length === 0
-      ? !record.isInherited && record.standing.replaced.length === 0
-      : holders.every((id) => !cluster.safekeepers.has(id));
+    record.standing.replaced.length === 0 &&
+    (holders.length === 0 ? !record.isInherited : holders.every((id) => !cluster.safekeepers.has(id)));
   return (plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted') || (object === undefined && isOfOthers);
 }
 

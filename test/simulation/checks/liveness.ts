@@ -11,6 +11,7 @@ import {
   isAbsent,
   isHealthy,
   revenantsOf,
+  waitsForCompute,
 } from './truth.ts';
 
 /** What the product still owes, in a world without outages. */
@@ -59,6 +60,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
 function canHeal(world: World, timeline: Timeline): boolean {
   return (
     hasEnoughWitnesses(world, timeline) &&
+    !waitsForCompute(world, timeline) &&
     !timeline.computeList
       .concat(timeline.members)
       .some((id) => !world.retired.has(id) && hasGoneBack(world, timeline, id))

@@ -18,6 +18,7 @@ export class Reports {
   /** No replica of a live timeline has lacked anything since the operator last said "Safe" and was right. */
   private isDataUntouched = true;
   private wasRightlySafe = false;
+  private readonly hiddenAtMs = new Map<string, number>();
   private readonly revenantAtMs = new Map<number, number>();
 
   constructor(world: World, knowledge: Knowledge) {
@@ -73,7 +74,7 @@ export class Reports {
   *ofDisruption({ id, process }: Safekeeper): Generator<Finding> {
     const { world } = this;
     for (const timeline of world.neon.liveTimelines) {
-      const { members } = timeline;
+      const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
@@ -90,21 +91,25 @@ export class Reports {
     return {
       'A timeline was seen': this.knowledge.of(timeline).exists,
       'Members were seen': this.knowledge.knowsMembers(timeline),
-      'A rollback shows': !this.isMigrationHidden(timeline) && lacking.every((id) => !this.isHidden(timeline, id)),
+      'A rollback shows':
+        !this.isMigrationHidden(timeline) && lacking.filter((id) => this.isHidden(timeline, id)).length === 0,
     };
+  }
+
+  /** Computes with the old list still use a replaced safekeeper that runs, and it takes a scan to see it stop. */
+  private membersInUse(timeline: Timeline): number[] {
+    const { world } = this;
+    for (const id of revenantsOf(world)) this.revenantAtMs.set(id, world.time.nowMs);
+    const isInUse = (id: number) =>
+      timeline.computeList.includes(id) &&
+      world.time.nowMs - (this.revenantAtMs.get(id) ?? -Infinity) <= SCAN_S * 1_000;
+    return timeline.members.map((id) => world.moves.find(({ from, to }) => to === id && isInUse(from))?.from ?? id);
   }
 
   private *checkReassurance(timeline: Timeline): Generator<Finding> {
     const { world, knowledge } = this;
     const { resources } = world;
-    // Computes with the old list still use a replaced safekeeper that runs, and it takes a scan to see it stop.
-    for (const id of revenantsOf(world)) this.revenantAtMs.set(id, world.time.nowMs);
-    const isInUse = (id: number) =>
-      timeline.computeList.includes(id) &&
-      world.time.nowMs - (this.revenantAtMs.get(id) ?? -Infinity) <= SCAN_S * 1_000;
-    const members = timeline.members.map(
-      (id) => world.moves.find(({ from, to }) => to === id && isInUse(from))?.from ?? id,
-    );
+    const members = this.membersInUse(timeline);
     const lacking = members.filter((id) => this.isOverdue(timeline, id));
     const stoppedS = knowledge.watched(
       `${timeline.name} has no majority`,
@@ -153,8 +158,16 @@ export class Reports {
     return shown > 0 && shown < timeline.membership.generation && shown >= this.knowledge.of(timeline).generation;
   }
 
-  /** A replica that went back, but not behind what the operator knows, looks like one that lags. */
+  /** What begins to show while no process changes is read in the next round. */
   private isHidden(timeline: Timeline, id: number): boolean {
+    const [name, { nowMs }] = [`${timeline.name} on ${id}`, this.world.time];
+    if (this.looksLikeLag(timeline, id)) this.hiddenAtMs.set(name, nowMs);
+    const isThere = this.world.neon.safekeeper(id).replica(timeline) !== undefined;
+    return isThere && nowMs - (this.hiddenAtMs.get(name) ?? -Infinity) <= ROUND_S * 1_000;
+  }
+
+  /** Whether a replica went back, but not behind what the operator knows. */
+  private looksLikeLag(timeline: Timeline, id: number): boolean {
     const { neon } = this.world;
     const replica = neon.safekeeper(id).replica(timeline);
     if (replica === undefined || replica.damage !== undefined || this.awayS(neon.safekeeper(id)) > SCAN_S) return false;

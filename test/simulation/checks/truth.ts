@@ -1,4 +1,5 @@
 import { isMadeByInventory } from '../../../src/api/names.ts';
+import { compareLogs } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
@@ -37,6 +38,18 @@ export function hasAllData(world: World, timeline: Timeline): boolean {
 export function isHealthy(world: World, timeline: Timeline): boolean {
   const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0;
   return isConnected && hasAllData(world, timeline) && timeline.members.every(world.neon.isReachable);
+}
+
+/** The storage controller ends a migration only when a majority of the new members is level, and only a compute sends WAL. */
+export function waitsForCompute({ neon }: World, timeline: Timeline): boolean {
+  const { members, newMembers } = timeline.membership;
+  if (newMembers === undefined || timeline.compute !== undefined) return false;
+  const logsOf = (ids: readonly number[]) =>
+    ids.filter(neon.isReachable).flatMap((id) => neon.safekeeper(id).replica(timeline)?.log ?? []);
+  const isLevel = (id: number) =>
+    logsOf([id]).some((log) => logsOf(members).every((old) => compareLogs(log, old) >= 0));
+  const hasLaggard = newMembers.some((id) => logsOf([id]).length > 0 && !isLevel(id));
+  return hasLaggard && !isMajority(newMembers, isLevel);
 }
 
 /** Safekeepers in service that have a replica, though they are no members. */

@@ -33,6 +33,9 @@ export function json(body: unknown, status = 200): Response {
 /** Longer than most timeouts, so that some requests take effect after their client has given up. */
 const DELAY_MAX_MS = 15_000;
 
+/** After this time TCP's keepalive probes have ended a connection that carries nothing any more. */
+const KEEPALIVE_MS = 70_000;
+
 /** Carries HTTP requests without sockets. */
 export class Network {
   /** The share of messages that is lost, and the share that is late. */
@@ -113,7 +116,7 @@ export class Network {
     const { random, faults, time } = this;
     const delayMs = 1 + random.next() * (random.chance(faults.late) ? DELAY_MAX_MS : random.chance(0.01) ? 300 : 4);
     if (!random.chance(faults.lost)) time.after(delayMs, arrive);
-    else if (random.chance(0.5)) time.after(delayMs, reset);
+    else time.after(random.chance(0.5) ? delayMs : KEEPALIVE_MS, reset);
   }
 }
 

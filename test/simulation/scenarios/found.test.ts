@@ -109,6 +109,10 @@ test.each([
   [1201486318, 'a peer that loses its disk during a restore'],
   [1201486080, 'two pods that wait'],
   [779874762, 'a clock that is set in the middle of a storm, and a restart'],
+  [613699566, 'a witness without its WAL files that is ahead behind the fence'],
+  [613700469, 'a deletion that only the storage controller reports, before the tenant is detached'],
+  [613702615, 'a directory that cannot be loaded, a lost disk and two restarts'],
+  [1204740905, 'two members that are replaced, and one that is taken from the list'],
 ])('seed %i: %s', async (seed) => {
   expect([...(await play(historyOf(seed))).failures]).toEqual([]);
 });

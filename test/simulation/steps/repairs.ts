@@ -1,4 +1,4 @@
-import { hasGoneBack, hasPersonsObject } from '../checks/truth.ts';
+import { hasGoneBack, hasPersonsObject, waitsForCompute } from '../checks/truth.ts';
 import type { World } from '../world.ts';
 import { bringBack } from './outages.ts';
 
@@ -50,6 +50,10 @@ export function* followAdvice(world: World): Generator<string> {
     yield `deletes the object of ${timeline.name}`;
   }
   for (const timeline of neon.liveTimelines) {
+    if (waitsForCompute(world, timeline)) {
+      neon.startCompute(timeline);
+      yield `starts a compute of ${timeline.name}`;
+    }
     const strays = world.inService.filter(
       ({ id, disk }) => disk.has(timeline) && !timeline.computeList.includes(id) && !timeline.members.includes(id),
     );
