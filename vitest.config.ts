@@ -9,6 +9,13 @@ export const COMMON: TestUserConfig = {
   sequence: { sequencer: FolderSequencer },
   setupFiles: ['./test/support/property-seed.ts'],
   pool: 'forks',
+  // Tests allocate whole WAL segments, for which V8 would mark its small heap again and again, and run little code often.
+  execArgv: [
+    '--min-semi-space-size=32',
+    '--max-semi-space-size=64',
+    '--initial-old-space-size=512',
+    '--single-threaded-gc',
+  ],
   // For two cores: many tests wait for a process, a lease or a grace period.
   maxWorkers: 4,
   // Keeps transformed modules between runs, by their content.
