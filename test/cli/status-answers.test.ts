@@ -57,6 +57,7 @@ describe('can the databases commit', () => {
       '1 Degraded',
       '6 Redundant',
     ]);
+    expect(viewOf(scene).counts).toBe('10 timelines known: 3 unable to commit, 1 at risk, 6 redundant');
   });
 
   test('commits that wait for a recovery are red, but ask nothing of a person', () => {

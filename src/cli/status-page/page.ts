@@ -6,6 +6,7 @@ import { asKnown } from '../status/operator-notice.ts';
 import type { Overview } from '../status/overview.ts';
 import { SEVERITIES, severityMark, severityOf, severityStyle } from '../status/severity.ts';
 import type { ViewContext } from '../status/view-context.ts';
+import { totalOf } from '../status/worst.ts';
 import { grid } from './grid.ts';
 import { html, type Html } from './html.ts';
 import { document, link, mark, note } from './parts.ts';
@@ -59,7 +60,7 @@ function clusterSection(view: ClusterView, context: ViewContext): Html {
     <p>${view.message}</p>
     <div class="answers">${QUESTIONS.map((question) => answerCard(question, view.answers[question]))}</div>
     <small>${view.counts}</small>
-    ${shares(view)}
+    ${shareBar(view)}
     ${grid(view, context)}
   </section>`;
 }
@@ -69,14 +70,12 @@ function answerCard(question: Question, { style, verdict, notes }: Answer): Html
 }
 
 /** All timelines as one bar. A single one in trouble is visible among 10,000. */
-function shares({ groups, ungrouped }: ClusterView): Html | undefined {
-  const rows = [...groups, ...ungrouped];
-  const sum = (some: typeof rows) => some.reduce((total, { count }) => total + count, 0);
+function shareBar({ shares }: ClusterView): Html | undefined {
   let end = 0;
   const parts = SEVERITIES.map((severity) => {
-    const count = sum(rows.filter((row) => row.severity === severity));
+    const count = shares[severity];
     if (count === 0) return undefined;
-    const width = Math.ceil((200 * count) / sum(rows));
+    const width = Math.ceil((200 * count) / totalOf(shares));
     end += width;
     return html`<rect class="${severityStyle(severity)}" x="${end - width}" width="${width}" height="1"/>`;
   });

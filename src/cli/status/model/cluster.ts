@@ -5,9 +5,10 @@ import type { Style } from '../../terminal/line.ts';
 import { ageOf } from '../../terminal/quantities.ts';
 import { asKnown } from '../operator-notice.ts';
 import type { Overview } from '../overview.ts';
-import { formatCount, type Severity, severityOf } from '../severity.ts';
+import { describeCounts, formatCount, NO_COUNTS, type Severity, type SeverityCounts, severityOf } from '../severity.ts';
 import { unseenMessage } from '../unseen.ts';
 import type { ViewContext } from '../view-context.ts';
+import { totalOf } from '../worst.ts';
 import { type Answer, answer, type ClusterFacts } from './answer.ts';
 import { answerCommits, answerMaintenance } from './availability.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
@@ -27,7 +28,9 @@ export interface ClusterView {
   readonly message: string;
   readonly answers: Readonly<Record<Question, Answer>>;
   readonly safekeepers: readonly SafekeeperView[];
-  /** The operator's counts in words, which include timelines without an object. */
+  /** Each timeline once, also those without an object. */
+  readonly shares: SeverityCounts;
+  /** The same in words; undefined before the operator has counted. */
   readonly counts: string | undefined;
   readonly groups: readonly TimelineGroup[];
   /** Timelines that only the cluster's status counts. */
@@ -54,6 +57,8 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
   const isStale = cluster !== object;
   const facts = { cluster, groups: overview.groups.filter((group) => group.cluster === key) };
   const { message = unseenMessage(cluster, context.nowMs), safekeepers = [], timelines } = cluster.status ?? {};
+  const ungrouped = ungroupedOf(facts);
+  const shares = sharesOf([...facts.groups, ...ungrouped]);
   return {
     key,
     severity: severityOf(cluster),
@@ -61,9 +66,10 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
     message,
     answers: isStale || cluster.status === undefined ? WITHOUT_OPERATOR : answersOf(facts, context),
     safekeepers: safekeepers.map((entry) => viewSafekeeper(entry, context.nowMs)),
-    counts: timelines === undefined ? undefined : describeTimelines(timelines),
+    shares,
+    counts: timelines === undefined ? undefined : describeShares(shares),
     groups: facts.groups,
-    ungrouped: ungroupedOf(facts),
+    ungrouped,
   };
 }
 
@@ -102,11 +108,15 @@ function viewSafekeeper(
   };
 }
 
-function describeTimelines(counts: Counts): string {
-  const parts = (['redundant', 'degraded', 'recovering', 'blocked'] as const)
-    .filter((state) => counts[state] > 0)
-    .map((state) => `${formatCount(counts[state])} ${state}`);
-  return `${countOf(counts.total, 'timeline')} known${parts.length === 0 ? '' : `: ${parts.join(', ')}`}`;
+function sharesOf(rows: readonly Pick<UngroupedTimelines, 'severity' | 'count'>[]): SeverityCounts {
+  const shares = { ...NO_COUNTS };
+  for (const { severity, count } of rows) shares[severity] += count;
+  return shares;
+}
+
+function describeShares(shares: SeverityCounts): string {
+  const total = totalOf(shares);
+  return `${countOf(total, 'timeline')} known${total === 0 ? '' : `: ${describeCounts(shares)}`}`;
 }
 
 /** The operator's counts less those of the groups. The counts overlap, so each timeline goes to its worst state. */
