@@ -7,6 +7,7 @@ import { benchHeal } from './control/heal.ts';
 import { benchHealVsPulls } from './control/heal-vs-pulls.ts';
 import { benchLostDisk } from './control/lost-disk.ts';
 import { benchScan } from './control/scan.ts';
+import { benchScreen } from './control/screen.ts';
 import { benchStart } from './control/start.ts';
 import { timelineIdAt } from './control/timeline-ids.ts';
 import { readScale } from './scale.ts';
@@ -27,6 +28,7 @@ async function main(): Promise<void> {
       heal: () => benchHeal(cluster, root, ids(count(1_000))),
       pulls: () => benchHealVsPulls(cluster, root, ids(count(50))),
       scan: () => benchScan(cluster, count(100_000)),
+      screen: () => benchScreen(root, ids(count(3_000))),
       lost: () => benchLostDisk(cluster, count(100_000), count(20_000)),
     };
     const wanted = process.argv.slice(2);
