@@ -23,8 +23,11 @@ export interface KnownTimeline extends TenantTimelineId {
    * Whether all peers that have it reported its activity, and at least one has it. Then its status need not be read.
    */
   readonly isReported: boolean;
-  /** It has a membership generation, so a replica that a compute creates again where it is missing does not vote. */
-  readonly hasGeneration: boolean;
+  /**
+   * It has a membership generation, so a replica that a compute creates again where it is missing does not vote.
+   * Undefined when no peer has reported on it.
+   */
+  readonly hasGeneration: boolean | undefined;
   /** No holder can be an outdated leftover: all have the same WAL, or all have a compute. */
   readonly isInStep?: boolean;
 }
@@ -183,8 +186,8 @@ export class Inventory {
       const isReportedByAll = activities.length === listedBy.length;
       // The configuration of the highest generation decides, so the timeline's status need not be read.
       const newest = newestOf(activities);
-      const hasGeneration = newest !== undefined && newest.generation > 0;
-      if (source.kind === 'Peers' && isReportedByAll && hasGeneration && !newest.isOurs) {
+      const hasGeneration = newest === undefined ? undefined : newest.generation > 0;
+      if (source.kind === 'Peers' && isReportedByAll && hasGeneration === true && newest?.isOurs === false) {
         others.add(key);
         continue;
       }

@@ -17,10 +17,11 @@ export function knownMembers(
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {
-  if (!isReported || hasGeneration) return undefined;
+  // A peer that is being restored lists timelines without reporting on them, so one report has to do.
+  if (hasGeneration !== false) return undefined;
   const fitting = memberSets.filter((members) => listedBy.every((id) => members.includes(id)));
   if (fitting.length > 0) return fitting.length === 1 ? fitting[0] : undefined;
   // Members are an odd number, so the fourth safekeeper is none when the three others have the timeline. One that
   // lags may be left over from a move by hand, and then the fourth has acknowledged what it lacks.
-  return everybody?.length === 4 && listedBy.length === 3 && isInStep === true ? listedBy : undefined;
+  return everybody?.length === 4 && listedBy.length === 3 && isReported && isInStep === true ? listedBy : undefined;
 }

@@ -39,7 +39,7 @@ export interface RunOptions
 const UNKNOWN = {
   listedBy: [],
   isReported: false,
-  hasGeneration: false,
+  hasGeneration: undefined,
   flushLsn: INVALID_LSN,
   peerHorizonLsn: INVALID_LSN,
   walBytes: 0,

@@ -21,7 +21,7 @@ const FIRST_REMINDER_MS = 5_000;
 export function keepsFromStart(map: TimelineMap, known: KnownTimeline): boolean {
   const isHere =
     map.find(known).kind === 'Present' || map.unloaded.some(({ id }) => id.timelineId === known.timelineId);
-  return isHere || !known.hasGeneration;
+  return isHere || known.hasGeneration !== true;
 }
 
 /**

@@ -91,8 +91,7 @@ export class Reports {
     return {
       'A timeline was seen': this.knowledge.of(timeline).exists,
       'Members were seen': this.knowledge.knowsMembers(timeline),
-      'A rollback shows':
-        !this.isMigrationHidden(timeline) && lacking.filter((id) => this.isHidden(timeline, id)).length === 0,
+      'A rollback shows': lacking.filter((id) => this.isHidden(timeline, id)).length === 0,
     };
   }
 
@@ -120,6 +119,7 @@ export class Reports {
       knowledge.watched(`${world.neon.safekeepers.length} safekeepers`, true),
       knowledge.watched(`${revenantsOf(world).length} revenants`, true),
     );
+    for (const id of members) if (!world.isIntact(timeline, id)) this.isHidden(timeline, id);
     if (lacking.length === 0) return;
     const spare = members.find((id) => !lacking.includes(id));
     const hasSpare = isMajority(members, (id) => id !== spare && !lacking.includes(id));
@@ -161,9 +161,13 @@ export class Reports {
   /** What begins to show while no process changes is read in the next round. */
   private isHidden(timeline: Timeline, id: number): boolean {
     const [name, { nowMs }] = [`${timeline.name} on ${id}`, this.world.time];
-    if (this.looksLikeLag(timeline, id)) this.hiddenAtMs.set(name, nowMs);
+    const wasLately = (what: string, isTrue: boolean) => {
+      if (isTrue) this.hiddenAtMs.set(what, nowMs);
+      return nowMs - (this.hiddenAtMs.get(what) ?? -Infinity) <= ROUND_S * 1_000;
+    };
     const isThere = this.world.neon.safekeeper(id).replica(timeline) !== undefined;
-    return isThere && nowMs - (this.hiddenAtMs.get(name) ?? -Infinity) <= ROUND_S * 1_000;
+    const looksLikeLag = wasLately(name, this.looksLikeLag(timeline, id)) && isThere;
+    return wasLately(timeline.name, this.isMigrationHidden(timeline)) || looksLikeLag;
   }
 
   /** Whether a replica went back, but not behind what the operator knows. */
@@ -183,9 +187,11 @@ function isOut({ process, partition }: Safekeeper): boolean {
 }
 
 /** Without these the operator cannot tell that all is well. */
-export function premisesOfCalm({ neon }: World, knowledge: Knowledge): Premises {
+export function premisesOfCalm({ neon, resources }: World, knowledge: Knowledge): Premises {
+  // Without known members, "deleted" may come from safekeepers that the timeline has left.
+  const counted = resources.status.state === 'MembersUnknown' ? neon.timelines : neon.liveTimelines;
   return {
-    'Members were seen': neon.liveTimelines.every((timeline) => knowledge.knowsMembers(timeline)),
+    'Members were seen': counted.every((timeline) => knowledge.knowsMembers(timeline)),
     'A deletion was seen': neon.timelines.every((timeline) => !timeline.isDeleted || knowledge.of(timeline).deletion),
     'Clocks agree': neon.liveTimelines.every((timeline) => knowledge.of(timeline).areFencesInOrder),
   };

@@ -113,6 +113,7 @@ test.each([
   [613700469, 'a deletion that only the storage controller reports, before the tenant is detached'],
   [613702615, 'a directory that cannot be loaded, a lost disk and two restarts'],
   [1204740905, 'two members that are replaced, and one that is taken from the list'],
+  [1204744172, 'two of five members that are restored at once'],
 ])('seed %i: %s', async (seed) => {
   expect([...(await play(historyOf(seed))).failures]).toEqual([]);
 });
