@@ -21,10 +21,10 @@ import { resolveMembers } from './recovery-members.ts';
 import {
   backoff,
   grace,
-  hasCaughtUp,
   inspectDisks,
   inspectRecipient,
   lacksSpace,
+  probationMs,
   RECHECK_MS,
   refusal,
   silence,
@@ -90,7 +90,9 @@ function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
     judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence)));
   const replicas = judgeByCommits(recorded, judge(recorded));
   if (replicas.some(({ state }) => state === 'Lost')) return replicas;
-  const caughtUp = replicas.filter((replica) => hasCaughtUp(input, members, replicas, replica)).map(({ id }) => id);
+  const caughtUp = replicas
+    .filter((replica) => probationMs(input, members, replicas, replica) <= 0)
+    .map(({ id }) => id);
   if (caughtUp.length === 0) return replicas;
   const rest = new Map([...recorded].filter(([id]) => !caughtUp.includes(id)));
   return judge(rest);

@@ -92,27 +92,26 @@ export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Repli
 }
 
 /**
- * Whether a replica whose log once went back is again what a recovery would make of it: enough others have their own
- * history, its log and its votes are as advanced as theirs, and it has been there for the grace period. A safekeeper
+ * Time in ms until a replica whose log once went back counts again: the rest of a grace period, if it is what a recovery
+ * would make of it. Enough others have their own history, and its log and its votes are as advanced as theirs. A safekeeper
  * that lost its disk and was refilled by `restore` looks like this when the operator did not see the loss.
  */
-export function hasCaughtUp(
+export function probationMs(
   input: PlanInput,
   members: Members,
   replicas: readonly Replica[],
   { id, state, status }: Replica,
-): boolean {
+): number {
   const before = input.recorded.get(id);
-  if (state !== 'Hollow' || status === undefined || before === undefined) return false;
+  if (state !== 'Hollow' || status === undefined || before === undefined) return Infinity;
   const witnesses = witnessesOf(replicas);
   const [best] = possibleDonors(witnesses);
-  return (
+  const isLevel =
     best !== undefined &&
     hasWitnessBound(members, witnesses) &&
     compareLogEnds(status, best.status) >= 0 &&
-    status.term >= maxTerm(before.term, highestTerm(replicas)) &&
-    sameAnswerForMs(input.memory, input.observation, id, input.nowMs) >= gracePeriodOf(input)
-  );
+    status.term >= maxTerm(before.term, highestTerm(replicas));
+  return isLevel ? gracePeriodOf(input) - sameAnswerForMs(input.memory, input.observation, id, input.nowMs) : Infinity;
 }
 
 /** Refusals by a person or by the storm brake. */

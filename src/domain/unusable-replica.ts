@@ -1,7 +1,7 @@
 import type { Members } from './members.ts';
-import { blocked, type Plan, type PlanInput } from './plan.ts';
+import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
 import { sameAnswerForMs } from './recovery-memory.ts';
-import { gracePeriodOf } from './recovery-rules.ts';
+import { gracePeriodOf, probationMs } from './recovery-rules.ts';
 import { isBarred, planRefill } from './refill.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 
@@ -12,6 +12,11 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
   if (hollow !== undefined) {
     const refill = planRefill(input, members, replicas, hollow);
     if (refill !== undefined) return refill;
+    const remainingMs = probationMs(input, members, replicas, hollow);
+    if (remainingMs > 0 && remainingMs < Infinity) {
+      const message = `Safekeeper ${hollow.id}: ${hollow.message}. It is level with the others, and is judged again when the grace period ends.`;
+      return wait('GracePeriod', input.nowMs + remainingMs, message);
+    }
     const danger = isBarred(hollow, members)
       ? `It does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote without its history, and no compute refills it now`
       : 'It votes without its history, which endangers commits';

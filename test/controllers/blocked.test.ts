@@ -63,7 +63,6 @@ test('replicas that a running compute has created again on every safekeeper are 
 test('a replica that was restored unnoticed counts again, though it lacks what only the old one had', async () => {
   const world = await Stage.ready();
   // Only the stored status says that it had more.
-  world.waive('ReplicaHollow though no data is lost');
   world.stop(2);
   const away = await world.untilTimeline(1, 'away', (timeline) => stateOf(timeline, 2) === 'Unreachable');
   const replicas = away.status?.replicas?.map((replica) =>
@@ -73,8 +72,8 @@ test('a replica that was restored unnoticed counts again, though it lacks what o
   world.patch(1, { status: { replicas } });
   world.startOperator();
   world.start(2);
-  const hollow = await world.untilTimeline(1, 'hollow', becomes('ReplicaHollow/-/ReplicaHollow'));
-  expect(hollow.status?.message).toContain('its WAL went back from F/0');
+  const hollow = await world.untilTimeline(1, 'hollow', (timeline) => stateOf(timeline, 2) === 'Hollow');
+  expect(hollow.status).toMatchObject({ state: 'GracePeriod', message: expect.stringContaining('went back from F/0') });
   const healed = await world.untilTimeline(1, 'redundant', isReady);
   expect(healed.status).toMatchObject({ redundancy: '3/3' });
   expect(world.pulls()).toEqual([]);

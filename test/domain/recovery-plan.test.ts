@@ -334,11 +334,15 @@ describe('generations', () => {
       expect(planWith({ flushLsn: 1_050, term: 4 })).toEqual({ kind: 'Settled' });
     });
 
-    test('stays hollow while it lacks WAL, votes or time', () => {
+    test('stays hollow while it lacks WAL or votes, and needs no repair while it lacks only time', () => {
       expect(planWith({ flushLsn: 999 })).toMatchObject(HOLLOW);
       expect(planWith({ flushLsn: 1_000 }, {}, { 1: OK, 2: present({ term: 4 }) })).toMatchObject(HOLLOW);
       expect(planWith({ flushLsn: 1_000, term: 2 })).toMatchObject(HOLLOW);
-      expect(planWith({ flushLsn: 1_000 }, { sinceMs: NOW_MS - GRACE_MS + 1 })).toMatchObject(HOLLOW);
+      expect(planWith({ flushLsn: 1_000 }, { sinceMs: NOW_MS - GRACE_MS + 1 })).toMatchObject({
+        kind: 'Wait',
+        reason: 'GracePeriod',
+        untilMs: NOW_MS + 1,
+      });
       expect(planWith({ flushLsn: 1_000 }, { sinceMs: NOW_MS - GRACE_MS })).toEqual({ kind: 'Settled' });
     });
 
