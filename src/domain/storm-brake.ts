@@ -55,7 +55,7 @@ export function stormBrake(input: StormInput): string | undefined {
       timelines.remove(formatTenantTimelineId(oldest));
     }
     if (safekeepers.size > 1 && timelines.size > input.timelineCount * input.maxLost) {
-      return `${timelines.size} timelines lost replicas on ${safekeepers.size} safekeepers at once, so no recovery is started. Check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.`;
+      return `${timelines.size} ${timelines.size === 1 ? 'timeline' : 'timelines'} lost replicas on ${safekeepers.size} safekeepers at once, so no recovery is started. Check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.`;
     }
   }
   return undefined;

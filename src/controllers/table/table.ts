@@ -195,7 +195,7 @@ export class TimelineTable {
   /** Replicas that the storm brake counts: those that were there and are gone, of timelines that can still be restored. */
   *lostReplicas(): Generator<LostReplica> {
     for (const record of this.records.values()) {
-      const { losses, standing, name, isInherited } = record;
+      const { losses, standing, name } = record;
       if (
         losses.size === 0 ||
         standing.deletedOn.length > 0 ||
@@ -204,9 +204,8 @@ export class TimelineTable {
       )
         continue;
       for (const [safekeeperId, { sinceMs, unloadableUntilMs }] of losses) {
-        if (unloadableUntilMs !== undefined) continue;
-        const wasThere = standing.holders.includes(safekeeperId) || (isInherited && standing.replaced.length === 0);
-        if (wasThere && !standing.replaced.includes(safekeeperId)) yield { ...name, safekeeperId, sinceMs };
+        const wasThere = standing.holders.includes(safekeeperId) && !standing.replaced.includes(safekeeperId);
+        if (wasThere && unloadableUntilMs === undefined) yield { ...name, safekeeperId, sinceMs };
       }
     }
   }

@@ -28,8 +28,11 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const { plan, members } = planned;
   const previous = record.verdict;
   const learned = learnStanding(record.standing, planned);
-  const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned)]);
-  const standing = { ...learned, holders, ...learnReplacement(observed, planned) };
+  const replacement = learnReplacement(observed, planned);
+  const inherited =
+    previous === undefined && record.isInherited && replacement.replaced.length === 0 ? formerHolders(planned) : [];
+  const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
+  const standing = { ...learned, holders, ...replacement };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? standing.holders).includes(id)));
   record.learn({ standing, losses, positions: learnPositions(record.positions, planned) });
 
@@ -45,6 +48,13 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const verdict = verdictOf(observed, planned, outcome, conditions);
   record.judge(verdict, observed.readAtMs);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
+}
+
+/** Of a timeline that is older than this operator, each member may have had a replica. The next operator has to know that. */
+function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
+  return replicas.flatMap(({ id, state }) =>
+    state !== 'Deleted' && members?.sets[0]?.includes(id) === true ? id : [],
+  );
 }
 
 /** They are evidence against the declared members, until they say that they no longer have the timeline. */
