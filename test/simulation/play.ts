@@ -64,6 +64,7 @@ class Game {
       world.backUp();
       await world.pass(SCAN_S - 5);
       await script();
+      world.shutDown();
     });
     const counts = { ...referee.counts, seconds: world.time.nowMs / 1_000 };
     return { failures: findings.failures, excuses: findings.excuses, story, counts };

@@ -152,6 +152,12 @@ export class World {
     safekeeper.start(this.time.wallMs);
   }
 
+  /** Node keeps a combined signal that has listeners, and so the whole world, until it is aborted. */
+  shutDown(): void {
+    for (const process of [this.operator, this.rival]) process.kill();
+    for (const { initContainer } of this.neon.safekeepers) initContainer?.kill();
+  }
+
   backUp(): void {
     for (const safekeeper of this.inService) this.backups.set(safekeeper, snapshotOf(safekeeper.disk));
   }

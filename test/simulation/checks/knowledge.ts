@@ -1,7 +1,7 @@
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import { Spells } from './spell.ts';
-import { isHealthy, straysOf } from './truth.ts';
+import { hasGoneBack, isHealthy, straysOf } from './truth.ts';
 
 /** One scan at its slowest: `inventory.interval`, the timeouts of a list and of a status, and the report. */
 export const SCAN_S = 35;
@@ -21,6 +21,8 @@ export interface Known {
   nextCommitted: number;
   /** The generation that all members have had for a round. */
   generation: number;
+  /** Members that went back, and have not had all data for a scan since. */
+  suspects: readonly number[];
   holderCount: number;
   highestFence: number;
   /** No fence was below an earlier one because of a wrong clock. */
@@ -33,6 +35,8 @@ export interface Known {
  */
 export class Knowledge {
   haveClocksAgreed = true;
+  /** Safekeepers that have reported their id. */
+  readonly identified = new Set<number>();
   private readonly world: World;
   private readonly spells: Spells;
   private readonly timelines = new Map<Timeline, Known>();
@@ -57,6 +61,7 @@ export class Knowledge {
         committed: 0,
         nextCommitted: 0,
         generation: 0,
+        suspects: [],
         holderCount: 0,
         highestFence: 0,
         areFencesInOrder: true,
@@ -114,6 +119,8 @@ export class Knowledge {
     if (!kubernetes.isUp || !network.isReliable) this.reconnectedAtMs = neon.time.nowMs + RECONNECT_S * 1_000;
     this.isWatching =
       operator.isRunning && !hasRestarted && neon.time.nowMs >= this.reconnectedAtMs && !resources.spec.auth;
+    for (const { id, isReachable } of neon.safekeepers)
+      if (this.watched(`${id} responds`, isReachable) >= SCAN_S / 2) this.identified.add(id);
     for (const timeline of neon.timelines) {
       const known = this.of(timeline);
       if (hasRestarted || !operator.isRunning) Object.assign(known, { committed: 0, generation: 0 });
@@ -138,6 +145,10 @@ export class Knowledge {
     if (members.every((id) => world.unlisted.has(id))) known.exists = false;
 
     const isWhole = isHealthy(world, timeline) && inService.every(({ isReachable }) => isReachable);
+    const hasHealed = this.watched(`${name} is whole`, isWhole) >= SCAN_S;
+    known.suspects = members.filter(
+      (id) => hasGoneBack(world, timeline, id) || (known.suspects.includes(id) && !hasHealed),
+    );
     const isOnAll = neon.safekeepers.length === members.length && members.length <= 3;
     const isEvident =
       isOnAll ||

@@ -28,6 +28,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
     const premises = {
       'Members were seen':
         !hasUnseen &&
+        (world.protection === undefined || knowledge.identified.has(restoring.id)) &&
         (world.setup.generations !== 'None' || (neon.safekeepers.length === 3 && world.setup.safekeepers === 3)),
       'A deletion was seen': neon.timelines.every(
         (each) => !each.isDeleted || neon.holdersOf(each).length === 0 || showsDeletion(world, each),
@@ -36,7 +37,9 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
     return yield { kind: 'restore does not end', detail: `safekeeper ${restoring.id}`, assuming: premises };
   }
 
-  for (const timeline of neon.liveTimelines.filter((each) => canHeal(world, each))) {
+  for (const timeline of neon.liveTimelines.filter(
+    (each) => canHeal(world, each) && !isStillHollow(world, knowledge, each),
+  )) {
     const found = (kind: string): Finding => ({
       kind,
       detail: `${describeReplicas(world, timeline)}; ${resources.describe(timeline)}`,
@@ -65,6 +68,12 @@ function canHeal(world: World, timeline: Timeline): boolean {
       .concat(timeline.members)
       .some((id) => !world.retired.has(id) && hasGoneBack(world, timeline, id))
   );
+}
+
+/** A member that was refilled unseen, and lags now, cannot show that it has all that it had acknowledged. */
+export function isStillHollow({ neon }: World, knowledge: Knowledge, timeline: Timeline): boolean {
+  const lags = (id: number) => (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
+  return timeline.compute === undefined && knowledge.of(timeline).suspects.some(lags);
 }
 
 /** Where the product is meant to stop. A history goes on after a person has followed the advice. */

@@ -1,7 +1,7 @@
 import type { World } from '../world.ts';
 import { type Finding, Findings } from './findings.ts';
 import { Knowledge } from './knowledge.ts';
-import { unfinishedWork } from './liveness.ts';
+import { isStillHollow, unfinishedWork } from './liveness.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
 import { Safety } from './safety.ts';
 import { hasEnoughWitnesses } from './truth.ts';
@@ -37,7 +37,10 @@ export class Referee {
     const { world, knowledge } = this;
     const count = await world.operator.metric('timelines_redundancy', { redundancy: 'below' });
     const endangered = world.neon.liveTimelines.filter(
-      (timeline) => !hasEnoughWitnesses(world, timeline) || timeline.members.length < 3,
+      (timeline) =>
+        !hasEnoughWitnesses(world, timeline) ||
+        timeline.members.length < 3 ||
+        isStillHollow(world, knowledge, timeline),
     );
     if (count <= endangered.length) return;
     const assuming = premisesOfCalm(world, knowledge);

@@ -51,7 +51,7 @@ export class Time {
         signal?.removeEventListener('abort', onAbort);
         resolve();
       });
-      signal?.addEventListener('abort', onAbort);
+      signal?.addEventListener('abort', onAbort, { once: true });
     });
 
   /** The clock of a machine, whose time of day is off by `errorMs()`. */

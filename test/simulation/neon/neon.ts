@@ -33,7 +33,7 @@ interface Events {
   copyAhead: [Timeline];
   prefixRemoved: [];
   exclusion: [Timeline, Safekeeper];
-  /** `restore` begins to wait for an election, which takes `--unknown-timeout` at most. */
+  /** `restore` waits for an election for the first time, which takes `--unknown-timeout` at most. */
   restoreWaits: [];
   /** `restore` lets the safekeeper start. */
   restored: [Safekeeper];

@@ -56,6 +56,7 @@ export class Restore {
   private readonly neon: Neon;
   private readonly safekeeper: Safekeeper;
   private readonly map: TimelineMap;
+  private waitCount = 0;
 
   constructor(neon: Neon, safekeeper: Safekeeper) {
     this.neon = neon;
@@ -115,7 +116,7 @@ export class Restore {
       onSilence: (problems) => log.info({ problems }, 'unreachable'),
       onLater: ({ timelineId }, reason, message) => {
         log.info({ timelineId, message }, reason);
-        if (reason === 'WaitingForCompute') this.neon.emit('restoreWaits');
+        if (reason === 'WaitingForCompute' && this.waitCount++ === 0) this.neon.emit('restoreWaits');
       },
       onEnded: ({ timelineId }, outcome) => log.info({ timelineId, ...outcome }, 'ended'),
     });

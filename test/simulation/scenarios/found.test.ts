@@ -114,6 +114,8 @@ test.each([
   [613702615, 'a directory that cannot be loaded, a lost disk and two restarts'],
   [1204740905, 'two members that are replaced, and one that is taken from the list'],
   [1204744172, 'two of five members that are restored at once'],
+  [1288562607, 'a storm that takes a timeline which was never seen whole, and two restarts'],
+  [1360798396, 'a replica that restore has refilled without its uncommitted WAL'],
 ])('seed %i: %s', async (seed) => {
   expect([...(await play(historyOf(seed))).failures]).toEqual([]);
 });
