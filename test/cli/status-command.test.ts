@@ -44,10 +44,13 @@ type Reply = readonly [shown: string, typed: string];
 
 /** Runs a command line in which $S and $K are the two programs: in this process, unless it needs a shell. */
 async function run(line: string, environment: Record<string, string> = {}) {
-  if (!/^\$[SK][\w /=-]*$/.test(line)) return await runInShell(line, environment);
-  const [name, ...argv] = line.trim().split(' ');
+  const [first = '', ...later] = line.split(' && ');
+  if (![first, ...later].every((part) => /^\$[SK]([\w /=-]|"")*$/.test(part)))
+    return await runInShell(line, environment);
+  const [name, ...argv] = first.trim().replaceAll('""', '').split(' ');
   const env = { KUBECONFIG: join(directory, 'kubeconfig'), ...environment };
   const { code, output, errors } = await runHere(argv, env, name === '$S' ? runProgram : runKubectlPlugin);
+  if (code === 0 && later.length > 0) return await run(later.join(' && '), environment);
   return { code, stdout: output.toString(), stderr: errors };
 }
 
@@ -111,7 +114,7 @@ describe('the exit code', () => {
     ['$K approve safe -n empty', 1],
     ['$K --kubeconfig /nowhere', 1],
     // Empty values count as none, as with kubectl.
-    ['$S status -n "$UNSET"', 1],
+    ['$S status -n ""', 1],
     ['$K safe -n "" --context "" --kubeconfig "" -l "" --field-selector=', 0],
     ['$K pause safe -n "" --for 1m && $K resume safe -n ""', 0],
     ['$S operator -n ""', 2],

@@ -200,7 +200,7 @@ export class TimelineTable {
         losses.size === 0 ||
         standing.deletedOn.length > 0 ||
         record.verdict?.isObsolete === true ||
-        this.listers(record).length === 0
+        standing.holders.every((id) => losses.has(id))
       )
         continue;
       for (const [safekeeperId, { sinceMs, unloadableUntilMs }] of losses) {

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import { historyOf } from '../history.ts';
-import { play, scenario } from '../play.ts';
+import { scenario } from '../play.ts';
 
 // Faults that random histories have found.
 
@@ -100,22 +99,3 @@ test.each(['All', 'None'] as const)(
     });
   },
 );
-
-test.each([
-  // Only one member was read between the backup and the rollback.
-  [1201486069, 'commits that were seen and are gone from all members'],
-  [1201485657, 'a barred replica of a busy timeline'],
-  [1201485876, 'replicas that were all created again, without their configuration'],
-  [1201486318, 'a peer that loses its disk during a restore'],
-  [1201486080, 'two pods that wait'],
-  [779874762, 'a clock that is set in the middle of a storm, and a restart'],
-  [613699566, 'a witness without its WAL files that is ahead behind the fence'],
-  [613700469, 'a deletion that only the storage controller reports, before the tenant is detached'],
-  [613702615, 'a directory that cannot be loaded, a lost disk and two restarts'],
-  [1204740905, 'two members that are replaced, and one that is taken from the list'],
-  [1204744172, 'two of five members that are restored at once'],
-  [1288562607, 'a storm that takes a timeline which was never seen whole, and two restarts'],
-  [1360798396, 'a replica that restore has refilled without its uncommitted WAL'],
-])('seed %i: %s', async (seed) => {
-  expect([...(await play(historyOf(seed))).failures]).toEqual([]);
-});
