@@ -51,14 +51,6 @@ export class Claim implements Disposable {
   }
 }
 
-/** Whether an automatic recovery is due, and others go first. It is then queued. */
-export function mustQueue(observed: Observed, planned: Planned): boolean {
-  const { paused, settings, cluster } = observed;
-  if (paused !== undefined || settings.mode !== 'Automatic' || planned.plan.kind !== 'Inspect') return false;
-  const candidate = candidateFor(observed, planned, planned.plan.space);
-  return candidate !== undefined && cluster.admission.mustWait(candidate);
-}
-
 /** Reserves space for the whole copy. Undefined while other copies to the same safekeeper may need it. */
 async function reserveSpace(
   { cluster }: Observed,

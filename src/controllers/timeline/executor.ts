@@ -66,7 +66,6 @@ export class Executor {
       tracking: { task },
     } = observed;
     const { planned } = decision;
-    if (observed.isReused) return { planned, held: 'Queued' };
     if (task !== undefined) {
       cancelIfObsolete(task, planned);
       return { planned };

@@ -36,7 +36,6 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? standing.holders).includes(id)));
   record.learn({ standing, losses, positions: learnPositions(record.positions, planned) });
 
-  if (plan.kind === 'Wait' && plan.reason === 'GracePeriod') tracking.seenInGrace = observed.observation;
   if (plan.kind === 'Settled' && tracking.task === undefined) {
     tracking.failed = undefined;
     tracking.fence = undefined;

@@ -10,11 +10,10 @@ import { isNamedNowhere } from '../cluster/inventory/ownership.ts';
 import { movesOf } from '../cluster/replacements.ts';
 import { type Loss, redated, reportedLoss } from '../table/losses.ts';
 import type { Check } from '../table/schedule.ts';
-import { mustQueue } from './claim.ts';
 import { isReconcileRequested } from './decisions.ts';
 import { checkDisks } from './disk-checks.ts';
 import { lastReads } from './ended.ts';
-import { memberSources, plan } from './plan.ts';
+import { memberSources } from './plan.ts';
 import type { RecoveryTask } from './recovery-task.ts';
 import { readAll } from './replica-reads.ts';
 import type { Observed, Subject } from './steps.ts';
@@ -30,9 +29,7 @@ export async function observe(
   const isRequested = isReconcileRequested(subject);
   tracking.follow(cluster.safekeepers);
   if (isRequested) retryAtOnce(subject);
-  if (isRequested || record.isStale) tracking.forgetReads();
-  const queued = reuseInQueue(subject);
-  if (queued !== undefined) return queued;
+  if (isRequested || record.isStale) tracking.disks.expire();
 
   const startedMs = clock.monotonicMs();
   const ids = replicasToRead(subject);
@@ -43,7 +40,7 @@ export async function observe(
   rememberReads(subject, observation);
   // During a pull the donor's disk is left to it.
   if (tracking.task === undefined) await checkDisks(subject, observation, fileRound, signal);
-  return { ...subject, observation, readAtMs: startedMs, isReused: false };
+  return { ...subject, observation, readAtMs: startedMs };
 }
 
 /** A person has set the annotation reconcile-at. */
@@ -52,16 +49,6 @@ function retryAtOnce({ tracking, record, clock }: Subject): void {
   record.learn({
     losses: new Map([...record.losses].map(([id, loss]) => [id, { ...loss, unloadableUntilMs: undefined }])),
   });
-}
-
-/** When many grace periods end together, the timelines queue without being read again. The next one in the queue is read. */
-function reuseInQueue(subject: Subject): Observed | undefined {
-  const { tracking, record } = subject;
-  const observation = tracking.seenInGrace;
-  tracking.seenInGrace = undefined;
-  if (observation === undefined) return undefined;
-  const observed = { ...subject, observation, readAtMs: record.readAtMs, isReused: true };
-  return mustQueue(observed, plan(observed).planned) ? observed : undefined;
 }
 
 /** All that are known to have to do with the timeline. */

@@ -42,8 +42,6 @@ export interface Observed extends Subject {
   readonly observation: Observation;
   /** Monotonic time in ms at which its reads began. */
   readonly readAtMs: number;
-  /** Whether it is an earlier one, which is only good for waiting in the queue. */
-  readonly isReused: boolean;
 }
 
 /** The judgement of an observation, and all that should be done about it. */

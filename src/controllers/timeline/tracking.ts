@@ -3,7 +3,6 @@ import type { Clock } from '../../base/clock.ts';
 import { Failure } from '../../base/failure.ts';
 import type { Fence } from '../../domain/fence.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Observation } from '../../domain/observation.ts';
 import type { FailedAttempts } from '../../domain/plan.ts';
 import { EMPTY_MEMORY } from '../../domain/recovery-memory.ts';
 import { retryDelayMs } from '../../domain/recovery-policy.ts';
@@ -27,8 +26,6 @@ export class Tracking {
   readonly disks: KnownDisks;
   /** The safekeepers that these observations are of. */
   safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
-  /** The last observation, if the result was to wait for the grace period. */
-  seenInGrace: Observation | undefined;
   /** Monotonic time in ms of the second read of offloaded WAL, after a first one has failed. */
   rereadsOffloadedAtMs: number | undefined;
   task: RecoveryTask | undefined;
@@ -65,15 +62,10 @@ export class Tracking {
     if (before === safekeepers || [...before.keys()].every(isSame)) return;
     const kept = <Value>(values: ReadonlyMap<SafekeeperId, Value>) => new Map([...values].filter(([id]) => isSame(id)));
     this.memory = { ...this.memory, since: kept(this.memory.since), positions: kept(this.memory.positions) };
-    this.forgetReads();
+    this.disks.expire();
     const gone = this.task?.reliesOn.find((id) => !isSame(id));
     if (gone !== undefined)
       this.task?.cancel(new Failure('SafekeeperMoved', `safekeeper ${gone} is gone or at another address`));
-  }
-
-  forgetReads(): void {
-    this.disks.expire();
-    this.seenInGrace = undefined;
   }
 }
 

@@ -130,14 +130,6 @@ export class Admission {
     };
   }
 
-  /** Whether the candidate would get no slot now. It stays in the queue. */
-  mustWait(candidate: Candidate): boolean {
-    if (this.enqueue(candidate) === undefined) return true;
-    // The caller knows and will ask for the slot.
-    this.notified.add(candidate.key);
-    return false;
-  }
-
   /** Queues a candidate that could enter, but is held up by something else until a recovery ends. */
   keepWaiting(candidate: Candidate): void {
     this.enqueue(candidate);
