@@ -33,6 +33,7 @@ test.each([
   [1288562607, 'a storm that takes a timeline which was never seen whole, and two restarts'],
   [1360798396, 'a replica that restore has refilled without its uncommitted WAL'],
   [1117227406, 'a storm, a replaced member that was the last holder, and a restart'],
+  [238606720, 'a rollout while the successor of a replaced safekeeper has never responded'],
 ])('seed %i: %s', async (seed) => {
   expect(await simulator.failuresOf(seed)).toEqual([]);
 });

@@ -161,12 +161,12 @@ export class Reports {
   /** What begins to show while no process changes is read in the next round. */
   private isHidden(timeline: Timeline, id: number): boolean {
     const [name, { nowMs }] = [`${timeline.name} on ${id}`, this.world.time];
-    const wasLately = (what: string, isTrue: boolean) => {
+    const wasLately = (what: string, isTrue: boolean, withinS = ROUND_S) => {
       if (isTrue) this.hiddenAtMs.set(what, nowMs);
-      return nowMs - (this.hiddenAtMs.get(what) ?? -Infinity) <= ROUND_S * 1_000;
+      return nowMs - (this.hiddenAtMs.get(what) ?? -Infinity) <= withinS * 1_000;
     };
     const isThere = this.world.neon.safekeeper(id).replica(timeline) !== undefined;
-    const looksLikeLag = wasLately(name, this.looksLikeLag(timeline, id)) && isThere;
+    const looksLikeLag = wasLately(name, this.looksLikeLag(timeline, id), isThere ? ROUND_S : SCAN_S);
     return wasLately(timeline.name, this.isMigrationHidden(timeline)) || looksLikeLag;
   }
 

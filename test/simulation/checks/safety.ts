@@ -45,7 +45,10 @@ export class Safety {
   *ofFence(timeline: Timeline): Generator<Finding> {
     if (this.spells.seconds(`${timeline.name} has all data`) <= IN_FLIGHT_S) return;
     const { knowledge } = this;
-    const assuming = { 'Members were seen': knowledge.knowsMembers(timeline) && !knowledge.misleadsRestore(timeline) };
+    const assuming = {
+      'Members were seen': knowledge.knowsMembers(timeline) && !knowledge.misleadsRestore(timeline),
+      'A deletion was seen': !timeline.isDeleted || knowledge.of(timeline).deletion,
+    };
     yield { kind: 'a healthy timeline is fenced', detail: timeline.name, assuming };
   }
 

@@ -35,7 +35,9 @@ export function neededIds(view: ClusterView): number[] {
     const { reachable = false, timelines, lost = 0 } = safekeepers.find((each) => each.id === id) ?? {};
     return !(isReplaced(view, id) && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
   };
-  return view.identities.map(({ id }) => id).filter(isNeeded);
+  // A successor that has never responded has no identity yet.
+  const successors = [...view.spec.replace.values()].map(Number);
+  return [...new Set([...view.identities.map(({ id }) => id), ...successors])].filter(isNeeded);
 }
 
 /**
