@@ -9,12 +9,13 @@ export const COMMON: TestUserConfig = {
   sequence: { sequencer: FolderSequencer },
   setupFiles: ['./test/support/property-seed.ts'],
   pool: 'forks',
-  // Tests allocate whole WAL segments, for which V8 would mark its small heap again and again, and run little code often.
   execArgv: [
-    '--min-semi-space-size=32',
-    '--max-semi-space-size=64',
+    // Tests allocate whole WAL segments, for which V8 would mark its small heap again and again.
     '--initial-old-space-size=512',
+    '--min-semi-space-size=16',
     '--single-threaded-gc',
+    // Most code does not run long enough to repay its optimization. Later versions of Node have no such flag.
+    ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=1500000'] : []),
   ],
   // For two cores: many tests wait for a process, a lease or a grace period.
   maxWorkers: 4,
