@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 
-test('the space for new objects grows to 8 MiB, also after it has shrunk, and is collected by one thread', async () => {
+test('the space for new objects stays below the 32 MiB of V8, also after it has shrunk, and is collected by one thread', async () => {
   const child = fork(join(import.meta.dirname, 'young-generation.ts'), {
     execArgv: ['--no-warnings', '--import', 'tsx'],
     stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
@@ -12,9 +12,9 @@ test('the space for new objects grows to 8 MiB, also after it has shrunk, and is
   const [[sizesMiB], trace] = await Promise.all([once(child, 'message') as Promise<[number[]]>, text(child.stdout!)]);
   expect(sizesMiB).toHaveLength(2);
   for (const sizeMiB of sizesMiB) {
-    // One half of it may just be released.
+    // One half of it may just be released. It then looks too small, and may double once more.
     expect(sizeMiB).toBeGreaterThanOrEqual(4);
-    expect(sizeMiB).toBeLessThanOrEqual(8);
+    expect(sizeMiB).toBeLessThanOrEqual(16);
   }
   // Every thread that takes part writes a line. With one processor there is one thread in any case.
   const linesOf = (pattern: RegExp) => trace.match(pattern)?.length ?? 0;

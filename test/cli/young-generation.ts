@@ -30,16 +30,14 @@ function fill(isEnough: () => boolean = () => false): void {
 function steadyMiB(): number {
   // Makes V8 release as much memory as possible.
   getHeapSnapshot().destroy();
-  for (let growths = 0; growths < GROWTHS; growths++) {
+  // The program looks at the size between any two growths, as it does in time.
+  const sizes = Array.from({ length: GROWTHS + FILLS }, () => {
     mock.timers.tick(PAUSE_MS);
     const beforeMiB = sizeMiB();
     fill(() => sizeMiB() > beforeMiB);
-  }
-  const sizes = Array.from({ length: FILLS }, () => {
-    fill();
     return sizeMiB();
   });
-  return Math.min(...sizes);
+  return Math.min(...sizes.slice(GROWTHS));
 }
 
 mock.timers.enable({ apis: ['setInterval'] });
