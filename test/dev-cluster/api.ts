@@ -89,10 +89,13 @@ export class Api {
     return this.send('PATCH', `${path}?fieldManager=${manager}${query}`, body, { contentType });
   }
 
-  /** Opens a watch. Read its events one by one, and end it with `close`. */
-  async watch(path: string): Promise<EventStream> {
+  /**
+   * Opens a watch, which ends with the test. On a real server, name a `resourceVersion`: without one the server waits
+   * for its cache to reach etcd's revision, and on an etcd that reports no progress only another write gets it there.
+   */
+  async watch(path: string, { accept = 'application/json' }: SendOptions = {}): Promise<EventStream> {
     const controller = new AbortController();
-    const response = await fetch(this.at(path), { signal: controller.signal });
+    const response = await fetch(this.at(path), { signal: controller.signal, headers: { accept } });
     if (response.status !== 200 || response.body === null) throw new Error(`watch: ${response.status}`);
     onTestFinished(() => controller.abort());
     return new EventStream(response.body.getReader());

@@ -60,7 +60,7 @@ describe('events', () => {
   test('written through one view appear in a watch of the other', async () => {
     const api = await startApi();
     const event = eventIn(api.namespace);
-    const watch = await api.watch(`${CORE}?watch=1`);
+    const watch = await api.watch(`${CORE}?watch=1&resourceVersion=0`);
     await api.post(VIEW, event);
     expect(await watch.next()).toMatchObject({ type: 'ADDED', object: { apiVersion: 'v1', message: 'all is well' } });
   });

@@ -32,7 +32,7 @@ describe('watch', () => {
     expect(await watch.take(3)).toEqual(['ADDED a', 'DELETED a', 'ADDED a']);
   });
 
-  test('starts with the existing objects without a version', async () => {
+  test('starts with the existing objects at version 0', async () => {
     const api = await startApi();
     await api.post(MAPS, configMap('a'));
     const watch = await api.watch(`${MAPS}?watch=1&resourceVersion=0`);
@@ -52,7 +52,7 @@ describe('watch', () => {
 
   test('can be restricted to a namespace or a name', async () => {
     const api = await startApi();
-    const watch = await api.watch(`${MAPS}?watch=1&fieldSelector=metadata.name%3Db`);
+    const watch = await api.watch(`${MAPS}?watch=1&resourceVersion=0&fieldSelector=metadata.name%3Db`);
     await api.post('/api/v1/namespaces/kube-system/configmaps', configMap('b'));
     await api.post(MAPS, configMap('a'));
     await api.post(MAPS, configMap('b'));
@@ -63,11 +63,9 @@ describe('watch', () => {
   test('can return tables', async () => {
     const api = await startApi();
     await api.post(MAPS, configMap('a', {}, { k: 'v' }));
-    const response = await fetch(api.at(`${MAPS}?watch=1&timeoutSeconds=1`), {
-      headers: { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' },
-    });
-    const [line = ''] = (await response.text()).split('\n');
-    expect(JSON.parse(line)).toMatchObject({
+    const accept = 'application/json;as=Table;v=v1;g=meta.k8s.io';
+    const watch = await api.watch(`${MAPS}?watch=1&resourceVersion=0`, { accept });
+    expect(await watch.next()).toMatchObject({
       type: 'ADDED',
       object: { kind: 'Table', rows: [{ cells: ['a', 1, expect.any(String)] }] },
     });
