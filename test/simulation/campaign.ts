@@ -38,13 +38,18 @@ export async function runCampaign(seeds: readonly number[], shrunkMax: number, p
 
 /** Plays a history as a failure has printed it, with everything that the product logs and writes. */
 export async function replay(text: string, print: Print): Promise<boolean> {
-  const { seed, setup, steps } = /^\d+$/.test(text) ? historyOf(Number(text)) : (JSON.parse(text) as History);
-  const { failures } = await play({ seed, setup: { ...PLAIN_SETUP, ...setup }, steps }, print);
-  return failures.size === 0;
+  return (await play(parseHistory(text), print)).failures.size === 0;
 }
 
-export async function failuresOf(seed: number): Promise<string[]> {
-  return [...(await attempt(historyOf(seed))).failures.keys()];
+/** Takes a seed, or a history as a failure has printed it. */
+export async function failuresOf(history: number | string): Promise<string[]> {
+  return [...(await attempt(parseHistory(String(history)))).failures.keys()];
+}
+
+function parseHistory(text: string): History {
+  if (/^\d+$/.test(text)) return historyOf(Number(text));
+  const history = JSON.parse(text) as History;
+  return { ...history, setup: { ...PLAIN_SETUP, ...history.setup } };
 }
 
 /** The first seed in which the mutant's check fails. */

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { loadSimulator, substituting } from './bundle.ts';
 import { MUTANTS } from './mutants.ts';
@@ -6,6 +7,10 @@ const SEED_COUNT = 200;
 const BATCH_SIZE = 20;
 
 const simulator = await loadSimulator();
+const found = readFileSync(new URL('found.txt', import.meta.url), 'utf8')
+  .split('\n\n')
+  .slice(1)
+  .map((entry) => entry.split('\n'));
 const batches = Array.from({ length: SEED_COUNT / BATCH_SIZE }, (_, batch) =>
   Array.from({ length: BATCH_SIZE }, (_, offset) => 1 + batch * BATCH_SIZE + offset),
 );
@@ -16,26 +21,8 @@ test.each(batches)('no history fails, from seed %i on', async (...seeds) => {
   expect(failing.size, report.join('\n')).toBe(0);
 });
 
-// Faults that random histories have found.
-test.each([
-  // Only one member was read between the backup and the rollback.
-  [1201486069, 'commits that were seen and are gone from all members'],
-  [1201485657, 'a barred replica of a busy timeline'],
-  [1201485876, 'replicas that were all created again, without their configuration'],
-  [1201486318, 'a peer that loses its disk during a restore'],
-  [1201486080, 'two pods that wait'],
-  [779874762, 'a clock that is set in the middle of a storm, and a restart'],
-  [613699566, 'a witness without its WAL files that is ahead behind the fence'],
-  [613700469, 'a deletion that only the storage controller reports, before the tenant is detached'],
-  [613702615, 'a directory that cannot be loaded, a lost disk and two restarts'],
-  [1204740905, 'two members that are replaced, and one that is taken from the list'],
-  [1204744172, 'two of five members that are restored at once'],
-  [1288562607, 'a storm that takes a timeline which was never seen whole, and two restarts'],
-  [1360798396, 'a replica that restore has refilled without its uncommitted WAL'],
-  [1117227406, 'a storm, a replaced member that was the last holder, and a restart'],
-  [238606720, 'a rollout while the successor of a replaced safekeeper has never responded'],
-])('seed %i: %s', async (seed) => {
-  expect(await simulator.failuresOf(seed)).toEqual([]);
+test.each(found)('%s', async (_about, history) => {
+  expect(await simulator.failuresOf(history!)).toEqual([]);
 });
 
 test('without the fence a history fails', async () => {

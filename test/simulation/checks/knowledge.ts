@@ -75,6 +75,11 @@ export class Knowledge {
     return this.spells.track(name, this.isWatching && isTrue);
   }
 
+  /** What {@link watched} would return for a condition that has not changed. */
+  seconds(name: string): number {
+    return this.spells.seconds(name);
+  }
+
   noteFence(timeline: Timeline, term: number): void {
     const known = this.of(timeline);
     if (term < known.highestFence && !this.haveClocksAgreed) known.areFencesInOrder = false;

@@ -4,6 +4,7 @@ import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
 import { type Knowledge, ROUND_S, SCAN_S } from './knowledge.ts';
+import { Lately } from './spell.ts';
 import { describeReplicas, hasAllData, hasLeftovers, isHealthy, revenantsOf } from './truth.ts';
 
 /** WAL files are read in every sixth round, and what is missing is read again. */
@@ -18,17 +19,18 @@ export class Reports {
   /** No replica of a live timeline has lacked anything since the operator last said "Safe" and was right. */
   private isDataUntouched = true;
   private wasRightlySafe = false;
-  private readonly hiddenAtMs = new Map<string, number>();
-  private readonly revenantAtMs = new Map<number, number>();
+  private readonly lately: Lately;
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
     this.knowledge = knowledge;
+    this.lately = new Lately(world.time);
   }
 
   *check(): Generator<Finding> {
     const { world, knowledge } = this;
     const { neon, resources } = world;
+    this.update();
     for (const timeline of neon.liveTimelines) yield* this.checkReassurance(timeline);
 
     // Until its successor has a replica, it is a member like before.
@@ -73,6 +75,7 @@ export class Reports {
   /** No timeline may depend on a pod that is taken away, as far as the operator has had time to know. */
   *ofDisruption({ id, process }: Safekeeper): Generator<Finding> {
     const { world } = this;
+    this.update();
     for (const timeline of world.neon.liveTimelines) {
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
@@ -91,17 +94,14 @@ export class Reports {
     return {
       'A timeline was seen': this.knowledge.of(timeline).exists,
       'Members were seen': this.knowledge.knowsMembers(timeline),
-      'A rollback shows': lacking.filter((id) => this.isHidden(timeline, id)).length === 0,
+      'A rollback shows': !lacking.some((id) => this.isHidden(timeline, id)),
     };
   }
 
   /** Computes with the old list still use a replaced safekeeper that runs, and it takes a scan to see it stop. */
   private membersInUse(timeline: Timeline): number[] {
     const { world } = this;
-    for (const id of revenantsOf(world)) this.revenantAtMs.set(id, world.time.nowMs);
-    const isInUse = (id: number) =>
-      timeline.computeList.includes(id) &&
-      world.time.nowMs - (this.revenantAtMs.get(id) ?? -Infinity) <= SCAN_S * 1_000;
+    const isInUse = (id: number) => timeline.computeList.includes(id) && this.lately.was(`${id} is a revenant`, SCAN_S);
     return timeline.members.map((id) => world.moves.find(({ from, to }) => to === id && isInUse(from))?.from ?? id);
   }
 
@@ -119,7 +119,6 @@ export class Reports {
       knowledge.watched(`${world.neon.safekeepers.length} safekeepers`, true),
       knowledge.watched(`${revenantsOf(world).length} revenants`, true),
     );
-    for (const id of members) if (!world.isIntact(timeline, id)) this.isHidden(timeline, id);
     if (lacking.length === 0) return;
     const spare = members.find((id) => !lacking.includes(id));
     const hasSpare = isMajority(members, (id) => id !== spare && !lacking.includes(id));
@@ -133,21 +132,34 @@ export class Reports {
     else if (resources.allowsStop && !hasSpare && sameSizeS > SCAN_S) yield found('"may be stopped" is untrue');
   }
 
-  /** Whether the member has been of no use for longer than it may take to notice that. */
-  private isOverdue(timeline: Timeline, id: number): boolean {
-    const safekeeper = this.world.neon.safekeeper(id);
-    const isAway = isOut(safekeeper);
-    this.awayS(safekeeper);
-    const isDamaged = !isAway && safekeeper.replica(timeline)?.damage !== undefined;
-    const isLacking = isAway || !this.world.isIntact(timeline, id);
-    const damagedS = this.knowledge.watched(`${timeline.name} is damaged on ${id}`, isDamaged);
-    return (
-      this.knowledge.watched(`${timeline.name} lacks ${id}`, isLacking && !isDamaged) > SCAN_S || damagedS > SCRUB_S
-    );
+  /** Notes since when things have been as they are. */
+  private update(): void {
+    const { world, knowledge } = this;
+    const { safekeepers, liveTimelines } = world.neon;
+    for (const id of revenantsOf(world)) this.lately.note(`${id} is a revenant`, true);
+    for (const each of safekeepers) knowledge.watched(`${each.id} is away`, isOut(each));
+    for (const timeline of liveTimelines) {
+      const members = this.membersInUse(timeline);
+      for (const safekeeper of safekeepers) {
+        const { id } = safekeeper;
+        const [isMember, isAway] = [members.includes(id), isOut(safekeeper)];
+        const isBroken = isMember && !world.isIntact(timeline, id);
+        const isDamaged = isMember && !isAway && safekeeper.replica(timeline)?.damage !== undefined;
+        knowledge.watched(`${timeline.name} is damaged on ${id}`, isDamaged);
+        knowledge.watched(`${timeline.name} lacks ${id}`, (isBroken || (isMember && isAway)) && !isDamaged);
+        if (!isBroken && !this.isOverdue(timeline, id)) continue;
+        this.lately.note(`${timeline.name} seems to lag on ${id}`, this.looksLikeLag(timeline, id));
+        this.lately.note(`${timeline.name} hides a migration`, this.isMigrationHidden(timeline));
+      }
+    }
   }
 
-  private awayS(safekeeper: Safekeeper): number {
-    return this.knowledge.watched(`${safekeeper.id} is away`, isOut(safekeeper));
+  /** Whether the member has been of no use for longer than it may take to notice that. */
+  private isOverdue({ name }: Timeline, id: number): boolean {
+    const { knowledge } = this;
+    return (
+      knowledge.seconds(`${name} lacks ${id}`) > SCAN_S || knowledge.seconds(`${name} is damaged on ${id}`) > SCRUB_S
+    );
   }
 
   /** All that respond went back to a configuration that is the newest one that the operator has to know. */
@@ -160,21 +172,19 @@ export class Reports {
 
   /** What begins to show while no process changes is read in the next round. */
   private isHidden(timeline: Timeline, id: number): boolean {
-    const [name, { nowMs }] = [`${timeline.name} on ${id}`, this.world.time];
-    const wasLately = (what: string, isTrue: boolean, withinS = ROUND_S) => {
-      if (isTrue) this.hiddenAtMs.set(what, nowMs);
-      return nowMs - (this.hiddenAtMs.get(what) ?? -Infinity) <= withinS * 1_000;
-    };
     const isThere = this.world.neon.safekeeper(id).replica(timeline) !== undefined;
-    const looksLikeLag = wasLately(name, this.looksLikeLag(timeline, id), isThere ? ROUND_S : SCAN_S);
-    return wasLately(timeline.name, this.isMigrationHidden(timeline)) || looksLikeLag;
+    return (
+      this.lately.was(`${timeline.name} seems to lag on ${id}`, isThere ? ROUND_S : SCAN_S) ||
+      this.lately.was(`${timeline.name} hides a migration`, ROUND_S)
+    );
   }
 
   /** Whether a replica went back, but not behind what the operator knows. */
   private looksLikeLag(timeline: Timeline, id: number): boolean {
     const { neon } = this.world;
     const replica = neon.safekeeper(id).replica(timeline);
-    if (replica === undefined || replica.damage !== undefined || this.awayS(neon.safekeeper(id)) > SCAN_S) return false;
+    const isAway = this.knowledge.seconds(`${id} is away`) > SCAN_S;
+    if (replica === undefined || replica.damage !== undefined || isAway) return false;
     const horizons = timeline.members
       .filter(neon.isReachable)
       .map((peer) => neon.safekeeper(peer).replica(timeline)?.horizon ?? 0);

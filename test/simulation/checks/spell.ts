@@ -20,3 +20,21 @@ export class Spells {
     return (this.time.nowMs - (this.sinceMs.get(name) ?? this.time.nowMs)) / 1_000;
   }
 }
+
+/** When conditions were last true. */
+export class Lately {
+  private readonly time: Time;
+  private readonly lastMs = new Map<string, number>();
+
+  constructor(time: Time) {
+    this.time = time;
+  }
+
+  note(name: string, isTrue: boolean): void {
+    if (isTrue) this.lastMs.set(name, this.time.nowMs);
+  }
+
+  was(name: string, withinS: number): boolean {
+    return this.time.nowMs - (this.lastMs.get(name) ?? -Infinity) <= withinS * 1_000;
+  }
+}
