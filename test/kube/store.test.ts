@@ -75,6 +75,20 @@ describe('own writes', () => {
     expect(store.get(KEY_A)?.spec?.color).toBe('red');
   });
 
+  test('do not bring back a new object whose deletion has overtaken the response', () => {
+    const { store } = setUp();
+    store.replace([], '10');
+    store.put(widget('a', '11'), false);
+    store.remove(widget('a', '12'));
+    store.putOwnCreation(widget('a', '11'));
+    expect(store.size).toBe(0);
+    store.replace([], '20');
+    store.putOwnCreation(widget('a', '15'));
+    expect(store.size).toBe(0);
+    store.putOwnCreation(widget('a', '21'));
+    expect(store.size).toBe(1);
+  });
+
   test('are compared as numbers', () => {
     const { store, kinds } = setUp();
     store.put(widget('a', '99'), false);

@@ -81,6 +81,17 @@ describe('a rollout', () => {
     expect(step([down(1, { volumes: [{ name: 'data', emptyDir: {} }] }), second])).toBe('waits');
   });
 
+  test('gives a pod time to become ready after a long restore, unless that has failed', () => {
+    const restored = (exitCode: number) => {
+      const state = { terminated: { exitCode, finishedAt: new Date(0).toISOString() } };
+      const status = { conditions: [], initContainerStatuses: [{ name: 'restore', state }] };
+      const initContainers = [{ name: 'restore', args: ['restore', '--data-dir', '/data'] }];
+      return pod(1, { labels: GUARDED, spec: { initContainers }, status });
+    };
+    expect(step([restored(0), second, third])).toBe('waits');
+    expect(step([restored(1), second, third])).toBe('Delete sk-0');
+  });
+
   test('that waits stays guarded when the guard is turned off', () => {
     const off = viewOf(threePods(), { protection: {} });
     const fates = ['Outdated', 'Pending', 'Current', 'Released'] as const;

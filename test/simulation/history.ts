@@ -1,5 +1,6 @@
 import { Random } from './machine/random.ts';
 import { randomSetup, type Setup } from './setup.ts';
+import { DECISION_ACTIONS } from './steps/decisions.ts';
 import { DISK_ACTIONS } from './steps/disks.ts';
 import { MEMBER_ACTIONS } from './steps/members.ts';
 import { OUTAGE_ACTIONS } from './steps/outages.ts';
@@ -12,6 +13,7 @@ export const ACTIONS = {
   ...WORKLOAD_ACTIONS,
   ...MEMBER_ACTIONS,
   ...SETTING_ACTIONS,
+  ...DECISION_ACTIONS,
 };
 
 export type Kind = keyof typeof ACTIONS;

@@ -2,11 +2,12 @@ import { type Assumption, brokenAssumption } from './checks/findings.ts';
 import { ROUND_S, SCAN_S } from './checks/knowledge.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
-import { hasAllData, isHealthy } from './checks/truth.ts';
+import { hasAllData, isAbsent, isHealthy } from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import { PLAIN_SETUP, type Setup } from './setup.ts';
 import type { Action, Target } from './steps/action.ts';
+import { acceptLoss, withLostQuorum } from './steps/decisions.ts';
 import { updateComputeLists } from './steps/members.ts';
 import { endOutages, followAdvice } from './steps/repairs.ts';
 import { traceTraffic } from './trace.ts';
@@ -101,9 +102,30 @@ class Game {
     await this.expectSameAfterRestart();
     if (this.hasFailed) return;
     const repairs = [...followAdvice(world)];
-    if (repairs.length === 0) return;
-    this.tell(`a person ${repairs.join(', ')}`);
-    await world.pass(SCAN_S + 5);
+    if (repairs.length > 0) {
+      this.tell(`a person ${repairs.join(', ')}`);
+      await world.pass(SCAN_S + 5);
+      await this.expectHealing();
+    }
+    for (const timeline of withLostQuorum(world)) if (!this.hasFailed) await this.expectForcedHealing(timeline);
+  }
+
+  /** With five members one decision may not be enough. */
+  private async expectForcedHealing(timeline: Timeline): Promise<void> {
+    const { world, referee } = this;
+    const { resources } = world;
+    while (withLostQuorum(world).includes(timeline)) {
+      resources.agreed.delete(timeline);
+      resources.edit({ recovery: { maxLost: '100%', maxUnavailable: '100%' } });
+      this.tell(await acceptLoss(world, timeline));
+      const recipient = resources.agreed.get(timeline);
+      if (recipient === undefined) return;
+      if (!(await world.within(HEALING_S, () => !isAbsent(world, timeline, recipient))))
+        return referee.findings.add([
+          { kind: 'an accepted loss is not carried out', detail: resources.describe(timeline) },
+        ]);
+      await world.pass(10);
+    }
     await this.expectHealing();
   }
 
@@ -111,7 +133,8 @@ class Game {
     const { world, referee } = this;
     await world.within(HEALING_S, () => {
       if (updateComputeLists(world)) this.tell('computes get their new lists');
-      return referee.unfinishedWork().every(brokenAssumption);
+      const isForcing = withLostQuorum(world).some((each) => world.resources.isForcing(each));
+      return !isForcing && referee.unfinishedWork().every(brokenAssumption);
     });
     referee.findings.add(referee.unfinishedWork());
     const hasDamage = world.inService.some(({ disk }) => [...disk.values()].some(({ damage }) => damage));

@@ -26,6 +26,8 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
   private readonly ahead = new Set<ObjectKey>();
   private readonly syncWaiters: Array<() => void> = [];
   private synced = false;
+  /** Of the last deletion or list: an object that is older and not stored was deleted. */
+  private absenceVersion: string | undefined;
 
   constructor(indexes: Readonly<Record<IndexName, IndexFunction<T>>>) {
     const entries = Object.entries<IndexFunction<T>>(indexes);
@@ -88,6 +90,7 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
       if (object === undefined || (this.ahead.has(key) && isNewer(object, listVersion))) continue;
       this.remove(object);
     }
+    this.absenceVersion = listVersion;
     this.synced = true;
     for (const resolve of this.syncWaiters.splice(0)) resolve();
   }
@@ -115,6 +118,7 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
   /** `object` is its last state. */
   remove(object: T): void {
     const key = keyOf(object);
+    this.absenceVersion = object.metadata.resourceVersion;
     const previous = this.objects.get(key);
     if (previous === undefined || this.isStale(key, previous, object)) return;
     this.ahead.delete(key);
@@ -138,10 +142,10 @@ export class Store<T extends KubeObject, IndexName extends string = string> {
     this.notify({ kind: 'Updated', object, previous, listed: false });
   }
 
-  /** Stores an object that we have created, unless the watch was quicker. Handlers are not called. */
+  /** Stores an object that we have created, unless the watch was quicker with it, or with its deletion. Handlers are not called. */
   putOwnCreation(object: T): void {
     const key = keyOf(object);
-    if (this.objects.has(key)) return;
+    if (this.objects.has(key) || !isNewer(object, this.absenceVersion)) return;
     this.set(key, object, undefined);
     this.ahead.add(key);
   }

@@ -6,36 +6,50 @@ import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
 import { GRACE_S, type Knowledge, memberShowsDeletion, SCAN_S, showsDeletion } from './knowledge.ts';
-import { Spells } from './spell.ts';
+import { Lately, Spells } from './spell.ts';
 import { Storm } from './storm.ts';
 import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts';
 
 /** From a decision to its effect: a final read and a request, both of which the network may delay. */
 const IN_FLIGHT_S = 30;
+/** `unknownTimeout`: a replica that gets no WAL for so long is replaced in a protected pod. */
+const STUCK_S = 60;
 
 /** Judges what the product does to safekeepers, at the moment at which it does it. */
 export class Safety {
   private readonly world: World;
   private readonly knowledge: Knowledge;
   private readonly spells: Spells;
+  private readonly lately: Lately;
   private readonly storm: Storm;
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
     this.knowledge = knowledge;
     this.storm = new Storm(world, knowledge);
+    this.lately = new Lately(world.time);
     this.spells = new Spells(world.time);
   }
 
   update(): void {
     const { world, spells } = this;
     const { paused, recovery } = world.resources.spec;
-    spells.track('told to wait', paused === true || recovery?.mode !== 'Automatic');
+    const { agreed } = world.resources;
     this.storm.update();
     for (const id of world.retired)
       spells.track(`${id} is back`, world.neon.isReachable(id) && world.network.isReliable);
     for (const timeline of world.neon.timelines) {
-      spells.track(`${timeline.name} has all data`, hasAllData(world, timeline));
+      for (const { id, isReachable, disk } of world.neon.safekeepers) {
+        const isAgreed = agreed.get(timeline) === id;
+        const isDone = isAgreed && isReachable && disk.has(timeline);
+        if (this.knowledge.watched(`${timeline.name} has come to ${id}`, isDone) > SCAN_S) agreed.delete(timeline);
+        const isAllowed = recovery?.mode === 'Automatic' || (recovery?.mode === 'Propose' && isAgreed);
+        spells.track(`${timeline.name} may not go to ${id}`, paused === true || !isAllowed);
+      }
+      const isStuck = spells.track(`${timeline.name} is cut`, Boolean(timeline.compute?.cutOffFrom.length)) >= STUCK_S;
+      const isSuspect = this.knowledge.of(timeline).suspects.length > 0;
+      spells.track(`${timeline.name} needs no fence`, hasAllData(world, timeline) && !isStuck && !isSuspect);
+      this.lately.note(`${timeline.name} is nowhere`, !world.inService.some((each) => each.replica(timeline)));
       spells.track(`${timeline.name} shows its deletion`, timeline.isDeleted && showsDeletion(world, timeline));
       if (!hasAllData(world, timeline)) spells.track(`${timeline.name} has ever lacked data`, true);
       spells.track(`${timeline.name} stays`, timeline.membership.newMembers === undefined);
@@ -43,7 +57,7 @@ export class Safety {
   }
 
   *ofFence(timeline: Timeline): Generator<Finding> {
-    if (this.spells.seconds(`${timeline.name} has all data`) <= IN_FLIGHT_S) return;
+    if (this.spells.seconds(`${timeline.name} needs no fence`) <= IN_FLIGHT_S) return;
     const { knowledge } = this;
     const assuming = {
       'Members were seen': knowledge.knowsMembers(timeline) && !knowledge.misleadsRestore(timeline),
@@ -57,7 +71,8 @@ export class Safety {
     const { by, timeline, donor, recipient, replica } = copy;
     const detail = `${by} copies ${describeReplicas(world, timeline)} from ${donor.id} to ${recipient.id}`;
     const hasLasted = (spell: string) => spells.seconds(spell) > IN_FLIGHT_S;
-    if (by === 'operator' && hasLasted('told to wait')) yield { kind: 'a copy ignores a pause or the mode', detail };
+    if (by === 'operator' && hasLasted(`${timeline.name} may not go to ${recipient.id}`))
+      yield { kind: 'a copy ignores a pause or the mode', detail };
     this.storm.update();
     if (by === 'operator' && this.storm.isKnown) yield { kind: 'a copy ignores the storm brake', detail };
     if (timeline.isDeleted) {
@@ -114,7 +129,9 @@ export class Safety {
         kind: 'restore lets a safekeeper start without a timeline',
         detail: `safekeeper ${id}: ${describeReplicas(world, timeline)}`,
         assuming: {
-          'A timeline was seen': world.inService.some((peer) => peer.replica(timeline)),
+          'A timeline was seen':
+            world.inService.some((peer) => peer.replica(timeline)) &&
+            !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S),
           'A disk is lost as a whole': !looksDeleted,
           'Members were seen': this.knowledge.knowsMembers(timeline),
         },
@@ -155,7 +172,9 @@ export class Safety {
     if (leader === undefined) return false;
     const hasAcknowledged = (id: number) => (leader.acks.get(id) ?? 0) > commonLength(replica.log, leader.log);
     const wouldAccept = (id: number) => {
-      const other = this.world.neon.safekeeper(id).replica(timeline);
+      const safekeeper = this.world.neon.safekeeper(id);
+      // One that is gone for good accepts nothing more.
+      const other = this.world.retired.has(id) && !safekeeper.process ? undefined : safekeeper.replica(timeline);
       return (
         other !== undefined && other.term <= leader.term && other.membership.generation === leader.membership.generation
       );

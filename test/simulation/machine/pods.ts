@@ -25,16 +25,14 @@ export class Pods {
     const name = nameOf(ordinal);
     const podIP = `192.0.2.${++this.createdCount}`;
     this.probes.set(name, probe);
-    this.kubernetes.put(
-      'pods',
-      admit({
-        apiVersion: 'v1',
-        kind: 'Pod',
-        metadata: { name, labels: POD_LABELS },
-        spec: { nodeName: `node-${ordinal}`, containers: [{ name: 'safekeeper' }] },
-        status: { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false) },
-      }),
-    );
+    const pod = admit({
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name, labels: POD_LABELS },
+      spec: { nodeName: `node-${ordinal}`, containers: [{ name: 'safekeeper' }] },
+    });
+    const status = { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false) };
+    this.kubernetes.put('pods', { ...pod, status: { ...status, ...initStatus(pod, { running: {} }) } });
     return `http://${podIP}:7676`;
   }
 
@@ -45,8 +43,10 @@ export class Pods {
   private probe(): void {
     for (const pod of this.kubernetes.list('pods')) {
       const responds = this.probes.get(pod.metadata.name)?.();
-      if (responds === undefined) continue;
-      if (responds !== isReady(pod)) this.kubernetes.patch('pods', pod.metadata.name, { status: readiness(responds) });
+      if (responds === undefined || responds === isReady(pod)) continue;
+      const terminated = { exitCode: 0, finishedAt: new Date(this.kubernetes.time.wallMs).toISOString() };
+      const status = isInitializing(pod) ? initStatus(pod, { terminated }) : readiness(responds);
+      this.kubernetes.patch('pods', pod.metadata.name, { status });
     }
   }
 }
@@ -65,6 +65,16 @@ function nameOf(ordinal: number): string {
 
 function readiness(responds: boolean) {
   return { conditions: [{ type: 'Ready', status: responds ? 'True' : 'False' }] };
+}
+
+function initStatus({ spec }: Stored, state: object) {
+  const { initContainers } = spec as { initContainers?: Array<{ name: string }> };
+  return initContainers && { initContainerStatuses: initContainers.map(({ name }) => ({ name, state })) };
+}
+
+function isInitializing({ status }: Stored): boolean {
+  const [first] = (status as ReturnType<typeof initStatus>)?.initContainerStatuses ?? [];
+  return first !== undefined && 'running' in first.state;
 }
 
 function isReady({ status }: Stored): boolean {

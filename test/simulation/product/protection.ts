@@ -58,7 +58,7 @@ export class Protection {
   }
 
   /** Makes it a pod of the set, and passes it through the webhook if that is up. */
-  readonly admit = ({ metadata, spec, status, ...type }: Stored): Stored => {
+  readonly admit = ({ metadata, spec, ...type }: Stored): Stored => {
     const { operator, kubernetes, resources } = this.world;
     const container = {
       name: 'safekeeper',
@@ -78,7 +78,7 @@ export class Protection {
         volumes: [{ name: 'data', persistentVolumeClaim: { claimName: metadata.name } }],
       },
     };
-    if (!operator.isRunning) return { ...pod, status };
+    if (!operator.isRunning) return pod;
     const view = {
       name: 'main',
       namespace: NAMESPACE,
@@ -87,7 +87,7 @@ export class Protection {
       identities: resources.status.protection?.identities ?? [],
       pods: kubernetes.list('pods') as unknown as Pod[],
     };
-    return { ...jsonPatch.applyPatch(pod, admit(view, pod, 'operator').patch as Operation[]).newDocument, status };
+    return jsonPatch.applyPatch(pod, admit(view, pod, 'operator').patch as Operation[]).newDocument;
   };
 
   /** As the eviction API decides. A local volume stays behind. */

@@ -1,5 +1,11 @@
 import type { SafekeeperClusterStatus } from '../../../src/api/cluster-status.ts';
-import { API_VERSION, CLUSTER_RESOURCE, TIMELINE_RESOURCE, timelineObjectName } from '../../../src/api/names.ts';
+import {
+  annotations,
+  API_VERSION,
+  CLUSTER_RESOURCE,
+  TIMELINE_RESOURCE,
+  timelineObjectName,
+} from '../../../src/api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../../src/api/resources.ts';
 import { findCondition } from '../../../src/kube/reporting/conditions.ts';
 import type { Kubernetes } from '../machine/kubernetes.ts';
@@ -12,6 +18,8 @@ const NAME = 'main';
 export class Resources {
   /** When a person last deleted the object of a timeline, which tells the operator to accept what there is. */
   readonly acceptedAtMs = new Map<Timeline, number>();
+  /** The recipient of the proposal that a person has last agreed to, until the operator has seen its replica. */
+  readonly agreed = new Map<Timeline, number>();
   private readonly kubernetes: Kubernetes;
 
   constructor(kubernetes: Kubernetes, spec: object) {
@@ -62,6 +70,16 @@ export class Resources {
       metadata: { name },
       spec: { ...identity, ...spec },
     });
+  }
+
+  annotate(timeline: Timeline, name: string, value: string | null): void {
+    this.kubernetes.patch(TIMELINE_RESOURCE.plural, nameOf(timeline), { metadata: { annotations: { [name]: value } } });
+  }
+
+  /** Whether the operator has yet to carry out or refuse a force-donor. */
+  isForcing(timeline: Timeline): boolean {
+    const { metadata, status } = this.objectOf(timeline) ?? {};
+    return metadata?.annotations?.[annotations.forceDonor] !== status?.lastHandledForceDonor;
   }
 
   deleteObject(timeline: Timeline): void {

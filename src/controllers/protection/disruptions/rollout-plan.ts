@@ -11,7 +11,7 @@ export interface RolloutStep {
   readonly pod: Pod;
 }
 
-/** A younger pod is starting, not broken. */
+/** For so long after its creation, or after its `restore`, a pod is starting, not broken. */
 const STARTING_MS = 60_000;
 
 /** When the guard is turned off it stays on outdated pods, whose controllers would otherwise delete them together. */
@@ -43,7 +43,7 @@ export function planRollout(
     );
   // The update may be its repair, and its controller does not get to it while others are refused.
   const isBroken = (pod: Pod) => {
-    if (Math.abs(nowMs - Date.parse(pod.metadata.creationTimestamp ?? '')) < STARTING_MS) return false;
+    if (Math.abs(nowMs - startedAtMs(pod)) < STARTING_MS) return false;
     const keepsDisk = isPersistent(layoutOf(pod, view.identities));
     if (isReady(pod))
       return keepsDisk && !verified.has(pod) && !isLabelled(view, pod, 'verified') && areOthersHealthy(pod);
@@ -55,4 +55,9 @@ export function planRollout(
   const pod = candidates.find(isReady);
   const isSafe = view.status.maintenance?.allowed === true && unhealthy.length === 0;
   return pod !== undefined && isSafe ? { kind: 'Evict', pod } : undefined;
+}
+
+function startedAtMs(pod: Pod): number {
+  const { exitCode, finishedAt } = restoreState(pod)?.terminated ?? {};
+  return Date.parse((exitCode === 0 ? finishedAt : undefined) ?? pod.metadata.creationTimestamp ?? '');
 }
