@@ -93,10 +93,11 @@ export class Inventory {
 
   /**
    * Whether a timeline that belongs here may be unknown. A timeline usually has three members: while only one peer is
-   * unreachable or has no timelines, another member reports it.
+   * unreachable or has no timelines, another member reports it. That is disproved when nobody reports one of `awaited`.
    */
-  get mayLackTimelines(): boolean {
+  mayLackTimelines(awaited: Iterable<string>): boolean {
     if (this.missing.length === 0) return false;
+    if ([...awaited].some((key) => !this.handedOut.has(key))) return true;
     const holderCount = [...this.views.values()].filter(({ timelines }) => timelines.size > 0).length;
     const { peers } = this.options;
     const othersCount = peers.known.length + peers.silent.length - holderCount;

@@ -150,9 +150,10 @@ export async function runUntilStart(
 ): Promise<RestoreSummary> {
   const { waitsForStart = false, timeoutMs, sinceMs, clock, tally } = options;
   const endMs = sinceMs + timeoutMs;
+  const awaited = new Set<string>();
   for (let disk = {}; ; ) {
     const leftMs = Math.max(1, endMs - clock.monotonicMs());
-    const summary = await new Run({ ...options, ...disk, timeoutMs: leftMs }).run(signal);
+    const summary = await new Run({ ...options, ...disk, awaited, timeoutMs: leftMs }).run(signal);
     const isOver = isComplete(summary) || canBeLeftToOperator(summary) || summary.stopped !== undefined;
     if (!waitsForStart || isOver || clock.monotonicMs() + 2 * LOOK_AGAIN_MS >= endMs) return summary;
     await clock.sleep(LOOK_AGAIN_MS, signal).catch(() => undefined);

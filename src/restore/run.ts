@@ -33,6 +33,8 @@ export interface RunOptions
   readonly quarantinedTerms: ReadonlyMap<string, Term>;
   /** See {@link RestoreContext.fences}. */
   readonly fences: Map<string, Fence>;
+  /** Timelines that have kept the safekeeper from starting in earlier runs. Only an unreachable peer may have them now. */
+  readonly awaited?: Set<string>;
 }
 
 /** Defaults for a bad replica, whose timeline no peer need have reported. */
@@ -56,6 +58,7 @@ export class Run {
   private readonly context: RestoreContext;
   /** Begun and not ended, so they may have files in `tmp`. */
   private readonly open = new Set<TimelineRestore>();
+  private readonly awaited: Set<string>;
   private keepingFromStart = 0;
 
   constructor(options: RunOptions) {
@@ -70,6 +73,7 @@ export class Run {
     const permits = new Map<SafekeeperId, Semaphore>();
     let claiming: Promise<void> | undefined;
     this.options = options;
+    this.awaited = options.awaited ?? new Set();
     this.inventory = new Inventory({ source, peers, ownId, hasDisk: options.hasDisk });
     this.queue = new TaskQueue(clock, ({ known }) => known.walBytes);
     this.context = {
@@ -114,7 +118,7 @@ export class Run {
       untried: tally.known - tally.ended,
       keepingFromStart: this.keepingFromStart,
       unknown: this.inventory.missing,
-      mayLackMore: this.inventory.mayLackTimelines,
+      mayLackMore: this.inventory.mayLackTimelines(this.awaited),
       stopped,
       bytes: transfers.totals('Pull').bytes,
       durationMs: clock.monotonicMs() - sinceMs,
@@ -172,7 +176,11 @@ export class Run {
     await task[Symbol.asyncDispose]();
     const { kind } = step.outcome;
     const isLacking = kind === 'Refused' || kind === 'Failed';
-    if (isLacking && step.allowsStart !== true && keepsFromStart(this.options.map, task.known)) this.keepingFromStart++;
+    const key = formatTenantTimelineId(task.known);
+    if (isLacking && step.allowsStart !== true && keepsFromStart(this.options.map, task.known)) {
+      this.keepingFromStart++;
+      this.awaited.add(key);
+    } else this.awaited.delete(key);
     tally.end(task.known, step.outcome);
     return undefined;
   }

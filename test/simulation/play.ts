@@ -23,6 +23,8 @@ export interface Outcome {
 
 /** Longer than the longest backoff and a recovery after it. */
 const HEALING_S = 480;
+/** The timeout of a lost check of a disk, and the pause after it. */
+const PROBE_PAUSE_S = 130;
 const PAUSE_MAX_S = 45;
 
 /** Plays a history, lets the world come to rest, and judges the product all along. */
@@ -131,6 +133,10 @@ class Game {
 
   private async expectHealing(): Promise<void> {
     const { world, referee } = this;
+    // One that is excused may still end.
+    await world.within(PROBE_PAUSE_S, () =>
+      referee.unfinishedWork().every(({ kind }) => kind !== 'restore does not end'),
+    );
     await world.within(HEALING_S, () => {
       if (updateComputeLists(world)) this.tell('computes get their new lists');
       const isForcing = withLostQuorum(world).some((each) => world.resources.isForcing(each));

@@ -129,7 +129,10 @@ export class Knowledge {
     for (const timeline of neon.timelines) {
       const known = this.of(timeline);
       if (hasRestarted || !operator.isRunning) Object.assign(known, { committed: 0, generation: 0 });
-      if (resources.acceptedAtMs.get(timeline) === neon.time.nowMs)
+      const acceptedMsAgo = neon.time.nowMs - (resources.acceptedAtMs.get(timeline) ?? -Infinity);
+      // The object was their only store.
+      if (acceptedMsAgo <= SCAN_S * 1_000 && !this.isWatching) known.members = [];
+      if (acceptedMsAgo === 0)
         Object.assign(known, { exists: false, deletion: false, committed: 0, nextCommitted: 0, generation: 0 });
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);

@@ -117,11 +117,15 @@ export class Safety {
   }
 
   /** Without generations a compute would create what is missing, and that would vote. */
-  *ofRestoredStart({ id }: Safekeeper): Generator<Finding> {
+  *ofRestoredStart({ id, initContainer }: Safekeeper): Generator<Finding> {
     const { world } = this;
     for (const timeline of world.neon.liveTimelines) {
       const isOwed = timeline.computeList.includes(id) && timeline.promiseOf(id).stored > 0;
       if (timeline.membership.generation > 0 || !isOwed || !isAbsent(world, timeline, id)) continue;
+      const holders = world.inService.filter((peer) => peer.replica(timeline));
+      const isListed =
+        !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S) &&
+        (holders.length > 1 || (holders[0]?.isReachable === true && world.network.isReliable));
       const looksDeleted =
         !timeline.compute?.connections.size &&
         world.inService.some((peer) => peer.process && peer.disk.size > 0 && !peer.replica(timeline));
@@ -129,9 +133,7 @@ export class Safety {
         kind: 'restore lets a safekeeper start without a timeline',
         detail: `safekeeper ${id}: ${describeReplicas(world, timeline)}`,
         assuming: {
-          'A timeline was seen':
-            world.inService.some((peer) => peer.replica(timeline)) &&
-            !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S),
+          'A timeline was seen': holders.length > 0 && (isListed || initContainer?.tried.has(timeline.id) === true),
           'A disk is lost as a whole': !looksDeleted,
           'Members were seen': this.knowledge.knowsMembers(timeline),
         },

@@ -31,7 +31,9 @@ export class Storm {
     if (this.wasCalm && !isCalm) this.beganAtMs = time.nowMs;
     this.wasCalm = isCalm;
     if (this.beganAtMs === time.nowMs) {
-      this.losses = neon.liveTimelines.flatMap((timeline) =>
+      // A replica that was never seen may be one that has not arrived yet.
+      const seen = neon.liveTimelines.filter((timeline) => knowledge.of(timeline).exists);
+      this.losses = seen.flatMap((timeline) =>
         timeline.members.filter((id) => isAbsent(world, timeline, id)).map((id) => ({ timeline, id })),
       );
     }

@@ -48,7 +48,7 @@ export class Safekeeper {
   disk: Disk = new Map();
   process: Process | undefined;
   /** Runs before the process, and listens at its address. */
-  initContainer: { readonly serve: Server; kill(): void } | undefined;
+  initContainer: { readonly serve: Server; readonly tried: ReadonlySet<string>; kill(): void } | undefined;
   /** Who cannot reach it. Without `Http` computes still write to it. */
   partition: 'None' | 'Http' | 'All' = 'None';
   /** A proxy in front of it lets only reads through. */

@@ -52,6 +52,8 @@ const SETTINGS = {
  */
 export class Restore {
   readonly serve: Server;
+  /** Ids of the timelines that it has tried. */
+  readonly tried = new Set<string>();
   private readonly process = new AbortController();
   private readonly neon: Neon;
   private readonly safekeeper: Safekeeper;
@@ -118,7 +120,10 @@ export class Restore {
         log.info({ timelineId, message }, reason);
         if (reason === 'WaitingForCompute' && this.waitCount++ === 0) this.neon.emit('restoreWaits');
       },
-      onEnded: ({ timelineId }, outcome) => log.info({ timelineId, ...outcome }, 'ended'),
+      onEnded: ({ timelineId }, outcome) => {
+        this.tried.add(timelineId);
+        log.info({ timelineId, ...outcome }, 'ended');
+      },
     });
     return {
       ...SETTINGS,
