@@ -88,7 +88,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: DETAILS,
   },
   TimelineDeleted: {
-    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. Objects that the operator has made are removed by themselves, once no safekeeper has the timeline. A copy that was under way during the deletion may be left. The message then names its safekeeper: send that one `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`. If the deletion was a mistake, restart the safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline.',
+    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. Objects that the operator has made are removed by themselves, once no safekeeper has the timeline. A copy that was under way during the deletion may be left. The message then names its safekeeper: send that one `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`. If the deletion was a mistake, restart the safekeeper that responds "deleted", if one does, and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
     commands: ['kubectl delete skt NAME'],
   },
   ReplicaHollow: {

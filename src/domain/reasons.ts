@@ -34,7 +34,7 @@ export const REASONS = {
   QuorumLost: 'Too few replicas are left: acknowledged commits may be missing from all of them.',
   NoMajorityReachable: 'No majority of the replicas is reachable, so commits have probably stopped.',
   AllReplicasLost: 'No member has the timeline.',
-  TimelineDeleted: 'A member reports that the timeline was deleted.',
+  TimelineDeleted: 'A member or the storage controller reports that the timeline was deleted.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it had.',
   ReplicaDamaged: 'A replica lacks WAL files that it should have.',
   ReplicaCorrupt: 'A replica is on its disk, but could not be loaded.',

@@ -21,6 +21,7 @@ import {
 } from '../../domain/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
+import type { Plan } from '../../domain/plan.ts';
 import type { Proposal } from '../../domain/recovery-intent.ts';
 import type { Replica } from '../../domain/replica-state.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
@@ -31,6 +32,7 @@ import { fenceEntry } from './fence-entry.ts';
 import type { RecoveryTask } from './recovery-task.ts';
 import { replacementEntry } from './replacement.ts';
 import type { Judged, Subject } from './steps.ts';
+import type { FailedRecovery } from './tracking.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
 export function buildStatus(
@@ -65,7 +67,7 @@ export function buildStatus(
     replicas: planned.replicas.slice(0, bounds.replicaCountMax).map(entryOf),
     donor: donor === undefined ? undefined : Number(donor),
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
-    recovery: task === undefined ? failed?.entry : recoveryEntry(task),
+    recovery: task === undefined ? failed && failedEntry(failed, planned.plan) : recoveryEntry(task),
     replacement: replacementEntry(subject, planned),
     fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
     fence: fence === undefined ? undefined : fenceEntry(fence),
@@ -198,6 +200,13 @@ export function recoveryRecord(task: RecoveryTask, wallTimeMs: number): HistoryE
     reason: result.kind === 'Failed' ? result.reason : result.kind === 'NotLoaded' ? 'ReplicaCorrupt' : undefined,
     message: result.kind === 'Recovered' ? undefined : cut(result.message),
   };
+}
+
+/** The plan shortens the backoff while commits wait. */
+function failedEntry({ entry, nextAttemptAtMs }: FailedRecovery, plan: Plan): RecoveryEntry {
+  if (plan.kind !== 'Wait' || plan.reason !== 'RetryBackoff' || entry.nextAttemptAt === undefined) return entry;
+  const earlierMs = Math.round(nextAttemptAtMs - plan.untilMs);
+  return { ...entry, nextAttemptAt: formatTimestamp(Date.parse(entry.nextAttemptAt) - earlierMs) };
 }
 
 function proposalEntry(proposal: Proposal): ProposalEntry {

@@ -50,6 +50,17 @@ test('commits wait for little more than the copies, also when three of them brea
     expect(await world.within(15, () => timeline.acknowledged.end > stoppedAt)).toBe(true);
   }));
 
+test('the status names the short backoff while commits wait', () =>
+  scenario(BUSY, async (world) => {
+    const recovery = () => world.resources.objectOf(world.neon.timelines[0])?.status?.recovery;
+    world.neon.transfer = async () => false;
+    await loseTheSecondVoice(world);
+    expect(await world.within(90, () => recovery()?.nextAttemptAt !== undefined && recovery()!.attempt >= 7)).toBe(
+      true,
+    );
+    expect(Date.parse(recovery()!.nextAttemptAt!) - world.time.wallMs).toBeLessThanOrEqual(3_000);
+  }));
+
 test('restore copies ahead of the fence only where a compute is connected', () =>
   scenario({ ...BUSY, timelines: 2 }, async (world) => {
     const { neon } = world;

@@ -99,3 +99,20 @@ test.each(['All', 'None'] as const)(
     });
   },
 );
+
+test('a migration whose new members lag asks for a compute, and ends with one', async () => {
+  await scenario({ generations: 'Everywhere', storageController: true, busy: 1 }, async (world) => {
+    const { neon, resources } = world;
+    const timeline = neon.timelines[0]!;
+    timeline.compute!.cutOffFrom = [1];
+    await world.pass(5);
+    timeline.compute = undefined;
+    const spare = world.addSafekeeper();
+    spare.install(timeline, { ...neon.safekeeper(1).replica(timeline)! });
+    resources.edit({ drain: [{ safekeeper: 3, to: spare.id }] });
+    expect(await world.within(300, () => resources.describe(timeline).includes('Start one'))).toBe(true);
+    expect(resources.describe(timeline)).toContain('The WAL on safekeeper 1 and 4 is behind');
+    neon.startCompute(timeline);
+    expect(await world.within(400, () => !timeline.members.includes(3))).toBe(true);
+  });
+});
