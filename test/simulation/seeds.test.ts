@@ -22,7 +22,7 @@ test.each(batches)('no history fails, from seed %i on', async (...seeds) => {
 });
 
 test.each(found)('%s', async (_about, history) => {
-  expect(await simulator.failuresOf(history!)).toEqual([]);
+  expect(await simulator.failuresOf(history)).toEqual([]);
 });
 
 test('without the fence a history fails', async () => {

@@ -23,6 +23,8 @@ export interface Known {
   generation: number;
   /** Members that went back, and have not had all data for a scan since. */
   suspects: readonly number[];
+  /** Members that were out of the list before they were ever seen, and have not caught up since. */
+  overlooked: readonly number[];
   holderCount: number;
   highestFence: number;
   /** No fence was below an earlier one because of a wrong clock. */
@@ -62,6 +64,7 @@ export class Knowledge {
         nextCommitted: 0,
         generation: 0,
         suspects: [],
+        overlooked: [],
         holderCount: 0,
         highestFence: 0,
         areFencesInOrder: true,
@@ -103,8 +106,11 @@ export class Knowledge {
 
   private areMembersGiven(timeline: Timeline): boolean {
     const { resources, neon, moves } = this.world;
-    if (timeline.membership.generation > 0 || (neon.safekeepers.length === 3 && timeline.members.length === 3))
-      return true;
+    if (neon.safekeepers.length === 3 && timeline.members.length === 3) return true;
+    if (timeline.membership.generation > 0) {
+      const replicas = neon.safekeepers.flatMap((each) => each.replica(timeline) ?? []);
+      return replicas.length === 0 || replicas.some(({ membership }) => membership.generation > 0);
+    }
     if (timeline.members.length === 2 && neon.safekeepers.length > 2) return false;
     const seen = this.of(timeline).members;
     // One or two may be the survivors of three.
@@ -171,7 +177,13 @@ export class Knowledge {
     )
       known.members = members;
 
-    const areGiven = this.areMembersGiven(timeline);
+    // What the others have committed meanwhile is expected of it, too.
+    const lags = (id: number) =>
+      (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
+    known.overlooked = members.filter(
+      (id) => (world.unlisted.has(id) && !this.identified.has(id)) || (known.overlooked.includes(id) && lags(id)),
+    );
+    const areGiven = this.areMembersGiven(timeline) && known.overlooked.length === 0;
     if (!areGiven) this.inDoubt.add(timeline);
     if (this.watched(`${name} has members`, areGiven) >= SCAN_S) this.inDoubt.delete(timeline);
 
