@@ -4,29 +4,18 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { agentCommand } from '../../src/cli/agent.ts';
+import { PROGRAM } from '../cli/run-built.ts';
 import { tokenIssuer } from '../support/tokens.ts';
 import { exchange } from './exchange.ts';
 import { gate } from './gate.ts';
 import { placeTimeline, startTestAgent, TENANT } from './test-agent.ts';
 
-const SOURCE = fileURLToPath(new URL('agent-process.ts', import.meta.url));
-/** Bundled once, because each start would compile everything again. It must be next to the packages that it imports. */
-const PROGRAM = fileURLToPath(new URL(`../../node_modules/.cache/agent-process-${process.pid}.mjs`, import.meta.url));
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 
 let dataDirectory: string;
 let started: ChildProcess[];
-
-beforeAll(async () => {
-  const common = { bundle: true, platform: 'node', format: 'esm', target: 'node20', packages: 'external' } as const;
-  await build({ ...common, entryPoints: [SOURCE], outfile: PROGRAM });
-});
-
-afterAll(() => rmSync(PROGRAM, { force: true }));
 
 beforeEach(() => {
   dataDirectory = mkdtempSync(join(tmpdir(), 'agent-process-'));
@@ -43,7 +32,7 @@ function start(...flags: readonly string[]): ChildProcess {
 }
 
 function startWith(environment: Readonly<Record<string, string>>, ...flags: readonly string[]): ChildProcess {
-  const child = spawn(process.execPath, [PROGRAM, '--listen', '127.0.0.1:0', ...flags], {
+  const child = spawn(process.execPath, [PROGRAM, 'agent', '--listen', '127.0.0.1:0', ...flags], {
     env: { ...process.env, ...environment },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   });
@@ -153,7 +142,7 @@ test('ends when its parent is gone', async () => {
 
 test('fails without its data directory', async () => {
   const end = await ended(start('--data-dir', '/nowhere/at/all', '--id', '1'));
-  expect(end.code).toBe(1);
+  expect(end.code).toBe(2);
   expect(end.written).toContain('the data directory /nowhere/at/all must exist');
 });
 

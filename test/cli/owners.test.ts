@@ -1,21 +1,16 @@
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { OWN_ID, startPeer, TENANT, TIMELINES } from '../restore/harness.ts';
-import { type BuiltProgram, buildProgram } from './built-program.ts';
+import { ended, PROGRAM } from './run-built.ts';
 
 /** The safekeeper, another user, and a group of both. */
 const [SAFEKEEPER, OTHER, GROUP] = [4_242, 4_243, 4_343];
 
 const [FIRST = ''] = TIMELINES;
-
-let program: BuiltProgram;
-beforeAll(async () => {
-  program = await buildProgram('cli-owners');
-});
-afterAll(() => program[Symbol.dispose]());
 
 function dataDirectory(owner: number, mode: number): Disposable & { readonly path: string } {
   const mount = mkdtempSync(join(tmpdir(), 'owners-'));
@@ -39,22 +34,23 @@ describe.skipIf(process.getuid?.() !== 0)('a safekeeper can use a restored disk'
       await using second = await startPeer(2, [FIRST]);
       const peers = ['--peer', first.url, second.url];
       const args = ['restore', '--data-dir', data.path, '--id', String(OWN_ID), ...peers];
-      const restored = await program.run(args, {}, restorer);
-      expect(restored.code, restored.stderr).toBe(0);
+      const restored = await ended(spawn(process.execPath, [PROGRAM, ...args], restorer));
+      expect(restored.code, restored.errors).toBe(0);
       // Like a safekeeper it writes the pid file, tombstones and a control file.
       const safekeeper = { uid: SAFEKEEPER, gid: GROUP };
-      const agent = program.start(
-        ['agent', '--data-dir', data.path, '--listen', '127.0.0.1:0', '--log-level', 'error'],
-        safekeeper,
+      const agent = spawn(
+        process.execPath,
+        [PROGRAM, 'agent', '--data-dir', data.path, '--listen', '127.0.0.1:0', '--log-level', 'error'],
+        { ...safekeeper, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] },
       );
-      const ended = once(agent, 'exit');
+      const exit = once(agent, 'exit');
       const [{ url }] = (await once(agent, 'message')) as [{ url: string }];
       const timeline = `${url}/v1/tenant/${TENANT}/timeline/${FIRST}`;
       const bumped = await fetch(`${timeline}/term_bump`, { method: 'POST', body: '{"term": null}' });
       expect(bumped.status).toBe(200);
       expect((await fetch(timeline, { method: 'DELETE' })).status).toBe(200);
       agent.kill();
-      await ended;
+      await exit;
       expect(readdirSync(join(data.path, TENANT))).toEqual([]);
       if (owner !== 0) expect(statSync(join(data.path, TENANT)).uid).toBe(SAFEKEEPER);
     },

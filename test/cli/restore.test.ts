@@ -24,7 +24,6 @@ import { PEER_WAIT_MS, skipWait } from '../support/deadlines.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import type { Ended } from './built-program.ts';
 import { runBuilt } from './run-built.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
@@ -35,6 +34,12 @@ afterEach(() => {
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
 });
+
+interface Ended {
+  readonly code: number | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
 
 /** Runs the command in this process, with everything it prints caught. */
 async function restore(dataDirectory: string, ...args: readonly string[]): Promise<Ended> {

@@ -2,9 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
 import { expect, test } from 'vitest';
+import { bundleProgram } from '../support/bundle-program.ts';
 import {
   fingerprints,
   listTemp,
@@ -17,34 +16,15 @@ import {
 } from '../transfer/harness.ts';
 import { twoSegments } from './two-segments.ts';
 
-const PROGRAM = fileURLToPath(new URL('./killed-pull.ts', import.meta.url));
-const NODE_MODULES = fileURLToPath(new URL('../../node_modules', import.meta.url));
+const PROGRAM = bundleProgram(new URL('killed-pull.ts', import.meta.url));
 /** More than the steps of a pull. */
 const STEPS_MAX = 500;
 const PARALLEL = 2;
 
-/** Bundles the program into one file, so that every child starts quickly. */
-async function bundleInto(directory: string): Promise<string> {
-  const bundle = join(directory, 'killed-pull.cjs');
-  const external = ['@node-rs/crc32', 'koffi'];
-  await build({
-    entryPoints: [PROGRAM],
-    outfile: bundle,
-    bundle: true,
-    platform: 'node',
-    format: 'cjs',
-    target: 'node20',
-    external,
-    logLevel: 'error',
-  });
-  return bundle;
-}
-
 /** Returns whether the pull was killed; otherwise it has succeeded. */
-async function isKilled(bundle: string, args: readonly string[]): Promise<boolean> {
-  const child = spawn(process.execPath, [bundle, ...args], {
+async function isKilled(args: readonly string[]): Promise<boolean> {
+  const child = spawn(process.execPath, [PROGRAM, ...args], {
     stdio: ['ignore', 'ignore', 'inherit'],
-    env: { ...process.env, NODE_PATH: NODE_MODULES },
   });
   const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
   if (signal !== 'SIGKILL') expect(code).toBe(0);
@@ -73,7 +53,6 @@ test('a pull killed at any step leaves no timeline or a whole one, and the next 
   const snapshot = await twoSegments();
   await using root = await temporaryDirectory();
   await using donor = await startRecordedDonor(snapshot);
-  const bundle = await bundleInto(root.path);
   let step = 0;
   let kills = 0;
   let isFinished = false;
@@ -83,7 +62,7 @@ test('a pull killed at any step leaves no timeline or a whole one, and the next 
       const data = join(root.path, String(killAt));
       await mkdir(data);
       const ids = [snapshot.id.tenantId, snapshot.id.timelineId, RECIPIENT_ID.toString()];
-      const killed = await isKilled(bundle, [data, donor.url, ...ids, String(killAt)]);
+      const killed = await isKilled([data, donor.url, ...ids, String(killAt)]);
       await expectNothingOrAll(data, snapshot, !killed);
       await expectHealed(data, snapshot, donor.url);
       if (killed) kills++;

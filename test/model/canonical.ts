@@ -47,11 +47,16 @@ export class Canonical {
       const at = ACCEPTORS_AT + ACCEPTOR_BYTES * member;
       this.order[member] = byte(bytes, at) * 256 + byte(bytes, at + 1);
     }
+    const { proposersAt, proposerBytes, tasksAt, taskBytes } = this.layout;
     let found = false;
     for (let at = 0; at < this.renamings.length; at++) {
       const renaming = this.renamings[at] as Uint8Array;
       if (!this.isOrderedBy(renaming)) continue;
-      this.rename(bytes, renaming, this.masks[at] as Uint8Array);
+      this.candidate.set(bytes);
+      // The first one renames nothing.
+      if (at > 0) this.rename(bytes, renaming, this.masks[at] as Uint8Array);
+      sortRecords(this.candidate, proposersAt, proposerBytes, this.bounds.proposers);
+      sortRecords(this.candidate, tasksAt, taskBytes, this.bounds.recoveries);
       if (found && compare(this.candidate, this.best, 0, 0, this.best.length) >= 0) continue;
       [this.best, this.candidate] = [this.candidate, this.best];
       found = true;
@@ -71,7 +76,6 @@ export class Canonical {
 
   private rename(from: Uint8Array, renaming: Uint8Array, masks: Uint8Array): void {
     const to = this.candidate;
-    to.set(from);
     for (let member = 0; member < this.memberCount; member++) {
       const renamed = byte(renaming, member);
       for (let field = 0; field < ACCEPTOR_BYTES; field++) {
@@ -103,8 +107,6 @@ export class Canonical {
       renameEach(from, to, changeAt + CHANGE_MEMBERS_AT, renaming);
       renameEach(from, to, changeAt + CHANGE_MEMBERS_AT + this.memberCount, renaming);
     }
-    sortRecords(to, proposersAt, proposerBytes, this.bounds.proposers);
-    sortRecords(to, tasksAt, taskBytes, this.bounds.recoveries);
   }
 }
 

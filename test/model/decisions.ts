@@ -65,7 +65,7 @@ export class Decisions {
    * Empty when a rule prevents them.
    */
   plan(state: State, target: Member, time: number, silent: number): readonly PlannedRecovery[] {
-    const key = `${worldKey(state)} ${target} ${time} ${silent}`;
+    const key = worldKey(state, target, time, silent);
     const known = this.plans.get(key);
     if (known !== undefined) return known;
     const fences = state.fence === 0 ? [false] : [false, true];
@@ -315,23 +315,21 @@ interface Question {
   readonly isRemembered: boolean;
 }
 
-function worldKey(state: State): string {
-  let key = `${state.fence}`;
-  for (const member of state.layout.members) {
-    key += ` ${state.term(member)},${state.log(member)},${state.fenced(member)},${state.generation(member)}`;
-  }
-  return key;
+function worldKey(state: State, target: Member, time: number, silent: number): string {
+  const fields = [state.fence, target, time, silent];
+  for (const member of state.layout.members)
+    fields.push(state.term(member), state.log(member), state.fenced(member), state.generation(member));
+  return String.fromCharCode(...fields);
 }
 
 function taskKey(state: State, task: number): string {
   const target = state.target(task);
   const process = state.log(target) === NO_LOG ? state.process(target) : 0;
-  let key = `${target} ${process} ${state.witnesses(task)} ${state.floor(task)} ${state.recipientProcess(task)}`;
-  key += ` ${state.plannedGeneration(task)}`;
-  for (const member of state.layout.members) {
-    key += ` ${state.readTerm(task, member)},${state.readLog(task, member)},${state.readGeneration(task, member)}`;
-  }
-  return key;
+  const fields = [target, process, state.witnesses(task), state.floor(task)];
+  fields.push(state.recipientProcess(task), state.plannedGeneration(task));
+  for (const member of state.layout.members)
+    fields.push(state.readTerm(task, member), state.readLog(task, member), state.readGeneration(task, member));
+  return String.fromCharCode(...fields);
 }
 
 function distinct<Decision>(decisions: readonly Decision[]): Decision[] {

@@ -33,6 +33,8 @@ export class RowPool {
       platform: 'node',
       format: 'esm',
       target: 'node20',
+      // Inlines the constants of the layout.
+      minifySyntax: true,
       outfile,
     });
     return new RowPool(directory, outfile, workerCount);

@@ -8,7 +8,8 @@ export class Visited {
   private readonly wordCount: number;
   private readonly words: Uint32Array;
   private readonly bytes: Uint8Array;
-  private slots = new Int32Array(1 << 16).fill(NONE);
+  /** Pairs of a state's number and its hash, which saves a look at most other states. */
+  private slots = new Int32Array(1 << 17).fill(NONE);
   size = 0;
 
   /** `sizeBytes` is the size of a state, a multiple of 4. */
@@ -21,16 +22,17 @@ export class Visited {
   /** Returns false when the state is already known. */
   add(bytes: Uint8Array, parent: number): boolean {
     this.bytes.set(bytes);
-    let slot = this.hash(this.words, 0) & (this.slots.length - 1);
-    for (let known = this.slots[slot] as number; known !== NONE; known = this.slots[slot] as number) {
-      if (this.isAt(known)) return false;
-      slot = (slot + 1) & (this.slots.length - 1);
-    }
+    const { slots } = this;
+    const hash = this.hash();
+    let slot = (hash << 1) & (slots.length - 1);
+    for (; slots[slot] !== NONE; slot = (slot + 2) & (slots.length - 1))
+      if (slots[slot + 1] === hash && this.isAt(slots[slot] as number)) return false;
     const [page, offset] = [Math.floor(this.size / STATES_PER_PAGE), this.size % STATES_PER_PAGE];
     (this.pages[page] ??= new Uint32Array(STATES_PER_PAGE * this.wordCount)).set(this.words, offset * this.wordCount);
     (this.parents[page] ??= new Int32Array(STATES_PER_PAGE))[offset] = parent;
-    this.slots[slot] = this.size++;
-    if (this.size * 2 > this.slots.length) this.grow();
+    slots[slot] = this.size++;
+    slots[slot + 1] = hash;
+    if (this.size * 4 > slots.length) this.grow();
     return true;
   }
 
@@ -52,23 +54,27 @@ export class Visited {
     return true;
   }
 
-  private hash(words: Uint32Array, at: number): number {
-    let hash = 0x9e3779b9;
+  private hash(): number {
+    const { words } = this;
+    let hash = 0x9e3779b9 | 0;
     for (let word = 0; word < this.wordCount; word++) {
-      hash = Math.imul(hash ^ (words[at + word] as number), 0x85ebca6b);
+      hash = Math.imul(hash ^ (words[word] as number), 0x85ebca6b);
       hash ^= hash >>> 15;
     }
     hash = Math.imul(hash, 0xc2b2ae35);
-    return (hash ^ (hash >>> 16)) >>> 0;
+    return (hash ^ (hash >>> 16)) & 0x3fffffff;
   }
 
   private grow(): void {
-    const slots = new Int32Array(this.slots.length * 2).fill(NONE);
-    for (let state = 0; state < this.size; state++) {
-      const page = this.pages[Math.floor(state / STATES_PER_PAGE)] as Uint32Array;
-      let slot = this.hash(page, (state % STATES_PER_PAGE) * this.wordCount) & (slots.length - 1);
-      while (slots[slot] !== NONE) slot = (slot + 1) & (slots.length - 1);
-      slots[slot] = state;
+    const old = this.slots;
+    const slots = new Int32Array(old.length * 2).fill(NONE);
+    for (let at = 0; at < old.length; at += 2) {
+      if (old[at] === NONE) continue;
+      const hash = old[at + 1] as number;
+      let slot = (hash << 1) & (slots.length - 1);
+      while (slots[slot] !== NONE) slot = (slot + 2) & (slots.length - 1);
+      slots[slot] = old[at] as number;
+      slots[slot + 1] = hash;
     }
     this.slots = slots;
   }

@@ -1,12 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { verdictOf } from '../../src/restore/outcome.ts';
 import { startTestAgent } from '../agent/test-agent.ts';
+import { bundleProgram } from '../support/bundle-program.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import { faultyFileSystem, systemError } from '../transfer/faulty-file-system.ts';
 import {
@@ -23,16 +22,7 @@ import {
 } from './harness.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
-const SOURCE = fileURLToPath(new URL('killed-restore.ts', import.meta.url));
-/** Next to the packages that it imports. */
-const PROGRAM = fileURLToPath(new URL(`../../node_modules/.cache/killed-restore-${process.pid}.mjs`, import.meta.url));
-
-beforeAll(async () => {
-  const common = { bundle: true, platform: 'node', format: 'esm', target: 'node20', packages: 'external' } as const;
-  await build({ ...common, entryPoints: [SOURCE], outfile: PROGRAM });
-});
-
-afterAll(() => rmSync(PROGRAM, { force: true }));
+const PROGRAM = bundleProgram(new URL('killed-restore.ts', import.meta.url));
 
 describe('a restore changes nothing', () => {
   test('in an unreadable directory', async () => {
