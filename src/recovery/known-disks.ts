@@ -6,6 +6,9 @@ import { statusOf } from '../domain/replica-state.ts';
 /** How long the result of a check counts: files may be deleted or put back meanwhile. */
 export const DISK_RECHECK_MS = 10 * 60_000;
 
+/** The same for the good result that a copy relies on. */
+const COPY_RECHECK_MS = 20_000;
+
 interface Checked {
   readonly evidence: DiskEvidence;
   /** Where the replica's log was. */
@@ -36,6 +39,14 @@ export class KnownDisks {
       return evidence.kind === 'Missing' || (isUnmoved && this.clock.monotonicMs() < expiresAtMs);
     });
     return new Map(valid.map(([id, { evidence }]) => [id, evidence]));
+  }
+
+  /** Whether a good result still counts, but is too old for a copy. */
+  get isAged(): boolean {
+    const nowMs = this.clock.monotonicMs();
+    const isAged = ({ evidence, expiresAtMs }: Checked) =>
+      evidence.kind !== 'Missing' && nowMs < expiresAtMs && nowMs > expiresAtMs - DISK_RECHECK_MS + COPY_RECHECK_MS;
+    return [...this.disks.values()].some(isAged);
   }
 
   /** Whether damage has to be checked again. */

@@ -80,6 +80,6 @@ async function attempt(history: History): Promise<Outcome> {
     failures: new Map([['the simulation breaks off', error.stack ?? error.message]]),
     excuses: new Set(),
     story: [],
-    counts: { seconds: 0, requests: 0, writes: 0, fences: 0, copies: 0, waits: 0 },
+    counts: { seconds: 0, requests: 0, writes: 0, fences: 0, copies: 0 },
   }));
 }

@@ -23,8 +23,10 @@ export interface Outcome {
 
 /** Longer than the longest backoff and a recovery after it. */
 const HEALING_S = 480;
-/** The timeout of a lost check of a disk, and the pause after it. */
-const PROBE_PAUSE_S = 130;
+/** `restore` may wait for peers, for an election and for a check of a disk, before anything shows. */
+const RESTORE_ROUND_S = 190;
+/** After it the next pod is restarted for a repair, by any operator. */
+const REPAIR_PAUSE_S = 300;
 const PAUSE_MAX_S = 45;
 
 /** Plays a history, lets the world come to rest, and judges the product all along. */
@@ -96,6 +98,7 @@ class Game {
     this.tell('all outages end');
     await this.expectHealing();
     if (this.hasFailed) return;
+    await world.within(HEALING_S, () => this.referee.isWatching);
     await this.expectRest();
     const toldCount = this.story.length;
     await this.expectHealing();
@@ -133,10 +136,6 @@ class Game {
 
   private async expectHealing(): Promise<void> {
     const { world, referee } = this;
-    // One that is excused may still end.
-    await world.within(PROBE_PAUSE_S, () =>
-      referee.unfinishedWork().every(({ kind }) => kind !== 'restore does not end'),
-    );
     await world.within(HEALING_S, () => {
       if (updateComputeLists(world)) this.tell('computes get their new lists');
       const isForcing = withLostQuorum(world).some((each) => world.resources.isForcing(each));
@@ -154,10 +153,11 @@ class Game {
     const { world, referee } = this;
     const isAllWell = () => world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline));
     const activity = () =>
-      `${this.outcome()}, ${referee.counts.fences} fences, ${referee.counts.waits} waits, ${isAllWell() && referee.counts.writes}`;
+      `${this.outcome()}, ${referee.counts.fences} fences, ${isAllWell() && referee.counts.writes}`;
     for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs; ) {
       const before = activity();
-      if (!(await world.within(ROUND_S, () => activity() !== before))) return;
+      const roundS = world.inService.some(({ initContainer }) => initContainer) ? RESTORE_ROUND_S : ROUND_S;
+      if (!(await world.within(roundS, () => activity() !== before))) return;
     }
     referee.findings.add([{ kind: 'the operator does not come to rest', detail: world.resources.describe() }]);
   }
@@ -165,10 +165,13 @@ class Game {
   private async expectSameAfterRestart(): Promise<void> {
     const { world, referee } = this;
     const [before, said] = [this.outcome(), world.resources.describe()];
+    const repairedAtMs = () => Date.parse(world.resources.status.protection?.repair?.decidedAt ?? '');
+    const lastRepairMs = repairedAtMs();
     world.operator.start();
     this.tell('the operator restarts once more');
     await world.pass(world.resources.saysSafe ? 5 : SCAN_S + 10);
     if (await world.within(ROUND_S, () => this.outcome() === before)) return;
+    if (repairedAtMs() - lastRepairMs >= REPAIR_PAUSE_S * 1_000) return;
     const detail = `${before} (${said}) becomes ${this.outcome()} (${world.resources.describe()})`;
     referee.findings.add([{ kind: 'a restart changes the outcome', detail }]);
   }

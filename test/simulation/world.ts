@@ -114,7 +114,7 @@ export class World {
   }
 
   /** Starts it in a new pod, with this disk. */
-  restart(safekeeper: Safekeeper, disk = safekeeper.disk): void {
+  restart(safekeeper: Safekeeper, disk = safekeeper.disk, podUrl?: string): void {
     this.deletePod(safekeeper);
     if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
     safekeeper.disk = disk;
@@ -123,6 +123,7 @@ export class World {
         safekeeper.id,
         () => safekeeper.process !== undefined,
         this.protection?.admit,
+        podUrl && new URL(podUrl).hostname,
       );
     if (this.protection) void this.protection.start(safekeeper);
     else if (this.restoring.has(safekeeper)) void this.runRestore(safekeeper);

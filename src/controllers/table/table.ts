@@ -11,7 +11,7 @@ import { parseTimelineKey, TimelineNames } from '../cluster/inventory/timeline-n
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from '../timeline-keys.ts';
 import { Ledger } from './ledger.ts';
-import { TimelineRecord } from './record.ts';
+import { type Facts, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
 
@@ -110,7 +110,7 @@ export class TimelineTable {
     const { uid, name } = object.metadata;
     if (record.object?.uid === uid) return;
     const facts = record.verdict === undefined ? factsOf(object, this.clock) : undefined;
-    if (facts !== undefined) record.learn({ ...facts, standing: withWarnings(facts.standing, record.standing) });
+    if (facts !== undefined) record.learn(withWarnings(facts, record));
     record.object = { uid, name, isStored: facts !== undefined };
   }
 
@@ -249,8 +249,14 @@ export class TimelineTable {
 }
 
 /** An object's status is outdated when the API server has refused later ones. The cluster's status has the news then. */
-function withWarnings(stored: Standing, other: Standing): Standing {
+function withWarnings(facts: Facts, { standing: other, positions }: Facts): Facts {
+  const stored = facts.standing;
   const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);
   const base = other.replaced.length > stored.replaced.length ? other : stored;
-  return { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') };
+  return {
+    standing: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
+    // They show what the hollow replicas lack.
+    positions: other.hollow.length > 0 && positions.replicas.size > 0 ? positions : facts.positions,
+    losses: facts.losses,
+  };
 }

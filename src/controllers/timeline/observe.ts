@@ -92,7 +92,7 @@ async function askWhetherDeleted(
   // It does not name a timeline that is still being created either.
   const isOld =
     lacking.some((id) => holders.includes(id)) ||
-    (holders.length > 0 && clock.monotonicMs() - sinceMs >= cluster.spec.recovery.gracePeriodMs) ||
+    (record.wasSeen && clock.monotonicMs() - sinceMs >= cluster.spec.recovery.gracePeriodMs) ||
     record.isInherited;
   if (!isOld) return;
   // Its lists also lack timelines that it does not manage, so they never condemn a last replica.

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
+import { describeError } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
-import type { Answer, Observation } from '../../domain/observation.ts';
+import { type Answer, hasAnswered, type Observation } from '../../domain/observation.ts';
 import { readInOrder, readReplicas, type ReplicaSource } from '../../recovery/read-replicas.ts';
 import { toReplicaStatus } from '../../recovery/replica-status.ts';
 import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
@@ -12,6 +13,7 @@ export interface Observer {
   readonly cluster: {
     readonly safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>;
     readonly inventory: Inventory;
+    readonly pods: readonly unknown[];
   };
   readonly record: TimelineRecord;
   readonly timeline: TenantTimelineId;
@@ -29,11 +31,25 @@ export async function readAll(
 ): Promise<Observation> {
   const readUnlessUnreachable = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
     const state = observer.cluster.inventory.views.get(id)?.state;
-    return state?.kind === 'Unreachable' && state.hasTimedOut
-      ? { kind: 'Unreachable', problem: state.problem }
-      : await ask(observer, id, signal);
+    if (state?.kind === 'Unreachable' && state.hasTimedOut) return { kind: 'Unreachable', problem: state.problem };
+    const answer = await ask(observer, id, signal);
+    const problem = hasAnswered(answer) ? await doubtAbout(observer, id, signal) : undefined;
+    return problem === undefined ? answer : { kind: 'Unknown', problem };
   };
   return await readReplicas({ ...sourceOf(observer), ask: readUnlessUnreachable }, ids, signal);
+}
+
+/** Since the last scan a pod may have got the address of another, whose positions would then be recorded for the wrong one. */
+async function doubtAbout({ cluster }: Observer, id: SafekeeperId, signal: AbortSignal): Promise<string | undefined> {
+  const safekeeper = cluster.safekeepers.get(id);
+  if (safekeeper === undefined || cluster.pods.length === 0) return undefined;
+  try {
+    const node = await safekeeper.identity.get(signal);
+    return node.id === id ? undefined : `${safekeeper.url} responds with id ${node.id}`;
+  } catch (error) {
+    signal.throwIfAborted();
+    return describeError(error);
+  }
 }
 
 /** Reads the `others`, and then `last`, each with its id. */

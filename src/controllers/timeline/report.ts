@@ -34,7 +34,8 @@ export interface ReporterOptions {
   readonly log: Logger;
 }
 
-const REFUSED_RETRY_MS = 5 * 60_000;
+/** A refused status is offered again soon, because the one that people see is outdated, but about one a second. */
+const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
 /** What events depend on. */
 interface Said {
@@ -124,7 +125,7 @@ export class Reporter {
 
   /** A missing permission, or an admission webhook that is down, must not stop a recovery. */
   private async write(
-    { tracking }: Subject,
+    { cluster, tracking }: Subject,
     object: SafekeeperTimeline,
     status: SafekeeperTimelineStatus,
     signal: AbortSignal,
@@ -137,7 +138,9 @@ export class Reporter {
       if (!isRefusal(error)) throw error;
       const message = `The API server refuses the status, which the operator keeps in memory: ${describeError(error)}`;
       if (tracking.refused === undefined) events.record(object, { type: 'Warning', reason: 'InternalError', message });
-      tracking.refused = { status, againMs: clock.monotonicMs() + REFUSED_RETRY_MS };
+      const { min, each, max } = REFUSED_RETRY_MS;
+      const delayMs = Math.min(max, Math.max(min, cluster.trackings.size * each));
+      tracking.refused = { status, againMs: clock.monotonicMs() + delayMs };
     }
   }
 

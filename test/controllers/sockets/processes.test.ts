@@ -87,7 +87,8 @@ test.concurrent('the next operator takes over from one that was killed in the mi
   await world.wipe(2);
   const temp = join(world.safekeeper(2).dataDirectory, 'tmp');
   const arriving = () => existsSync(temp) && readdirSync(temp).length > 0;
-  await expect.poll(arriving).toBe(true);
+  // Otherwise the stall would be left for the next operator's pull.
+  await expect.poll(() => arriving() && world.askedFor(1, /\/snapshot\//) > 0).toBe(true);
 
   first.signal('SIGKILL');
   expect(await first.ended).toBe('SIGKILL');

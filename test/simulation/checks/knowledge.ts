@@ -9,6 +9,8 @@ export const SCAN_S = 35;
 export const ROUND_S = 75;
 /** After an outage: the longest backoff of a watch, and of the list that follows it. */
 const RECONNECT_S = 60;
+/** Then the operator gives up a watch that has delivered nothing. */
+const SILENCE_S = 100;
 export const GRACE_S = 30;
 
 export interface Known {
@@ -36,6 +38,7 @@ export interface Known {
  * whether it did look, or where it keeps it. A restart takes nothing away but the newest position.
  */
 export class Knowledge {
+  isWatching = false;
   haveClocksAgreed = true;
   /** Safekeepers that have reported their id. */
   readonly identified = new Set<number>();
@@ -47,7 +50,6 @@ export class Knowledge {
   private readonly returned = new Set<Timeline>();
   private reconnectedAtMs = 0;
   private operatorStarts = 0;
-  private isWatching = false;
 
   constructor(world: World) {
     this.world = world;
@@ -127,7 +129,9 @@ export class Knowledge {
     );
     const hasRestarted = operator.starts !== this.operatorStarts;
     this.operatorStarts = operator.starts;
-    if (!kubernetes.isUp || !network.isReliable) this.reconnectedAtMs = neon.time.nowMs + RECONNECT_S * 1_000;
+    const isSilent = neon.time.nowMs - kubernetes.silencedAtMs < SILENCE_S * 1_000;
+    if (!kubernetes.isUp || kubernetes.refusesWrites || isSilent || !network.isReliable)
+      this.reconnectedAtMs = neon.time.nowMs + RECONNECT_S * 1_000;
     this.isWatching =
       operator.isRunning && !hasRestarted && neon.time.nowMs >= this.reconnectedAtMs && !resources.spec.auth;
     for (const { id, isReachable } of neon.safekeepers)

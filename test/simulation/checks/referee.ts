@@ -12,7 +12,7 @@ const INTERVAL_MS = 2_000;
 export class Referee {
   readonly findings: Findings;
   /** What the product has done. Writes are to Kubernetes objects, but for events. */
-  readonly counts = { requests: 0, writes: 0, fences: 0, copies: 0, waits: 0 };
+  readonly counts = { requests: 0, writes: 0, fences: 0, copies: 0 };
   private readonly world: World;
   private readonly knowledge: Knowledge;
   private readonly safety: Safety;
@@ -26,6 +26,11 @@ export class Referee {
     this.reports = new Reports(world, this.knowledge);
     this.subscribe();
     world.time.every(INTERVAL_MS, () => this.check());
+  }
+
+  /** Whether the operator has had the time to reconnect. */
+  get isWatching(): boolean {
+    return this.knowledge.isWatching;
   }
 
   unfinishedWork(): Finding[] {
@@ -74,7 +79,6 @@ export class Referee {
       counts.copies++;
       findings.add(safety.ofCopy(copy));
     });
-    neon.on('restoreWaits', () => counts.waits++);
     neon.on('exclusion', (timeline, safekeeper) => findings.add(safety.ofExclusion(timeline, safekeeper)));
     neon.on('restored', (safekeeper) => findings.add(safety.ofRestoredStart(safekeeper)));
     neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));

@@ -144,7 +144,7 @@ export class Reports {
         const { id } = safekeeper;
         const [isMember, isAway] = [members.includes(id), isOut(safekeeper)];
         const isBroken = isMember && !world.isIntact(timeline, id);
-        const isDamaged = isMember && !isAway && safekeeper.replica(timeline)?.damage !== undefined;
+        const isDamaged = isMember && safekeeper.isReachable && safekeeper.replica(timeline)?.damage !== undefined;
         knowledge.watched(`${timeline.name} is damaged on ${id}`, isDamaged);
         knowledge.watched(`${timeline.name} lacks ${id}`, (isBroken || (isMember && isAway)) && !isDamaged);
         if (!isBroken && !this.isOverdue(timeline, id)) continue;

@@ -39,12 +39,15 @@ export class Safety {
     for (const id of world.retired)
       spells.track(`${id} is back`, world.neon.isReachable(id) && world.network.isReliable);
     for (const timeline of world.neon.timelines) {
+      // Only a watch shows an object that a person has just made.
+      const isOwnPause = world.resources.objectOf(timeline)?.spec.paused === true;
+      const isPaused = this.knowledge.watched(`${timeline.name} is paused`, isOwnPause) > 0 || paused === true;
       for (const { id, isReachable, disk } of world.neon.safekeepers) {
         const isAgreed = agreed.get(timeline) === id;
         const isDone = isAgreed && isReachable && disk.has(timeline);
         if (this.knowledge.watched(`${timeline.name} has come to ${id}`, isDone) > SCAN_S) agreed.delete(timeline);
         const isAllowed = recovery?.mode === 'Automatic' || (recovery?.mode === 'Propose' && isAgreed);
-        spells.track(`${timeline.name} may not go to ${id}`, paused === true || !isAllowed);
+        spells.track(`${timeline.name} may not go to ${id}`, isPaused || !isAllowed);
       }
       const isStuck = spells.track(`${timeline.name} is cut`, Boolean(timeline.compute?.cutOffFrom.length)) >= STUCK_S;
       const isSuspect = this.knowledge.of(timeline).suspects.length > 0;

@@ -33,6 +33,9 @@ const SCHEMAS = new Map<string, Schema>(
  */
 export class Kubernetes {
   isUp = true;
+  /** Those of the product to its custom resources. */
+  refusesWrites = false;
+  silencedAtMs = -Infinity;
   readonly observers = new Set<(change: Change) => void>();
   readonly time: Time;
   private readonly collections = new Map<string, Map<string, Stored>>();
@@ -87,6 +90,7 @@ export class Kubernetes {
   /** The open watches deliver nothing more, and their clients are not told. */
   silenceWatches(): void {
     this.watches.clear();
+    this.silencedAtMs = this.time.nowMs;
   }
 
   readonly serve = ({ method, path, query, headers, body }: Request): Reply => {
@@ -94,6 +98,8 @@ export class Kubernetes {
     const [, plural = '', name, isStatus] = PATH.exec(path) ?? [];
     const sent = JSON.parse(body ?? '{}');
     if (plural === 'selfsubjectaccessreviews') return json({ ...sent, status: { allowed: true } }, 201);
+    if (this.refusesWrites && method !== 'GET' && SCHEMAS.has(plural))
+      return refusal(500, 'InternalError', 'failed calling webhook');
     if (method === 'POST') {
       return this.get(plural, sent.metadata.name) ? refusal(409, 'AlreadyExists') : json(this.put(plural, sent), 201);
     }
@@ -173,6 +179,6 @@ function hasField(object: Stored, query: URLSearchParams): boolean {
   return path?.split('.').reduce<unknown>((at, field) => (at as Stored | undefined)?.[field], object) === value;
 }
 
-function refusal(code: number, reason: string): Response {
-  return json({ kind: 'Status', status: 'Failure', code, reason, message: reason }, code);
+function refusal(code: number, reason: string, message = reason): Response {
+  return json({ kind: 'Status', status: 'Failure', code, reason, message }, code);
 }

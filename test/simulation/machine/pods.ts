@@ -9,7 +9,7 @@ interface Budget {
   readonly selector: { readonly matchLabels: Readonly<Record<string, string>> };
 }
 
-/** The safekeepers' pods, as a StatefulSet and the kubelet keep them. Each new pod has a new address. */
+/** The safekeepers' pods, as a StatefulSet and the kubelet keep them. */
 export class Pods {
   private readonly kubernetes: Kubernetes;
   private readonly probes = new Map<string, () => boolean>();
@@ -21,9 +21,13 @@ export class Pods {
   }
 
   /** Returns its URL. */
-  create(ordinal: number, probe: () => boolean, admit = (pod: Stored) => pod): string {
+  create(
+    ordinal: number,
+    probe: () => boolean,
+    admit = (pod: Stored) => pod,
+    podIP = `192.0.2.${++this.createdCount}`,
+  ): string {
     const name = nameOf(ordinal);
-    const podIP = `192.0.2.${++this.createdCount}`;
     this.probes.set(name, probe);
     const pod = admit({
       apiVersion: 'v1',

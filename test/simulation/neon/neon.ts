@@ -33,8 +33,6 @@ interface Events {
   copyAhead: [Timeline];
   prefixRemoved: [];
   exclusion: [Timeline, Safekeeper];
-  /** `restore` waits for an election for the first time, which takes `--unknown-timeout` at most. */
-  restoreWaits: [];
   /** `restore` lets the safekeeper start. */
   restored: [Safekeeper];
   commitsLost: [Timeline, voters: readonly number[]];

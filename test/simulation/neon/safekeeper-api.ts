@@ -33,7 +33,7 @@ export class SafekeeperApi {
 
   readonly serve: Server = (request) => {
     const { neon, safekeeper, process } = this;
-    if (safekeeper.partition !== 'None') return 'Dropped';
+    if (safekeeper.partition !== 'None') return (process && safekeeper.noise) ?? 'Dropped';
     if (process === undefined) return safekeeper.initContainer?.serve(request) ?? 'Reset';
     if (process !== safekeeper.process) return 'Reset';
     if (safekeeper.refusesWrites && request.method !== 'GET') return { status: 502, text: 'Bad Gateway' };

@@ -1,4 +1,4 @@
-import type { Server } from '../machine/network.ts';
+import type { Response, Server } from '../machine/network.ts';
 import { compareLogs, EMPTY_LOG, type Log } from './log.ts';
 import { type Membership, NO_MEMBERSHIP } from './membership.ts';
 import type { Timeline } from './timeline.ts';
@@ -51,6 +51,8 @@ export class Safekeeper {
   initContainer: { readonly serve: Server; readonly tried: ReadonlySet<string>; kill(): void } | undefined;
   /** Who cannot reach it. Without `Http` computes still write to it. */
   partition: 'None' | 'Http' | 'All' = 'None';
+  /** What a broken proxy responds in its place during a partition. */
+  noise: Response | undefined;
   /** A proxy in front of it lets only reads through. */
   refusesWrites = false;
   /** How far each replica had got at any stop, whichever disk has come since. */

@@ -58,7 +58,6 @@ export class Restore {
   private readonly neon: Neon;
   private readonly safekeeper: Safekeeper;
   private readonly map: TimelineMap;
-  private waitCount = 0;
 
   constructor(neon: Neon, safekeeper: Safekeeper) {
     this.neon = neon;
@@ -116,10 +115,7 @@ export class Restore {
     const tally = new Tally({
       onFound: () => undefined,
       onSilence: (problems) => log.info({ problems }, 'unreachable'),
-      onLater: ({ timelineId }, reason, message) => {
-        log.info({ timelineId, message }, reason);
-        if (reason === 'WaitingForCompute' && this.waitCount++ === 0) this.neon.emit('restoreWaits');
-      },
+      onLater: ({ timelineId }, reason, message) => log.info({ timelineId, message }, reason),
       onEnded: ({ timelineId }, outcome) => {
         this.tried.add(timelineId);
         log.info({ timelineId, ...outcome }, 'ended');

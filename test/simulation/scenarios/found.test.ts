@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { json, type Request } from '../machine/network.ts';
 import { scenario } from '../play.ts';
 
 // Faults that random histories have found.
@@ -114,5 +115,24 @@ test('a migration whose new members lag asks for a compute, and ends with one', 
     expect(resources.describe(timeline)).toContain('The WAL on safekeeper 1 and 4 is behind');
     neon.startCompute(timeline);
     expect(await world.within(400, () => !timeline.members.includes(3))).toBe(true);
+  });
+});
+
+test('a rollback that only the cluster has stored is an alarm after a restart', async () => {
+  await scenario({ busy: 1 }, async (world) => {
+    const { resources } = world;
+    await world.pass(70);
+    world.neon.timelines[0]!.compute = undefined;
+    const refuses = ({ method, path }: Request) => method === 'PATCH' && path.includes('/safekeepertimelines/');
+    world.network.proxyOf = () => ({
+      serve: async (request, server) =>
+        refuses(request) ? json({ kind: 'Status', code: 403 }, 403) : await server(request),
+    });
+    for (const safekeeper of world.inService) world.rollBack(safekeeper);
+    await world.pass(20);
+    const said = resources.status.state;
+    world.operator.start();
+    await world.pass(40);
+    expect([said, resources.status.state]).toEqual(['QuorumLost', 'QuorumLost']);
   });
 });

@@ -3,9 +3,17 @@ import type { World } from '../world.ts';
 import type { Actions } from './action.ts';
 
 const TEN_YEARS_S = 315_360_000;
+const NOISES = [
+  { status: 200, text: '<html>Welcome</html>' },
+  { status: 200, text: '[{"tenant_id":' },
+  { status: 401, text: '{"msg":"Unauthorized"}' },
+  { status: 404, text: 'default backend - 404' },
+  { status: 500, text: '{"msg":"Internal Server Error"}' },
+];
 
 export function bringBack(world: World, safekeeper: Safekeeper): void {
   safekeeper.partition = 'None';
+  safekeeper.noise = undefined;
   safekeeper.refusesWrites = false;
   if (!safekeeper.process && !safekeeper.initContainer) world.restart(safekeeper);
 }
@@ -18,7 +26,14 @@ export const OUTAGE_ACTIONS = {
 
   partition(_world, { safekeeper, pick }) {
     safekeeper.partition = pick(['All', 'Http']);
+    safekeeper.noise = undefined;
     return `safekeeper ${safekeeper.id} is cut off${safekeeper.partition === 'Http' ? ', but not from computes' : ''}`;
+  },
+
+  garble(_world, { safekeeper, pick }) {
+    safekeeper.partition = 'Http';
+    safekeeper.noise = pick(NOISES);
+    return `a proxy responds for safekeeper ${safekeeper.id}: ${safekeeper.noise.status} ${safekeeper.noise.text}`;
   },
 
   refuseWrites(_world, { safekeeper }) {
@@ -52,6 +67,17 @@ export const OUTAGE_ACTIONS = {
     return 'the safekeepers restart one by one';
   },
 
+  /** Each gets the address that the other has had. */
+  async swapAddresses(world, { safekeeper, pick }) {
+    const other = pick(world.inService.filter((each) => each !== safekeeper && each.podUrl !== undefined));
+    if (other === undefined || safekeeper.podUrl === undefined) return;
+    const urls = [other.podUrl, safekeeper.podUrl];
+    for (const each of [safekeeper, other]) world.deletePod(each);
+    await world.pass(1);
+    for (const [at, each] of [safekeeper, other].entries()) world.restart(each, each.disk, urls[at]);
+    return `safekeepers ${safekeeper.id} and ${other.id} restart with each other's addresses`;
+  },
+
   /** A drain of a node, which respects the budget. A local volume stays behind. */
   async evict(world, { safekeeper, pick }) {
     if (world.protection) {
@@ -83,6 +109,16 @@ export const OUTAGE_ACTIONS = {
     kubernetes.isUp = !kubernetes.isUp;
     kubernetes.cutWatches();
     return `the API server ${kubernetes.isUp ? 'is back' : 'stops'}`;
+  },
+
+  silenceWatches({ kubernetes }) {
+    kubernetes.silenceWatches();
+    return 'the open watches deliver nothing more';
+  },
+
+  admissionOutage({ kubernetes }) {
+    kubernetes.refusesWrites = !kubernetes.refusesWrites;
+    return `a webhook for the custom resources ${kubernetes.refusesWrites ? 'stops' : 'is back'}`;
   },
 
   storageControllerOutage({ storageController, setup }) {

@@ -6,12 +6,15 @@ import { bringBack } from './outages.ts';
 export function endOutages(world: World): void {
   const { neon, operator } = world;
   world.kubernetes.isUp = true;
+  world.kubernetes.refusesWrites = false;
   world.storageController.isUp = true;
   Object.assign(world.network.faults, { lost: 0, late: 0 });
   Object.assign(world.clockErrorsMs, { operator: 0, restore: 0 });
   world.resources.edit({ paused: false, auth: null, recovery: { mode: 'Automatic' } });
   for (const safekeeper of world.inService) bringBack(world, safekeeper);
   for (const { compute } of neon.timelines) if (compute) compute.cutOffFrom = [];
+  for (const timeline of neon.timelines)
+    if (world.resources.objectOf(timeline)?.spec.paused) world.resources.editObject(timeline, { paused: false });
   world.rival.kill();
   if (!operator.isRunning) operator.start();
 }

@@ -7,6 +7,12 @@ export const SETTING_ACTIONS = {
     return `the cluster is ${resources.spec.paused ? 'paused' : 'resumed'}`;
   },
 
+  pauseTimeline({ resources }, { timeline }) {
+    const paused = !resources.objectOf(timeline)?.spec.paused;
+    resources.editObject(timeline, { paused });
+    return `${timeline.name} is ${paused ? 'paused' : 'resumed'}`;
+  },
+
   recoveryMode({ resources }, { pick }) {
     const mode = resources.spec.recovery?.mode === 'Automatic' ? pick(['Propose', 'Disabled']) : 'Automatic';
     resources.edit({ recovery: { mode } });
