@@ -35,7 +35,7 @@ export async function observe(
   const ids = replicasToRead(subject);
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
   const reads = await withAllMembers(subject, known ?? (await readAll(subject, ids, signal)), signal);
-  await askWhetherDeleted(subject, reads, signal);
+  await askWhetherDeleted(subject, withTombstones(reads, record.standing), signal);
   const observation = await followLosses(subject, withTombstones(reads, record.standing), signal);
   rememberReads(subject, observation);
   // During a pull the donor's disk is left to it.

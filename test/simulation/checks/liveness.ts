@@ -1,3 +1,4 @@
+import { isMajority } from '../neon/membership.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
@@ -59,9 +60,11 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
 }
 
-/** The product never overwrites a replica, and never accepts a loss. */
+/** The product never overwrites a replica, accepts a loss, or takes back a migration to members that are mostly gone. */
 function canHeal(world: World, timeline: Timeline): boolean {
+  const { newMembers } = timeline.membership;
   return (
+    (newMembers === undefined || isMajority(newMembers, (id) => !world.retired.has(id))) &&
     hasEnoughWitnesses(world, timeline) &&
     !waitsForCompute(world, timeline) &&
     !timeline.computeList

@@ -127,8 +127,9 @@ export class Safety {
       if (timeline.membership.generation > 0 || !isOwed || !isAbsent(world, timeline, id)) continue;
       const holders = world.inService.filter((peer) => peer.replica(timeline));
       const isListed =
-        !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S) &&
-        (holders.length > 1 || (holders[0]?.isReachable === true && world.network.isReliable));
+        holders.length > 1 ||
+        (holders[0]?.isReachable === true && world.network.isReliable) ||
+        (holders.length > 0 && initContainer?.tried.has(timeline.id) === true);
       const looksDeleted =
         !timeline.compute?.connections.size &&
         world.inService.some((peer) => peer.process && peer.disk.size > 0 && !peer.replica(timeline));
@@ -136,7 +137,7 @@ export class Safety {
         kind: 'restore lets a safekeeper start without a timeline',
         detail: `safekeeper ${id}: ${describeReplicas(world, timeline)}`,
         assuming: {
-          'A timeline was seen': holders.length > 0 && (isListed || initContainer?.tried.has(timeline.id) === true),
+          'A timeline was seen': isListed && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S),
           'A disk is lost as a whole': !looksDeleted,
           'Members were seen': this.knowledge.knowsMembers(timeline),
         },
