@@ -1,12 +1,12 @@
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { PATIENCE_MS } from './test/support/eventually.ts';
 import { filesWithOwnProcess } from './test/support/own-process.ts';
-import FolderSequencer from './test/support/sequencer.ts';
+import Sequencer from './test/support/sequencer.ts';
 
 /** Nothing here, and no test, depends on how fast the machine is: these bounds only end what hangs. */
 export const COMMON: TestUserConfig = {
   reporters: ['./test/support/reporter.ts'],
-  sequence: { sequencer: FolderSequencer },
+  sequence: { sequencer: Sequencer },
   setupFiles: ['./test/support/property-seed.ts'],
   pool: 'forks',
   execArgv: [
@@ -18,7 +18,7 @@ export const COMMON: TestUserConfig = {
     ...(process.versions.node.startsWith('20.') ? ['--interrupt-budget=1500000'] : []),
   ],
   // For two cores: many tests wait for a process, a lease or a grace period.
-  maxWorkers: 4,
+  maxWorkers: 5,
   // Keeps transformed modules between runs, by their content.
   experimental: { fsModuleCache: true },
   testTimeout: 5 * PATIENCE_MS,

@@ -1,17 +1,13 @@
-import { relative, sep } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** The long explorations run last, so that quick tests fail first. */
-const LAST = ['fuzz', 'model'];
+/** They compute for a minute each, and use the cores while other tests wait. */
+const LONGEST = /\/(seeds|model-check)\.test\.ts$/;
 
-/** Runs the tests folder by folder, so that each is reported once, and the long explorations last. */
-export default class FolderSequencer extends BaseSequencer {
+/** Runs the isolated files first: a shared process ends when one of them is next, and with it all that it has compiled. */
+export default class Sequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const keyOf = ({ moduleId, project }: TestSpecification) => {
-      const [, folder = ''] = relative(this.ctx.config.root, moduleId).split(sep);
-      // A shared process ends when an isolated file is next, so the two kinds do not alternate.
-      return `${LAST.indexOf(folder) + 1} ${folder} ${project.name} ${moduleId}`;
-    };
+    const keyOf = ({ moduleId, project }: TestSpecification) =>
+      `${LONGEST.test(moduleId) ? 0 : 1} ${project.name} ${moduleId}`;
     return files.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
   }
 }
