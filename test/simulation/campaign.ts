@@ -7,7 +7,7 @@ import { shrink } from './shrink.ts';
 type Print = (line: string) => void;
 
 const PROGRESS_INTERVAL = 1_000;
-const HUNTED_MAX = 80;
+const HUNTED_MAX = 200;
 const SEEDS_SHOWN = 12;
 
 /** Plays the seeds, and prints the first `shrunkMax` failures of each kind. Returns the failing seeds by kind. */
@@ -53,10 +53,14 @@ function parseHistory(text: string): History {
 }
 
 /** The first seed in which the mutant's check fails. */
-export async function hunt({ fails, needs }: Mutant): Promise<{ seed: number; played: number } | undefined> {
+export async function hunt({
+  fails,
+  needs,
+  suits = () => true,
+}: Mutant): Promise<{ seed: number; played: number } | undefined> {
   for (let seed = 1, played = 0; played < HUNTED_MAX; seed++) {
-    const { steps } = historyOf(seed);
-    if (!needs.every((needed) => steps.some(([kind]) => kind === needed))) continue;
+    const { setup, steps } = historyOf(seed);
+    if (!suits(setup) || !needs.every((needed) => steps.some(([kind]) => kind === needed))) continue;
     played++;
     if ((await failuresOf(seed)).includes(fails)) return { seed, played };
   }

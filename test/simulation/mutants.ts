@@ -1,5 +1,6 @@
 import type { Edit } from './bundle.ts';
 import type { Kind } from './history.ts';
+import type { Setup } from './setup.ts';
 
 /** A rule of docs/internals/safety.md, switched off. */
 export interface Mutant {
@@ -8,6 +9,7 @@ export interface Mutant {
   readonly fails: string;
   /** To save time, only random histories with all these kinds of steps are played. */
   readonly needs: readonly Kind[];
+  readonly suits?: (setup: Setup) => boolean;
 }
 
 /** Makes an exported function return this, whatever it is asked. */
@@ -62,14 +64,16 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['beginDeletion', 'expireTombstones'],
   },
   'No resurrection': {
-    edits: [stub('ownership', 'controllerObjection', 'undefined')],
+    edits: [stub('ownership', 'askController', 'undefined')],
     fails: 'a deleted timeline returns',
     needs: ['beginDeletion', 'expireTombstones'],
+    suits: ({ storageController, timelines }) => storageController && timelines > 1,
   },
   'Replaced safekeepers': {
     edits: [stub('replacement', 'findReturned', 'undefined')],
     fails: '"Safe" while a replaced safekeeper runs',
     needs: ['replace', 'replacedReturns'],
+    suits: ({ generations, safekeepers }) => generations === 'None' && safekeepers === 3,
   },
   'Hollow replicas': {
     edits: [
@@ -87,7 +91,8 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
       ['domain/replica-state.ts', 'before === undefined', 'true'],
     ],
     fails: '"Safe" is untrue',
-    needs: ['rollBackAll'],
+    needs: ['rollBackAll', 'compute'],
+    suits: ({ busy }) => busy > 0,
   },
   Generations: {
     edits: [
