@@ -67,7 +67,7 @@ export function buildStatus(
     replicas: planned.replicas.slice(0, bounds.replicaCountMax).map(entryOf),
     donor: donor === undefined ? undefined : Number(donor),
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
-    recovery: task === undefined ? failed && failedEntry(failed, planned.plan) : recoveryEntry(task),
+    recovery: task === undefined ? failedEntry(failed, planned.plan) : recoveryEntry(task),
     replacement: replacementEntry(subject, planned),
     fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
     fence: fence === undefined ? undefined : fenceEntry(fence),
@@ -203,7 +203,9 @@ export function recoveryRecord(task: RecoveryTask, wallTimeMs: number): HistoryE
 }
 
 /** The plan shortens the backoff while commits wait. */
-function failedEntry({ entry, nextAttemptAtMs }: FailedRecovery, plan: Plan): RecoveryEntry {
+function failedEntry(failed: FailedRecovery | undefined, plan: Plan): RecoveryEntry | undefined {
+  if (failed === undefined) return undefined;
+  const { entry, nextAttemptAtMs } = failed;
   if (plan.kind !== 'Wait' || plan.reason !== 'RetryBackoff' || entry.nextAttemptAt === undefined) return entry;
   const earlierMs = Math.round(nextAttemptAtMs - plan.untilMs);
   return { ...entry, nextAttemptAt: formatTimestamp(Date.parse(entry.nextAttemptAt) - earlierMs) };
