@@ -9,6 +9,7 @@ import {
 } from '../../src/safekeeper/storage-controller-answers.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { startHttpStub } from '../support/http-stub.ts';
+import { REFUSING_URL } from '../support/refusing-url.ts';
 import { error } from '../support/controller-answer.ts';
 import { TestStorageController } from '../support/storage-controller.ts';
 
@@ -132,7 +133,7 @@ test('a storage controller that is only a candidate does not answer migrations',
 test('repeats a migration that is under way in the order of its beginning', async () => {
   await using http = new HttpClient();
   await using controller = await TestStorageController.start();
-  for (const id of [1, 2, 3, 4]) controller.migrations.safekeepers.add(id);
+  for (const id of [1, 2, 3, 4]) controller.migrations.safekeepers.set(id, REFUSING_URL);
   controller.add(A, B, { generation: 2, members: [1, 2, 3], newMembers: [4, 2, 1] });
   const client = new StorageControllerClient({ http, url: controller.url });
   const safekeepers = [1, 2, 4].map(safekeeperId);

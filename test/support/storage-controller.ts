@@ -10,7 +10,7 @@ interface Route {
   readonly scope: Scope;
   readonly method?: 'POST';
   readonly path: RegExp;
-  readonly answer: (tenant: string, timeline: string, body: string) => Answer;
+  readonly answer: (tenant: string, timeline: string, body: string) => Answer | Promise<Answer>;
 }
 
 /**
@@ -60,7 +60,7 @@ export class TestStorageController implements AsyncDisposable {
 
   static async start(): Promise<TestStorageController> {
     let controller: TestStorageController | undefined;
-    const stub = await startHttpStub((request, response) => controller?.respond(request, response));
+    const stub = await startHttpStub((request, response) => void controller?.respond(request, response));
     controller = new TestStorageController(stub);
     return controller;
   }
@@ -96,7 +96,7 @@ export class TestStorageController implements AsyncDisposable {
     await this.stub[Symbol.asyncDispose]();
   }
 
-  private respond(request: IncomingMessage, response: ServerResponse): void {
+  private async respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const refusal = this.refusalOf(request, undefined) ?? this.failure;
     const path = request.url ?? '';
     const body = this.stub.requests.at(-1)?.body ?? '';
@@ -106,7 +106,7 @@ export class TestStorageController implements AsyncDisposable {
       return;
     }
     const [, tenant = '', timeline = ''] = route?.path.exec(path) ?? [];
-    const answer = refusal ?? this.refusalOf(request, route?.scope) ?? route?.answer(tenant, timeline, body);
+    const answer = refusal ?? this.refusalOf(request, route?.scope) ?? (await route?.answer(tenant, timeline, body));
     response
       .writeHead(answer?.status ?? 500, { 'content-type': 'application/json' })
       .end(JSON.stringify(answer?.body ?? null));
