@@ -90,19 +90,26 @@ function measure(
 ): void {
   const method = request.method ?? '';
   const startedMs = clock.monotonicMs();
-  response.once('close', () => {
-    const status = response.writableFinished ? String(response.statusCode) : 'broken';
+  onClose(response, (isSent) => {
+    const status = isSent ? String(response.statusCode) : 'broken';
     metrics.requests.inc({ method, route, status });
     metrics.requestSeconds.observe({ method, route }, (clock.monotonicMs() - startedMs) / 1000);
   });
+}
+
+/** `writableFinished` cannot tell: it is also true for a response that was ended after its connection was cut. */
+function onClose(response: ServerResponse, listener: (isSent: boolean) => void): void {
+  let isSent = false;
+  response.once('finish', () => (isSent = true));
+  response.once('close', () => listener(isSent));
 }
 
 /** Never rejects. When no response is possible it closes the connection. */
 async function serve(options: DispatcherOptions, exchange: Exchange): Promise<void> {
   const { request, response, log } = exchange;
   const gone = new AbortController();
-  response.once('close', () => {
-    if (!response.writableFinished) gone.abort(new Failure('ClientGone', 'the client closed the connection'));
+  onClose(response, (isSent) => {
+    if (!isSent) gone.abort(new Failure('ClientGone', 'the client closed the connection'));
   });
   try {
     const answer = await answerRequest(options, exchange, gone.signal);
