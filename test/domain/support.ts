@@ -139,7 +139,7 @@ export function planInput(
     ...NO_HISTORY,
     observation,
     evidence: inspected(observation),
-    memory: seenSince(observation, sinceMs, nowMs),
+    memory: rest.memory ?? seenSince(observation, sinceMs, nowMs),
     sources: { declared: members, cluster: members },
     nowMs,
     wallTimeMs: WALL_MS,

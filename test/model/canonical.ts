@@ -22,6 +22,8 @@ export class Canonical {
   /** Only members with the same role can be exchanged. */
   private readonly roles: readonly number[];
   private readonly order: Int32Array;
+  /** By the results of comparing each two members. */
+  private readonly sorting: (readonly number[] | undefined)[];
   private readonly bounds: Bounds;
   private readonly layout: Layout;
   private readonly memberCount: number;
@@ -39,29 +41,39 @@ export class Canonical {
       .map((renaming) => Uint8Array.from(renaming));
     this.masks = this.renamings.map(renamedMasks);
     this.order = new Int32Array(bounds.members);
+    this.sorting = Array.from({ length: 3 ** ((bounds.members * (bounds.members - 1)) / 2) });
   }
 
   /** The bytes of the representative, valid until the next call: the smallest ones with sorted members. */
   of({ bytes }: State): Uint8Array {
-    for (let member = 0; member < this.memberCount; member++) {
-      const at = ACCEPTORS_AT + ACCEPTOR_BYTES * member;
-      this.order[member] = byte(bytes, at) * 256 + byte(bytes, at + 1);
-    }
     const { proposersAt, proposerBytes, tasksAt, taskBytes } = this.layout;
     let found = false;
-    for (let at = 0; at < this.renamings.length; at++) {
-      const renaming = this.renamings[at] as Uint8Array;
-      if (!this.isOrderedBy(renaming)) continue;
+    for (const at of this.sortingRenamings(bytes)) {
       this.candidate.set(bytes);
       // The first one renames nothing.
-      if (at > 0) this.rename(bytes, renaming, this.masks[at] as Uint8Array);
+      if (at > 0) this.rename(bytes, this.renamings[at] as Uint8Array, this.masks[at] as Uint8Array);
       sortRecords(this.candidate, proposersAt, proposerBytes, this.bounds.proposers);
       sortRecords(this.candidate, tasksAt, taskBytes, this.bounds.recoveries);
       if (found && compare(this.candidate, this.best, 0, 0, this.best.length) >= 0) continue;
-      [this.best, this.candidate] = [this.candidate, this.best];
+      const { best } = this;
+      this.best = this.candidate;
+      this.candidate = best;
       found = true;
     }
     return this.best;
+  }
+
+  /** The numbers of the renamings that sort the members by term and log. */
+  private sortingRenamings(bytes: Uint8Array): readonly number[] {
+    const { order } = this;
+    let comparisons = 0;
+    for (let member = 0; member < this.memberCount; member++) {
+      const at = ACCEPTORS_AT + ACCEPTOR_BYTES * member;
+      const rank = (order[member] = byte(bytes, at) * 256 + byte(bytes, at + 1));
+      for (let other = 0; other < member; other++)
+        comparisons = comparisons * 3 + Math.sign(rank - (order[other] as number)) + 1;
+    }
+    return (this.sorting[comparisons] ??= this.renamings.flatMap((each, at) => (this.isOrderedBy(each) ? [at] : [])));
   }
 
   private isOrderedBy(renaming: Uint8Array): boolean {

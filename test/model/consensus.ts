@@ -1,4 +1,3 @@
-import { quorumSize } from '../../src/domain/membership.ts';
 import { has, isQuorum, type Member } from './layout.ts';
 import { EMPTY_LOG, HOLLOW_LOG, type LogId, type Logs, type ModelTerm, NO_LOG } from './logs.ts';
 import { CANDIDATE, GREETING, LEADER } from './protocol-state.ts';
@@ -262,14 +261,12 @@ export class Consensus {
 
   /** The highest acknowledgement that a majority of each member set has reached. */
   private acknowledged(state: State, leader: number): number {
-    const { members, configurations } = state.layout;
-    let least = Infinity;
-    for (const set of configurations[state.proposerGeneration(leader)] ?? []) {
-      const acks = members.filter((member) => has(set, member)).map((member) => state.ack(leader, member));
-      const majority = acks.sort((a, b) => b - a)[quorumSize(acks.length) - 1] ?? 0;
-      least = Math.min(least, majority);
+    for (let ack = state.bounds.entries + 1; ack > 0; ack--) {
+      let reached = 0;
+      for (const member of state.layout.members) if (state.ack(leader, member) >= ack) reached |= 1 << member;
+      if (isQuorum(state.layout, state.proposerGeneration(leader), reached)) return ack;
     }
-    return least;
+    return 0;
   }
 
   private checkElection(next: State, elected: number): Invariant | undefined {

@@ -5,6 +5,7 @@ import type { LogEnd } from '../../src/domain/log-position.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { type Membership, NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { Answer, ProcessStart } from '../../src/domain/observation.ts';
+import type { PlanInput } from '../../src/domain/plan.ts';
 import { confirmIntent, verifyReplica } from '../../src/domain/recovery-confirm.ts';
 import { type RecoveryIntent, witnessesOf } from '../../src/domain/recovery-intent.ts';
 import type { Members, MemberSources } from '../../src/domain/members.ts';
@@ -68,14 +69,16 @@ export class Decisions {
     const key = worldKey(state, target, time, silent);
     const known = this.plans.get(key);
     if (known !== undefined) return known;
-    const fences = state.fence === 0 ? [false] : [false, true];
-    const plans = [time, time - this.variant.clockDifference].flatMap((clock) =>
-      fences.flatMap((isRemembered) =>
-        this.namings.flatMap(
-          (name) => this.planNamed(state, { target, time, silent, clock, isRemembered }, name) ?? [],
+    const clocks = [...new Set([time, time - this.variant.clockDifference])];
+    const plans = this.namings.flatMap((name) => {
+      const input = this.inputOf(state, time, silent, name);
+      const fences = input.fence === undefined ? [undefined] : [undefined, input.fence];
+      return clocks.flatMap((clock) =>
+        fences.flatMap(
+          (fence) => this.planNamed({ ...input, fence, wallTimeMs: clock * 1_000 }, target, silent, name) ?? [],
         ),
-      ),
-    );
+      );
+    });
     const different = distinct(plans);
     this.plans.set(key, different);
     return different;
@@ -140,8 +143,7 @@ export class Decisions {
     return this.logs.lastTerm(log);
   }
 
-  private planNamed(state: State, question: Question, name: Naming): PlannedRecovery | undefined {
-    const { target, time, silent, clock, isRemembered } = question;
+  private inputOf(state: State, time: number, silent: number, name: Naming): PlanInput {
     const { members } = this.layout;
     const answers = this.answersOf(members, silent, name, (member) => [
       state.term(member),
@@ -158,16 +160,17 @@ export class Decisions {
       decidedAtMs: 0,
       lost: new Map(covered.map((member) => [id(name(member)), this.processOf(state.fenced(member))])),
     };
-    const { plan, replicas } = planRecovery(
-      planInput(answers, {
-        memory: remember(seenSince(observe(before)), observe(answers), NOW_MS),
-        policy: { witnesses: 'Quorum' },
-        evidence: { ...inspected(observe(answers)), processes },
-        fence: isRemembered ? fence : undefined,
-        wallTimeMs: clock * 1_000,
-        sources: this.sources(),
-      }),
-    );
+    return planInput(answers, {
+      memory: remember(seenSince(observe(before)), observe(answers), NOW_MS),
+      policy: { witnesses: 'Quorum' },
+      evidence: { ...inspected(observe(answers)), processes },
+      fence: state.fence === 0 ? undefined : fence,
+      sources: this.sources(),
+    });
+  }
+
+  private planNamed(input: PlanInput, target: Member, silent: number, name: Naming): PlannedRecovery | undefined {
+    const { plan, replicas } = planRecovery(input);
     if (plan.kind !== 'Pull' || plan.intent.recipient !== id(name(target))) return undefined;
     const intent = this.variant.bendPlan(plan.intent, witnessesOf(replicas));
     const maskOf = (chosen: Iterable<SafekeeperId>) =>
@@ -175,7 +178,7 @@ export class Decisions {
     return {
       floor: toModelTerm(intent.fence.term),
       witnesses: maskOf(intent.witnesses) & ~silent,
-      covers: plan.intent.fence === fence ? undefined : maskOf(intent.fence.lost.keys()),
+      covers: plan.intent.fence === input.fence ? undefined : maskOf(intent.fence.lost.keys()),
       generation: Math.max(0, intent.members.membership.generation - 1),
     };
   }
@@ -303,16 +306,6 @@ export class Decisions {
     if (end === undefined) throw new Error(`no end of a log has number ${expected}`);
     return end;
   }
-}
-
-/** What a plan depends on besides the replicas. */
-interface Question {
-  readonly target: Member;
-  readonly time: number;
-  readonly silent: number;
-  /** Seconds on the operator's clock. */
-  readonly clock: number;
-  readonly isRemembered: boolean;
 }
 
 function worldKey(state: State, target: Member, time: number, silent: number): string {

@@ -52,6 +52,7 @@ export class Logs {
   private readonly logs: (readonly ModelTerm[])[] = [[], [0], [0]];
   private readonly ids = new Map<string, LogId>([['0', EMPTY_LOG]]);
   private readonly synced = new Int16Array(1 << 16).fill(-1);
+  private readonly followed = new Int16Array(1 << 16).fill(-1);
   private readonly grown = new Int16Array(1 << 16).fill(-1);
 
   get(id: LogId): readonly ModelTerm[] {
@@ -98,8 +99,12 @@ export class Logs {
 
   /** The log of an aligned acceptor after one more record of its leader. */
   extended(acceptor: LogId, leader: LogId): LogId {
+    const known = this.followed[acceptor * 256 + leader] ?? -1;
+    if (known >= 0) return known;
     const own = this.get(acceptor).slice(0, -1);
-    return this.intern([...own, ...this.get(leader).slice(own.length, own.length + 2)]);
+    const longer = this.intern([...own, ...this.get(leader).slice(own.length, own.length + 2)]);
+    this.followed[acceptor * 256 + leader] = longer;
+    return longer;
   }
 
   /** The first `length` records. */
