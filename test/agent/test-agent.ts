@@ -2,8 +2,6 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
-import { extract } from 'tar-stream';
 import { type AgentOptions, startAgent } from '../../src/agent/agent.ts';
 import { systemClock } from '../../src/base/clock.ts';
 import { createLogger } from '../../src/base/log.ts';
@@ -17,7 +15,9 @@ import {
   decodeControlFile,
   encodeControlFile,
 } from '../../src/safekeeper/control-file/control-file-codec.ts';
-import { readGzipFixture } from '../support/fixtures.ts';
+import { readTarFixture } from '../support/tar-fixtures.ts';
+
+export { readTar } from '../support/tar-fixtures.ts';
 
 export const TENANT = '1'.repeat(32);
 
@@ -100,7 +100,7 @@ export interface PlacedTimeline {
 
 /** Unpacks a recorded snapshot to the directory of a timeline, optionally with another id. */
 export async function placeTimeline(dataDirectory: string, placed: PlacedTimeline): Promise<ControlFile> {
-  const entries = await readTar(readGzipFixture('snapshots', `${placed.snapshot}.tar.gz`));
+  const entries = await readTarFixture('snapshots', `${placed.snapshot}.tar.gz`);
   const recorded = decodeControlFile(entries.get(CONTROL_FILE_NAME) ?? Buffer.alloc(0));
   const renamed = {
     ...recorded,
@@ -113,16 +113,4 @@ export async function placeTimeline(dataDirectory: string, placed: PlacedTimelin
   for (const [name, content] of entries) writeFileSync(join(directory, name), content);
   writeFileSync(join(directory, CONTROL_FILE_NAME), encodeControlFile(controlFile));
   return controlFile;
-}
-
-/** The regular files of a whole archive by name. */
-export async function readTar(archive: Buffer): Promise<Map<string, Buffer>> {
-  const entries = new Map<string, Buffer>();
-  const reader = Readable.from([archive]).pipe(extract());
-  for await (const entry of reader) {
-    const chunks: Buffer[] = [];
-    for await (const chunk of entry) chunks.push(chunk as Buffer);
-    entries.set(entry.header.name, Buffer.concat(chunks));
-  }
-  return entries;
 }

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { gunzipSync } from 'node:zlib';
+import { crc32, gunzipSync } from 'node:zlib';
 import { parseLosslessJson } from '../../src/http/json.ts';
 
 /** Absolute path below test/fixtures. */
@@ -25,6 +25,15 @@ export function readJsonFixture(...parts: readonly string[]): unknown {
   return parseLosslessJson(readFixture(...parts).toString('utf8'));
 }
 
+const unpacked = new Map<string, { readonly bytes: Buffer; readonly checksum: number }>();
+
+/** All tests of a process get the same bytes. Who wants to change them makes a copy. */
 export function readGzipFixture(...parts: readonly string[]): Buffer {
-  return gunzipSync(readFixture(...parts));
+  const path = fixturePath(...parts);
+  const known = unpacked.get(path);
+  const bytes = known?.bytes ?? gunzipSync(readFileSync(path));
+  const checksum = crc32(bytes);
+  if (known !== undefined && known.checksum !== checksum) throw new Error(`a test has changed the bytes of ${path}`);
+  unpacked.set(path, { bytes, checksum });
+  return bytes;
 }

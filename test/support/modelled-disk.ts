@@ -30,6 +30,7 @@ export type Fate = 'Kept' | 'Lost' | 'Zeros' | 'HalfThePages';
 export type PowerLoss = (change: Change) => Fate;
 
 const PAGE_BYTES = 4096;
+const EMPTY = Buffer.alloc(0);
 
 /** Content of a disk. It is never changed in place, so that trees can share parts. */
 export class Tree {
@@ -52,7 +53,7 @@ export class Tree {
   apply(change: Change, fate: Exclude<Fate, 'Lost'> = 'Kept'): void {
     switch (change.kind) {
       case 'MakeFile':
-        this.contents.set(change.inode, this.contents.get(change.inode) ?? Buffer.alloc(0));
+        this.contents.set(change.inode, this.contents.get(change.inode) ?? EMPTY);
         return void this.entries(change.directory).set(change.name, change.inode);
       case 'MakeDirectory':
         this.entries(change.inode);
@@ -63,13 +64,8 @@ export class Tree {
         this.unlink(change.from, change.name, change.inode);
         return void this.entries(change.directory).set(change.newName, change.inode);
       case 'Write':
-        return this.write(change.inode, change.position, change.bytes, fate);
-      case 'Truncate': {
-        const before = this.contents.get(change.inode) ?? Buffer.alloc(0);
-        const after = Buffer.alloc(change.sizeBytes);
-        before.copy(after);
-        return void this.contents.set(change.inode, after);
-      }
+      case 'Truncate':
+        return void this.contents.set(change.inode, changed(this.contents.get(change.inode) ?? EMPTY, change, fate));
       case 'SyncFile':
       case 'SyncDirectory':
     }
@@ -86,19 +82,36 @@ export class Tree {
     const entries = this.entries(directory);
     if (entries.get(name) === inode) entries.delete(name);
   }
+}
 
-  private write(inode: number, position: number, bytes: Buffer, fate: Fate): void {
-    const before = this.contents.get(inode) ?? Buffer.alloc(0);
-    const after = Buffer.alloc(Math.max(before.length, position + bytes.length));
-    before.copy(after);
-    const copied = fate === 'Zeros' ? 0 : bytes.length;
-    for (let at = 0, page = 0; at < copied; page++) {
-      const next = Math.min(bytes.length, at + PAGE_BYTES - ((position + at) % PAGE_BYTES));
-      if (fate === 'Kept' || page % 2 === 1) bytes.copy(after, position + at, at, next);
-      at = next;
-    }
-    this.contents.set(inode, after);
+type ContentChange = Extract<Change, { kind: 'Write' | 'Truncate' }>;
+
+/** A history is replayed for each of its steps and each power loss, and mostly leads to the same contents. */
+const results = new WeakMap<ContentChange, Map<Buffer, Partial<Record<Fate, Buffer>>>>();
+
+function changed(before: Buffer, change: ContentChange, fate: Fate): Buffer {
+  if (!results.has(change)) results.set(change, new Map());
+  const known = results.get(change)!;
+  if (!known.has(before)) known.set(before, {});
+  return (known.get(before)![fate] ??=
+    change.kind === 'Write' ? written(before, change.position, change.bytes, fate) : resized(before, change.sizeBytes));
+}
+
+function resized(before: Buffer, sizeBytes: number): Buffer {
+  const after = Buffer.alloc(sizeBytes);
+  before.copy(after);
+  return after;
+}
+
+function written(before: Buffer, position: number, bytes: Buffer, fate: Fate): Buffer {
+  const after = resized(before, Math.max(before.length, position + bytes.length));
+  const copied = fate === 'Zeros' ? 0 : bytes.length;
+  for (let at = 0, page = 0; at < copied; page++) {
+    const next = Math.min(bytes.length, at + PAGE_BYTES - ((position + at) % PAGE_BYTES));
+    if (fate === 'Kept' || page % 2 === 1) bytes.copy(after, position + at, at, next);
+    at = next;
   }
+  return after;
 }
 
 /** A disk with its history since everything on it was durable. */
