@@ -2,6 +2,7 @@ import { customResourceDefinitions } from '../../src/api/crd.ts';
 
 export const DEFINITIONS_PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const ESTABLISHED_TIMEOUT_MS = 20_000;
+const DEFINITIONS = customResourceDefinitions();
 
 interface Definition {
   readonly metadata: { readonly name: string };
@@ -10,7 +11,7 @@ interface Definition {
 
 /** Applies both definitions, and waits until they are served. */
 export async function installDefinitions(url: string, headers: Readonly<Record<string, string>> = {}): Promise<void> {
-  for (const definition of customResourceDefinitions()) await installDefinition(url, definition, headers);
+  for (const definition of DEFINITIONS) await installDefinition(url, definition, headers);
 }
 
 export async function installDefinition(

@@ -36,14 +36,24 @@ export function decodeJson(body: Buffer): DecodedBody {
   }
 }
 
-/** Decodes YAML, which includes JSON. */
+/** Decodes YAML, which includes JSON. Programs send that, and its own parser is many times as fast. */
 export function decodeYaml(body: Buffer): DecodedBody {
   const text = body.toString('utf8');
+  if (isJson(text)) return decodeJson(body);
   const document = parseDocument(text, { uniqueKeys: true });
   const [fatal] = document.errors.filter((error) => error.code !== 'DUPLICATE_KEY');
   if (fatal !== undefined) throw badRequest(`the object provided is not valid YAML: ${fatal.message}`);
   const duplicates = document.errors.map((error) => keyAt(text, error.pos[0]));
   return { value: document.toJS({ maxAliasCount: 100 }) as unknown, duplicates };
+}
+
+function isJson(text: string): boolean {
+  try {
+    parseJson(text);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 function keyAt(text: string, position: number): string {
