@@ -45,7 +45,12 @@ export default defineConfig({
     ],
     // test/vitest.real.config.ts has those.
     exclude: ['test/**/*.real.test.ts'],
-    // What is printed depends on it, and a bare machine has none.
-    env: { LC_ALL: 'C.UTF-8' },
+    env: {
+      // What is printed depends on it, and a bare machine has none.
+      LC_ALL: 'C.UTF-8',
+      // Every process would parse these certificates at its start. Only npm needs them.
+      NODE_EXTRA_CA_CERTS: '',
+      NPM_EXTRA_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
+    },
   },
 });

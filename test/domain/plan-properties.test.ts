@@ -12,6 +12,18 @@ import { configuration, NOW_MS, observe, planInputs, present, PROCESS, seenSince
 type Pull = Extract<Plan, { kind: 'Pull' }>;
 
 const RUNS = 700;
+/** Drawing them takes longer than any property. */
+const INPUTS = fc.sample(planInputs(), RUNS);
+
+function everyInput(property: (input: PlanInput) => void): void {
+  try {
+    for (const input of INPUTS) property(input);
+  } catch (error) {
+    // Meets the same input again, and shrinks it.
+    fc.assert(fc.property(planInputs(), property), { numRuns: RUNS });
+    throw error;
+  }
+}
 
 /** Checks `property` for every pull. The run fails when hardly any input leads to one. */
 function everyPull(
@@ -19,16 +31,13 @@ function everyPull(
   change: (input: PlanInput) => PlanInput = (i) => i,
 ) {
   let pulls = 0;
-  fc.assert(
-    fc.property(planInputs(), (arbitrary) => {
-      const input = change(arbitrary);
-      const { plan } = planRecovery(input);
-      if (plan.kind !== 'Pull') return;
-      pulls++;
-      property(plan, input);
-    }),
-    { numRuns: RUNS },
-  );
+  everyInput((arbitrary) => {
+    const input = change(arbitrary);
+    const { plan } = planRecovery(input);
+    if (plan.kind !== 'Pull') return;
+    pulls++;
+    property(plan, input);
+  });
   // About 70 in all.
   expect(pulls).toBeGreaterThan(20);
 }
@@ -260,39 +269,33 @@ test('a lost quorum is never restored without the exact id of the forced proposa
 
 test('planning is deterministic and does not depend on the order of any map', () => {
   const reversed = <Key, Value>(map: ReadonlyMap<Key, Value>) => new Map([...map].toReversed());
-  fc.assert(
-    fc.property(planInputs(), (input) => {
-      const other: PlanInput = {
-        ...input,
-        observation: reversed(input.observation),
-        recorded: reversed(input.recorded),
-        evidence: { ...input.evidence, disks: reversed(input.evidence.disks), spaces: reversed(input.evidence.spaces) },
-        memory: { ...input.memory, since: reversed(input.memory.since) },
-        sources: { declared: input.sources.declared?.toReversed(), cluster: input.sources.cluster?.toReversed() },
-      };
-      expect(planRecovery(input)).toEqual(planRecovery(input));
-      expect(planRecovery(other)).toEqual(planRecovery(input));
-    }),
-    { numRuns: 500 },
-  );
+  everyInput((input) => {
+    const other: PlanInput = {
+      ...input,
+      observation: reversed(input.observation),
+      recorded: reversed(input.recorded),
+      evidence: { ...input.evidence, disks: reversed(input.evidence.disks), spaces: reversed(input.evidence.spaces) },
+      memory: { ...input.memory, since: reversed(input.memory.since) },
+      sources: { declared: input.sources.declared?.toReversed(), cluster: input.sources.cluster?.toReversed() },
+    };
+    expect(planRecovery(input)).toEqual(planRecovery(input));
+    expect(planRecovery(other)).toEqual(planRecovery(input));
+  });
 });
 
 test('after reading the requested evidence, the plan does not request it again', () => {
-  fc.assert(
-    fc.property(planInputs(), (input) => {
-      const { plan } = planRecovery(input);
-      if (plan.kind !== 'Inspect') return;
-      const disks = new Map(input.evidence.disks);
-      for (const id of plan.disks) disks.set(id, { kind: 'Complete' });
-      const spaces = new Map(input.evidence.spaces).set(plan.space, { kind: 'NotOffered' });
-      const processes = new Map(input.evidence.processes);
-      for (const id of plan.processes) processes.set(id, PROCESS);
-      const next = planRecovery({ ...input, evidence: { ...input.evidence, disks, spaces, processes } }).plan;
-      // Evidence that is quick to read comes first, and may make the disks irrelevant.
-      if (next.kind === 'Inspect' && next.space === plan.space) expect([plan.disks, next.processes]).toEqual([[], []]);
-    }),
-    { numRuns: RUNS },
-  );
+  everyInput((input) => {
+    const { plan } = planRecovery(input);
+    if (plan.kind !== 'Inspect') return;
+    const disks = new Map(input.evidence.disks);
+    for (const id of plan.disks) disks.set(id, { kind: 'Complete' });
+    const spaces = new Map(input.evidence.spaces).set(plan.space, { kind: 'NotOffered' });
+    const processes = new Map(input.evidence.processes);
+    for (const id of plan.processes) processes.set(id, PROCESS);
+    const next = planRecovery({ ...input, evidence: { ...input.evidence, disks, spaces, processes } }).plan;
+    // Evidence that is quick to read comes first, and may make the disks irrelevant.
+    if (next.kind === 'Inspect' && next.space === plan.space) expect([plan.disks, next.processes]).toEqual([[], []]);
+  });
 });
 
 test('every outcome has six conditions with listed reasons, and never both Reconciling and Stalled', () => {

@@ -9,6 +9,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFin
 import { DEMO_TIMELINES } from '../../src/cli/demo/timelines.ts';
 import { placeTimeline, startTestAgent, TENANT } from '../agent/test-agent.ts';
 import { commandLines } from '../support/command-lines.ts';
+import { npmEnvironment } from '../support/npm-environment.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const TIMELINE = '2'.repeat(32);
@@ -23,7 +24,8 @@ beforeAll(async () => {
   await promisify(execFile)(process.execPath, ['scripts/types.mjs'], { cwd: ROOT });
   const { stdout } = await promisify(execFile)(process.execPath, ['scripts/pack.mjs', project], { cwd: ROOT });
   writeFileSync(join(project, 'package.json'), '{ "type": "module", "private": true }');
-  await run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', stdout.trim());
+  const install = ['install', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error', stdout.trim()];
+  await promisify(execFile)('npm', install, { cwd: project, env: npmEnvironment() });
 }, 300_000);
 afterAll(() => rmSync(project, { recursive: true, force: true }));
 

@@ -14,6 +14,7 @@ import {
 } from '@azure/storage-blob';
 import { eventually } from '../support/eventually.ts';
 import { buildOnce, type GoBuild } from '../support/go-build.ts';
+import { npmEnvironment } from '../support/npm-environment.ts';
 
 /** Names the version, and locks all packages that it needs. */
 const PACKAGES = fileURLToPath(new URL('azurite', import.meta.url));
@@ -34,7 +35,11 @@ export async function findAzurite(): Promise<GoBuild> {
     console.warn('installing Azurite once, for the tests of Azure Blob Storage');
     cpSync(PACKAGES, path, { recursive: true });
     const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-    const installing = promisify(execFile)('npm', ['ci', ...options], { cwd: path, timeout: INSTALL_MS_MAX });
+    const installing = promisify(execFile)('npm', ['ci', ...options], {
+      cwd: path,
+      env: npmEnvironment(),
+      timeout: INSTALL_MS_MAX,
+    });
     await installing.catch((error: Error & { readonly stderr?: string }) => {
       // npm names the reason first, and the path of a log last.
       const [reason = ''] = error.stderr?.split('\n', 1) ?? [];

@@ -14,6 +14,6 @@ export async function eventually<T>(
     const found = await probe();
     if (found !== undefined && found !== false) return found;
     if (performance.now() > deadlineMs) throw new Error(`never happened: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 3));
+    await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }

@@ -5,6 +5,8 @@ import { Sleepers } from './sleepers.ts';
 
 /** Real time of one step. */
 const STEP_MS = 4;
+/** After so many steps in which nobody has slept or asked for the time, it stands still until somebody does. */
+const IDLE_STEPS_MAX = 250;
 
 /**
  * Time that passes only as fast as this process gets things done. On a busy machine the work of a test takes longer, and
@@ -13,13 +15,12 @@ const STEP_MS = 4;
 class Pace {
   private passedMs = 0;
   private stepStartMs = performance.now();
+  private stepsLeft = 0;
   private readonly sleepers = new Sleepers();
 
-  constructor() {
-    void this.run();
-  }
-
   nowMs(): number {
+    if (this.stepsLeft === 0) void this.run();
+    this.stepsLeft = IDLE_STEPS_MAX;
     return this.passedMs + Math.min(performance.now() - this.stepStartMs, STEP_MS);
   }
 
@@ -28,8 +29,8 @@ class Pace {
   }
 
   /** A step ends when a timer has fired, a file was looked at in the thread pool, and all that was due has run. */
-  private async run(): Promise<never> {
-    for (;;) {
+  private async run(): Promise<void> {
+    do {
       await delay(STEP_MS, undefined, { ref: this.sleepers.count > 0 });
       await stat(import.meta.filename);
       await new Promise((resolve) => setImmediate(resolve));
@@ -38,7 +39,7 @@ class Pace {
       for (let next = this.sleepers.due(this.passedMs); next !== undefined; next = this.sleepers.due(this.passedMs)) {
         next.wake();
       }
-    }
+    } while (this.sleepers.count > 0 || --this.stepsLeft > 0);
   }
 }
 

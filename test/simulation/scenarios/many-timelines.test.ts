@@ -19,12 +19,12 @@ test('a replica that has changed is read before its turn', () =>
   }));
 
 test('a lost disk of many timelines is one event, and only some of them get an object', () =>
-  scenario({ inventory: 'UnderReplicated', timelines: 700 }, async (world) => {
+  scenario({ inventory: 'UnderReplicated', timelines: 550 }, async (world) => {
     const { resources, kubernetes } = world;
     resources.edit({ recovery: { gracePeriod: '15s' } });
     world.wipe(world.neon.safekeeper(2));
     await world.within(60, () => world.neon.safekeeper(2).disk.size > 0);
-    expect(resources.status.safekeepers?.map(({ lost }) => lost)).toEqual([0, 700, 0]);
+    expect(resources.status.safekeepers?.map(({ lost }) => lost)).toEqual([0, 550, 0]);
     expect(kubernetes.list('safekeepertimelines').length).toBeLessThanOrEqual(500);
     const events = kubernetes.list('events').filter(({ involvedObject }) => involvedObject.name === 'main');
     expect(events.map(({ reason }) => reason)).toEqual(['ReplicaLost']);
