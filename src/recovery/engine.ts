@@ -49,15 +49,12 @@ export class RecoveryEngine {
     signal: AbortSignal,
     mayRead: (wanted: Inspect, planned: Planned) => boolean = () => true,
   ): Promise<Planned> {
-    let hasExpired = false;
     for (let { evidence } = input; ; ) {
       const elapsedMs = this.site.source.clock.monotonicMs() - input.nowMs;
       const planned = planRecovery({ ...input, evidence, wallTimeMs: input.wallTimeMs + elapsedMs });
       const { disks } = this.site;
-      if (planned.plan.kind === 'Pull' && disks.isAged && !hasExpired) {
-        disks.expire();
-        hasExpired = true;
-        evidence = { ...evidence, disks: disks.valid() };
+      if (planned.plan.kind === 'Pull' && disks.forgetAged(input.nowMs)) {
+        evidence = { ...evidence, disks: disks.valid(input.observation) };
         continue;
       }
       if (planned.plan.kind !== 'Inspect' || !mayRead(planned.plan, planned)) return planned;

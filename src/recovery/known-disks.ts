@@ -13,8 +13,8 @@ interface Checked {
   readonly evidence: DiskEvidence;
   /** Where the replica's log was. */
   readonly at: Pick<ReplicaStatus, 'flushLsn' | 'term'> | undefined;
-  /** Monotonic time in ms. */
-  expiresAtMs: number;
+  /** Monotonic time. */
+  checkedMs: number;
 }
 
 /**
@@ -33,26 +33,28 @@ export class KnownDisks {
 
   /** The results that count for this observation. Without one, only damage. */
   valid(observation: Observation = new Map()): Map<SafekeeperId, DiskEvidence> {
-    const valid = [...this.disks].filter(([id, { at, evidence, expiresAtMs }]) => {
+    const valid = [...this.disks].filter(([id, { at, evidence, checkedMs }]) => {
       const status = statusOf(observation, id);
       const isUnmoved = status !== undefined && status.flushLsn === at?.flushLsn && status.term === at.term;
-      return evidence.kind === 'Missing' || (isUnmoved && this.clock.monotonicMs() < expiresAtMs);
+      return evidence.kind === 'Missing' || (isUnmoved && this.clock.monotonicMs() < checkedMs + DISK_RECHECK_MS);
     });
     return new Map(valid.map(([id, { evidence }]) => [id, evidence]));
   }
 
-  /** Whether a good result still counts, but is too old for a copy. */
-  get isAged(): boolean {
-    const nowMs = this.clock.monotonicMs();
-    const isAged = ({ evidence, expiresAtMs }: Checked) =>
-      evidence.kind !== 'Missing' && nowMs < expiresAtMs && nowMs > expiresAtMs - DISK_RECHECK_MS + COPY_RECHECK_MS;
-    return [...this.disks.values()].some(isAged);
+  /** Forgets the good results from before `beforeMs` that are too old for a copy. Returns whether there were any. */
+  forgetAged(beforeMs: number): boolean {
+    const oldestMs = Math.min(beforeMs, this.clock.monotonicMs() - COPY_RECHECK_MS);
+    const aged = [...this.disks].filter(
+      ([, { evidence, checkedMs }]) => evidence.kind !== 'Missing' && checkedMs < oldestMs,
+    );
+    for (const [id] of aged) this.disks.delete(id);
+    return aged.length > 0;
   }
 
   /** Whether damage has to be checked again. */
   isDue(id: SafekeeperId): boolean {
     const checked = this.disks.get(id);
-    return checked?.evidence.kind === 'Missing' && this.clock.monotonicMs() >= checked.expiresAtMs;
+    return checked?.evidence.kind === 'Missing' && this.clock.monotonicMs() >= checked.checkedMs + DISK_RECHECK_MS;
   }
 
   /** Takes the result of a check of an observed replica. No response changes nothing. */
@@ -60,16 +62,16 @@ export class KnownDisks {
     const status = statusOf(observation, id);
     if (status === undefined || evidence === undefined) return;
     const at = { flushLsn: status.flushLsn, term: status.term };
-    this.disks.set(id, { evidence, at, expiresAtMs: this.clock.monotonicMs() + DISK_RECHECK_MS });
+    this.disks.set(id, { evidence, at, checkedMs: this.clock.monotonicMs() });
   }
 
   /** Takes damage that is checked again at once. */
   suspect(id: SafekeeperId, evidence: DiskEvidence): void {
-    this.disks.set(id, { evidence, at: undefined, expiresAtMs: Number.NEGATIVE_INFINITY });
+    this.disks.set(id, { evidence, at: undefined, checkedMs: Number.NEGATIVE_INFINITY });
   }
 
   expire(): void {
-    for (const checked of this.disks.values()) checked.expiresAtMs = Number.NEGATIVE_INFINITY;
+    for (const checked of this.disks.values()) checked.checkedMs = Number.NEGATIVE_INFINITY;
   }
 
   forget(id: SafekeeperId): void {
