@@ -1142,7 +1142,7 @@ spec:
                         minimum: 0
                         type: integer
                       copied:
-                        description: Timelines that it has given up, and that have all their replicas again.
+                        description: Timelines that have moved off it, and have all their replicas again.
                         format: int64
                         maximum: 9007199254740991
                         minimum: 0

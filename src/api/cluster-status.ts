@@ -63,7 +63,7 @@ const replacementSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper that is replaced or drained.'),
   by: safekeeperId().describe('Its successor.'),
   timelines: count().describe('Timelines that it had when that began, or has got since.'),
-  copied: count().describe('Timelines that it has given up, and that have all their replicas again.'),
+  copied: count().describe('Timelines that have moved off it, and have all their replicas again.'),
   waiting: count().describe('Timelines whose compute has not been seen with the new list of safekeepers.'),
   problem: message()
     .describe('Why the storage controller has not changed the members of one of these timelines yet.')

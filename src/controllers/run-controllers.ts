@@ -23,7 +23,7 @@ import { ClusterSummary } from './cluster/summary.ts';
 import { observeCluster, observeScans, observeTimelines } from './observed-objects.ts';
 import { LEFTOVERS, ProtectionReconciler } from './protection/reconcile.ts';
 import type { WebhookEndpoint } from './protection/webhook/registration.ts';
-import { stillHolds } from './still-holds.ts';
+import { isUpToDate } from './up-to-date.ts';
 import { TIMELINE_INDEXES, timelineKeyOf } from './timeline-keys.ts';
 import { sharedClusters, unlessGone } from './timeline/objection.ts';
 import { InventoryObjects } from './timeline/objects.ts';
@@ -108,7 +108,7 @@ export async function runControllers(
       type: TIMELINE_RESOURCE,
       reflector: timelines,
       fieldManager: 'safekeeper-operator-timeline',
-      stillHolds,
+      isUpToDate,
       gaps: gaps.timelines,
     }),
     random: runtime.random,
@@ -166,7 +166,7 @@ export async function runControllers(
       type: CLUSTER_RESOURCE,
       reflector: clusters,
       fieldManager: 'safekeeper-operator-cluster',
-      stillHolds,
+      isUpToDate,
       gaps: gaps.clusters,
     }),
   });
@@ -182,7 +182,7 @@ export async function runControllers(
   const needsReconcile = (change: Change<SafekeeperTimeline>) => {
     if (change.kind !== 'Added') return intentChanged(change);
     const { object, listed } = change;
-    if (listed) return !timelineReconciler.strays.isLeftToScan(object);
+    if (listed) return !timelineReconciler.unmanaged.isHandledByScan(object);
     return !(isMadeByInventory(object.metadata.labels) && inventory.isCreating(timelineKeyOf(object)));
   };
   const timelineController: Controller = new Controller({

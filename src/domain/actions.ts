@@ -22,7 +22,7 @@ export interface Moves extends Pick<MigrationInput, 'replacements' | 'begun' | '
   /** Whether `spec.replace` says that a safekeeper is gone for good. One that is only drained has to be there. */
   readonly isReplaced: (id: SafekeeperId) => boolean;
   /** Whether a safekeeper need not respond to give the timeline up. */
-  readonly mayStayAway: (id: SafekeeperId) => boolean;
+  readonly mayBeUnreachable: (id: SafekeeperId) => boolean;
 }
 
 /** All actions for a plan, in the order in which they are tried. */
@@ -86,7 +86,8 @@ function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migratio
     isUntouched: (id) =>
       answerOf(id) === 'Deleted' || replicas.some((replica) => replica.id === id && isWitness(replica)),
     isStuck: brake === undefined && isStuck(input, planned),
-    mayGiveUp: (id) => moves.mayStayAway(id) || (answerOf(id) !== 'Unreachable' && answerOf(id) !== 'Unknown'),
+    mayRemoveMember: (id) =>
+      moves.mayBeUnreachable(id) || (answerOf(id) !== 'Unreachable' && answerOf(id) !== 'Unknown'),
   });
 }
 

@@ -39,7 +39,7 @@ export function refuseArchive(archive: ArchivedReplica, donor: ComparedDonor): s
 /** Whether archive and peers belong to different histories. */
 function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | undefined {
   if (archive.generation > donor.generation) {
-    return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}: a change has not reached them yet, or they were put back.`;
+    return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}: a change has not reached them yet, or their disks were rolled back.`;
   }
   // All peers may have lost their WAL, and then nothing shows how old the archive is.
   if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {

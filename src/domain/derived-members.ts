@@ -30,7 +30,7 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
   const members = plainMembers(declared);
   if (members.all.length % 2 === 1 || cluster?.every((id) => declared.includes(id)) === true)
     return { kind: 'Members', members };
-  const message = `Members are an odd number, but spec.members is ${formatIds(declared)}.`;
+  const message = `A timeline needs an odd number of members, but spec.members is ${formatIds(declared)}.`;
   if (cluster === undefined) return { kind: 'MembersUnsure', members, message };
   return {
     kind: 'MembersUnknown',
@@ -120,7 +120,7 @@ function fromMemory(
   return {
     kind: 'MembersUnsure',
     members,
-    message: `The timeline was last kept by ${formatIds(lastWhole)}, but ${who} may keep it by now.`,
+    message: `The timeline was last seen on ${formatIds(lastWhole)}, but may have moved to ${who}.`,
   };
 }
 
@@ -137,14 +137,14 @@ function fromCluster(
       // A copy on its successor, made by hand or by `restore`, does not show that computes have stopped using it.
       const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
       if (member !== undefined) {
-        const message = `Safekeeper ${member} kept this timeline, and was taken out of the cluster. If computes use ${formatIds(cluster)} by now, start one, or set spec.members to these. Otherwise add it again.`;
+        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start one, or set spec.members to these. Otherwise add it again.`;
         return { kind: 'MembersUnknown', message };
       }
-      const message = `Safekeeper ${departed} was taken out of the cluster, and may be a member of the timeline.`;
+      const message = `Safekeeper ${departed} was removed from the cluster, and may be a member of the timeline.`;
       return { kind: 'MembersUnsure', members, message };
     }
     if (allowsSmallCluster === true && cluster.length > 0 && cluster.length < USUAL_MEMBER_COUNT) {
-      const message = `The cluster has only ${cluster.length} safekeepers, and the timeline was never seen on all of them: another one may keep it, too.`;
+      const message = `The cluster has only ${cluster.length} safekeepers, and the timeline was never seen on all of them: another safekeeper may be a member, too.`;
       return { kind: 'MembersUnsure', members, message };
     }
   }
@@ -156,7 +156,7 @@ function fromCluster(
         ? 'not every safekeeper of its cluster has reported its id. Set '
         : stranger === undefined
           ? `its cluster has ${cluster.length} safekeepers. Set `
-          : `safekeeper ${stranger}, which is not in its cluster, keeps it, too. Add that one to the cluster, or set `) +
+          : `safekeeper ${stranger} has a replica, but is not in the SafekeeperCluster. Add it, or set `) +
       NAME_MEMBERS,
   };
 }

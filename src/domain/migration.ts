@@ -49,7 +49,7 @@ export interface MigrationInput {
   /** Whether a recovery cannot fill an empty new member, because too few of the new members have the timeline. */
   readonly isStuck: boolean;
   /** Whether a safekeeper responds, or is gone for good. */
-  readonly mayGiveUp: (id: SafekeeperId) => boolean;
+  readonly mayRemoveMember: (id: SafekeeperId) => boolean;
 }
 
 /**
@@ -68,7 +68,7 @@ export function planMigration(input: MigrationInput): Migration | undefined {
     target: readonly SafekeeperId[],
     givenUpBy: readonly SafekeeperId[],
   ): Migration => {
-    const absent = givenUpBy.filter((id) => !input.mayGiveUp(id));
+    const absent = givenUpBy.filter((id) => !input.mayRemoveMember(id));
     return { kind, leaving, target, empty: [], givenUpBy, absent };
   };
   if (next !== undefined) {

@@ -32,7 +32,7 @@ export function controllerObjection(
     case 'NotNamed':
       return blocked(
         'TimelineDeleted',
-        `The storage controller does not name this timeline on safekeeper ${lost.id}. It may be half deleted, so it is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller.`,
+        `The storage controller does not list this timeline for safekeeper ${lost.id}. It may be half deleted, so it is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller.`,
         'DeleteObject',
       );
     case 'Deleted':
@@ -89,7 +89,7 @@ function objectionByPlacement(
       : 'Repeat the migration that the storage controller did last';
   return blocked(
     'GenerationConflict',
-    `The storage controller keeps this timeline on safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}. ${remedy}.`,
+    `The storage controller assigns this timeline to safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}. ${remedy}.`,
   );
 }
 

@@ -30,17 +30,17 @@ export function planWithoutDonor(
     }
     return lost(
       'DeleteObject',
-      `The replicas agree with each other, but are older than they were (${summary(replicas)}). If the disks were rolled back on purpose, delete this object to accept the current replicas. Otherwise bring the newer disks back.`,
+      `The replicas agree with each other, but all were rolled back (${summary(replicas)}). If that was intended, delete this object to accept the current replicas. Otherwise bring the newer disks back.`,
     );
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
   if (unreachable.length > 0 && usable.length === 0) {
     return lost(
       'BringBack',
-      `Too few members have their own history (${summary(replicas)}). Bring ${nameAll(unreachable)} back first, because the complete timeline may be there.`,
+      `Too few intact replicas are left (${summary(replicas)}). Bring ${nameAll(unreachable)} back first, because the complete timeline may be there.`,
     );
   }
-  const problem = `Too few members have their own history (${summary(replicas)}). Bring a lost disk back, or restore from a backup.`;
+  const problem = `Too few intact replicas are left (${summary(replicas)}). Bring a lost disk back, or restore from a backup.`;
   if (usable.length > 0) {
     const unusable = replicas.filter(({ state }) => state === 'Hollow' || state === 'Damaged' || state === 'Corrupt');
     const mayGrow = unusable.some(({ state, status }) => state === 'Hollow' && (status?.computes ?? 0) > 0);
@@ -48,14 +48,14 @@ export function planWithoutDonor(
       mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
       problem +
         (mayGrow ? ' As long as hollow replicas grow, a compute refills them. Wait, and do not restart it.' : '') +
-        ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameAll(unusable)}, move its directory there away, and start ` +
+        ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameAll(unusable)}, move the timeline's directory away on each, and start ` +
         `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameAll(usable)} has.`,
     );
   }
   if (older.length === 0) return lost('BringBack', problem);
   return lost(
     'DeleteObject',
-    `${problem} The replica of ${nameAll(older)} is older than it was. If that is the best there is, delete this object. Then force-donor can accept it.`,
+    `${problem} The replica of ${nameAll(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept it.`,
   );
 }
 
@@ -69,7 +69,7 @@ export function describeUploaded(replicas: readonly Replica[], { planned }: Reco
 export function describeUnreachable(unreachable: readonly SafekeeperId[]): string {
   if (unreachable.length === 0) return '';
   const [who, they] = unreachable.length === 1 ? ['Safekeeper', 'it'] : ['Safekeepers', 'they'];
-  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may go on with ${they === 'it' ? 'it' : 'them'}. Stop ${they === 'it' ? 'it' : 'them'} first. With the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
+  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may keep writing to ${they === 'it' ? 'it' : 'them'}. Stop ${they === 'it' ? 'it' : 'them'} first. With the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
 }
 
 export function summary(replicas: readonly Replica[]): string {

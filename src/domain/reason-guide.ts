@@ -2,7 +2,7 @@ import type { Reason } from './reasons.ts';
 
 /**
  * What a person should do about a reason. Together with the meanings in `reasons.ts` it becomes
- * docs/runbooks/troubleshooting.md.
+ * docs/runbooks/troubleshooting.md. The status shows only the first sentence.
  */
 export interface ReasonGuide {
   /** Undefined when there is nothing to do. */
@@ -67,7 +67,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: DETAILS,
   },
   RecoveryKeepsFailing: {
-    todo: 'The message has the cause. The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. A change of this annotation starts the next attempt at once.',
+    todo: 'Remove the cause that the message names. The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. A change of this annotation starts the next attempt at once.',
     commands: ['kubectl annotate skt NAME --overwrite safekeeper.dev/reconcile-at="$(date)"'],
   },
   RecoveryProposed: { todo: 'Approve it if you agree.', commands: ['kubectl safekeepers approve NAME'] },
@@ -88,19 +88,19 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: DETAILS,
   },
   TimelineDeleted: {
-    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. Objects that the operator has made are removed by themselves, once no safekeeper has the timeline. A copy that was under way during the deletion may be left. The message then names its safekeeper: send that one `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`. If the deletion was a mistake, restart the safekeeper that responds "deleted", if one does, and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
+    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
     commands: ['kubectl delete skt NAME'],
   },
   ReplicaHollow: {
-    todo: 'While the message says that a compute refills it, wait. Otherwise [repair it](../guides/restore.md#repairs) soon: it may vote without its WAL, which endangers commits, and the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
+    todo: '[Repair the replica](../guides/restore.md#repairs) soon, unless the message says that a compute refills it. With `injectRestore` the operator restarts the pod to do that. Until then it may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
     commands: ['kubectl safekeepers repair ID'],
   },
   ReplicaDamaged: {
-    todo: '[Repair it](../guides/restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a sound member’s file or an earlier version.',
+    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`). The restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a healthy member’s file or an earlier version.',
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   ReplicaCorrupt: {
-    todo: '[Repair it](../guides/restore.md#repairs): the restore container fetches a good copy and keeps this one in quarantine. If only a copy was interrupted, any restart of the safekeeper loads it.',
+    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`). The restore container fetches a good copy and keeps this one in quarantine. If only a copy was interrupted, any restart of the safekeeper loads it.',
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   GenerationConflict: {
@@ -161,7 +161,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl apply --server-side -k crds/'],
   },
   BeingDeleted: {
-    todo: 'Deletion of the object has begun, and a finalizer holds it up. A timeline is then healed as if it had no object. In a cluster nothing is restored. No timeline is deleted. Let the program that set the finalizer finish, or remove it. If the object was deleted by mistake, create it again afterwards.',
+    todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer. Until then a timeline is healed as if it had no object, and in a cluster nothing is restored. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
     commands: ['kubectl get skc,skt -o custom-columns="NAME:.metadata.name,FINALIZERS:.metadata.finalizers"'],
   },
   ReplicaStuck: {
@@ -173,14 +173,14 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.storageController.url}'"],
   },
   ObjectsRefused: {
-    todo: 'The message has the API server’s response. Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them. Until then the cluster’s status and events report on its timelines.',
+    todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response. Until then the cluster’s status and events report on its timelines.',
     commands: ['kubectl describe skc CLUSTER', 'kubectl get resourcequota'],
   },
   TermAheadOfClock: {
     todo: 'Check the clocks of the nodes that run the operator and `restore`. Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run `restore` or `install` by hand.',
   },
   RecordsIncomplete: {
-    todo: 'A restarted operator would report `MembersUnknown` for these timelines, or take the rest of a deleted one for a loss. Use membership generations, or set `inventory.timelines: All`. During a large recovery it ends by itself.',
+    todo: 'A restarted operator would report `MembersUnknown` for these timelines, or mistake the leftover replica of a deleted one for a loss. Use membership generations, or set `inventory.timelines: All`. During a large recovery it ends by itself.',
   },
   AnotherOperator: {
     todo: 'Stop one of the two operators, or limit it to other namespaces with `--namespace`.',
@@ -192,7 +192,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl safekeepers resume NAME'],
   },
   InternalError: {
-    todo: 'This is an error in the operator; other objects are not affected. Please report it with the message and the operator’s log.',
+    todo: 'Please report this error of the operator, with the message and its log. Other objects are not affected.',
     commands: ['kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator'],
   },
   SafekeeperIdZero: {

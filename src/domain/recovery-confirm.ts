@@ -50,7 +50,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const late = others.find(({ finishedMs }) => finishedMs > target.startedMs);
   if (late !== undefined) return discarded(`safekeeper ${late.id} was read after the recipient`);
   const early = others.find(({ startedMs }) => startedMs < recheck.raisedAtMs);
-  if (early !== undefined) return discarded(`safekeeper ${early.id} was read before everybody was raised`);
+  if (early !== undefined) return discarded(`safekeeper ${early.id} was read before the fence was complete`);
 
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
@@ -69,7 +69,7 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
     return discarded('a member says that the timeline was deleted');
   const witnesses = witnessesOf(replicas);
   const gone = intent.witnesses.find((id) => !witnesses.some((witness) => witness.id === id));
-  if (gone !== undefined) return discarded(`safekeeper ${gone} is no witness any more`);
+  if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
 
   const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
   // A replica that a compute refills may look whole here, because what was committed before the plan is not known any more.
@@ -81,11 +81,11 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   if (!enough) return discarded(`too few witnesses reached term ${fence.term}`);
   // The new term begins with the WAL of the most advanced witness, so a lagging one cannot replace it.
   const best = possibleDonors(witnesses).filter(isRaised);
-  if (best.length === 0) return discarded('the most advanced witness was not raised');
+  if (best.length === 0) return discarded('the most advanced witness was not fenced');
   // Only the planned witnesses have shown their disks.
   const donors = best.filter((witness) => planned.includes(witness));
   const donor = donors.find(({ id }) => id === intent.donor) ?? donors[0];
-  if (donor === undefined) return discarded('the most advanced member was no witness when the disks were checked');
+  if (donor === undefined) return discarded('the disk of the most advanced member was not checked');
   const { lastLogTerm, flushLsn } = donor.status;
   return {
     kind: 'Confirmed',

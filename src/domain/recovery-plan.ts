@@ -118,7 +118,7 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
       input,
       members,
       replicas,
-      'A membership change is pending and too few members respond with their own history.',
+      'A membership change is pending and too few intact replicas are reachable.',
     );
   }
   // An obstacle for one lost replica must not delay the others.
@@ -193,7 +193,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (unreadable.length === replicas.length) {
     return blocked(
       'QuorumLost',
-      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that safekeepers reach it, and bring deleted objects back.',
+      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that safekeepers reach the storage, and restore deleted objects in it.',
     );
   }
   const lost = replicas.find(
@@ -221,7 +221,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     reason: 'QuorumLost',
     proposal,
     message:
-      `Too few members have their own history (${summary(replicas)}), so acknowledged commits may be missing from all of them. Bring a lost disk back, ` +
+      `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them. Bring a lost disk back, ` +
       `or accept the loss of ${loss} with the annotation safekeeper.dev/force-donor: "${proposal.id}".` +
       describeUploaded(replicas, intent) +
       describeUnreachable(unreachable) +
@@ -240,8 +240,8 @@ function stillRunning({ nowMs }: PlanInput, replicas: readonly Replica[]): Plan 
     stalled: 'ReplicaUnreachable',
     untilMs: nowMs + RECHECK_MS,
     message:
-      `The accepted loss is not carried out yet: safekeeper ${running.id} still runs (${running.message}), ` +
-      'and a compute may go on with it. Stop it.',
+      `The forced recovery waits: safekeeper ${running.id} still runs (${running.message}), ` +
+      'and a compute may keep writing to it. Stop it.',
   };
 }
 

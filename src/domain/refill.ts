@@ -100,14 +100,14 @@ function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boo
   const missing = `${toMiB(Number(furthest - maxLsn(hollow.status?.flushLsn ?? INVALID_LSN, start)))} MiB are missing`;
   if (isWaiting) {
     const isNew = hollow.status?.flushLsn === INVALID_LSN;
-    const prevention = 'Let neon.safekeepers of all computes begin with g#N:, so that they create no such replicas.';
+    const prevention = 'Prefix neon.safekeepers of all computes with g#N:, so that they cannot recreate timelines.';
     return (
-      `Safekeeper ${hollow.id}: ${hollow.message}. It has no vote, because it lacks the timeline's configuration. It gets ` +
-      `that behind a fence, and then the compute refills it: ${missing}.${isNew ? ` ${prevention}` : ''}`
+      `Safekeeper ${hollow.id}: ${hollow.message}. It has no vote, because it lacks the timeline's configuration. The ` +
+      `operator fences the timeline and sends that, and then the compute refills it: ${missing}.${isNew ? ` ${prevention}` : ''}`
     );
   }
   return (
     `Safekeeper ${hollow.id}: ${hollow.message}. A compute is connected, which refills it: ${missing}. ` +
-    'Until then it votes without its history, which endangers commits.'
+    'Until then it votes with incomplete WAL, so commits can be lost.'
   );
 }

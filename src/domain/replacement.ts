@@ -77,7 +77,7 @@ export function replaceMembers<Some extends Sources>(
     if (known === cluster || !known.includes(id)) continue;
     const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
     if (twin !== undefined) {
-      return `Safekeepers ${id} and ${twin} kept this timeline, and both are to be replaced by ${successor}. Name another successor for one of them in spec.replace.`;
+      return `Safekeepers ${id} and ${twin} are members of this timeline, and both have the successor ${successor}. Name another successor for one of them in spec.replace.`;
     }
     if (known.includes(successor)) {
       return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;

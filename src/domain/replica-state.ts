@@ -74,7 +74,7 @@ function judge(
       if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
       const disk = evidence.disks.get(id);
       if (disk?.kind === 'Missing' && disk.differs) {
-        const doubt = disk.isUploaded === true ? ', so the object of that name in remote storage is in doubt' : '';
+        const doubt = disk.isUploaded === true ? ', so its copy in remote storage may be damaged, too' : '';
         return {
           id,
           state: 'Damaged',

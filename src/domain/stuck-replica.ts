@@ -30,6 +30,6 @@ export function planStuck(
     reason: 'ReplicaStuck',
     stuck: first.id,
     proposal: undefined,
-    message: `Safekeeper ${first.id} responds, but has taken no WAL for ${Math.floor((nowMs - first.sinceMs) / 1_000)} s, while the others have committed more. Check its log and its disk, and restart it${list}.`,
+    message: `Safekeeper ${first.id} responds, but has accepted no WAL for ${Math.floor((nowMs - first.sinceMs) / 1_000)} s, while the others have committed more. Check its log and its disk, and restart it${list}.`,
   };
 }

@@ -14,12 +14,12 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     if (refill !== undefined) return refill;
     const remainingMs = probationMs(input, members, replicas, hollow);
     if (remainingMs > 0 && remainingMs < Infinity) {
-      const message = `Safekeeper ${hollow.id}: ${hollow.message}. It is level with the others, and is judged again when the grace period ends.`;
+      const message = `Safekeeper ${hollow.id}: ${hollow.message}. It has caught up, and is checked again when the grace period ends.`;
       return wait('GracePeriod', input.nowMs + remainingMs, message);
     }
     const danger = isBarred(hollow, members)
-      ? `It does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote without its history, and no compute refills it now`
-      : 'It votes without its history, which endangers commits';
+      ? `It does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote with incomplete WAL, and no compute refills it now`
+      : 'It votes with incomplete WAL, so commits can be lost';
     return blocked(
       'ReplicaHollow',
       `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}. Run ${repairAdvice(hollow)}${describePrevention(hollow, members)}.`,
@@ -37,7 +37,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
   if (damaged !== undefined) {
     return blocked(
       'ReplicaDamaged',
-      `Safekeeper ${damaged.id}: ${damaged.message}. It is no donor and no witness. Run ${repairAdvice(damaged)}.`,
+      `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum. Run ${repairAdvice(damaged)}.`,
     );
   }
   return undefined;
@@ -72,5 +72,5 @@ function describePrevention(hollow: Replica, members: Members): string {
     return '. Use membership generations, so that computes cannot create timelines';
   }
   if (!isBarred(hollow, members)) return '';
-  return '. Let neon.safekeepers of all computes begin with g#N: so that computes cannot create timelines';
+  return '. Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines';
 }

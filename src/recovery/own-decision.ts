@@ -83,7 +83,7 @@ export function toOwnDecision(
     case 'Inspect':
     case 'Propose':
     case 'Fence':
-      return waitForWitnesses('Waiting for the members to be seen in one state.');
+      return waitForWitnesses('Waiting for the next read of the members.');
     default:
       return assertNever(plan);
   }

@@ -113,7 +113,7 @@ export class OwnRecovery {
     this.memory = remember(this.memory, observation, clock.monotonicMs());
     const ownership = await readOwnership(signal);
     if (isElsewhere(ownership, ownId)) {
-      const message = `The storage controller does not keep this timeline on safekeeper ${ownId}.`;
+      const message = `The storage controller does not assign this timeline to safekeeper ${ownId}.`;
       return { kind: 'NotMember', message };
     }
     const evidence: Evidence = {

@@ -6,11 +6,11 @@ export function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replica
   const states = replicas.map(({ id, state }) => `${id} ${state}`).join(', ');
   switch (plan.reason) {
     case 'QuorumLost':
-      return `Too few members have their own history (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or let the operator force a donor.`;
+      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or let the operator force a donor.`;
     case 'AllReplicasLost':
       return 'No member has this timeline any more. Restore it from a backup, or bring a lost disk back.';
     case 'TimelineDeleted':
-      return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not name it here. Clear that if the deletion was not intended.';
+      return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. Clear that if the deletion was not intended.';
     case 'MembersUnknown':
       if (plan.remedy === 'CorrectMembers') return plan.message;
       return 'The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all others with --peer, or all its members, which are an odd number, with --members.';

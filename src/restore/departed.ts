@@ -64,7 +64,7 @@ export async function setDepartedAside(options: DepartedOptions, signal: AbortSi
   );
   const departures = await findDepartures({ ...options, ownId }, ids, signal);
   for (const { id, placement } of departures) {
-    const to = await explainDiskFailures('a replica that belongs to others cannot be moved away', () =>
+    const to = await explainDiskFailures('the replica of a timeline that has moved cannot be quarantined', () =>
       moveToQuarantine(files, dataDirectory, id, clock.wallTimeMs()),
     );
     const { tenantId: tenant, timelineId: timeline } = id;

@@ -53,7 +53,10 @@ export class ReplicaCheck {
     if (depth !== 'Ends' || peers === undefined || !looksHollow(controlFile.commitLsn, peers)) return undefined;
     const flushLsn = await findTimelineEnd(this.options.source, controlFile, this.options.signal);
     if (!looksHollow(flushLsn, peers)) return undefined;
-    return { reason: 'ReplicaHollow', problem: `its WAL ends at ${formatLsn(flushLsn)}, and its peers know of more` };
+    return {
+      reason: 'ReplicaHollow',
+      problem: `its WAL ends at ${formatLsn(flushLsn)}, but its peers know that it had more`,
+    };
   }
 
   /** Returns the file, or what is wrong with it. */

@@ -133,9 +133,9 @@ function requireItself(declared: readonly SafekeeperId[] | undefined, ownId: Saf
 async function removeLeftovers({ files, dataDirectory, log }: RestoreOptions): Promise<void> {
   try {
     const directories = await sweepTempDirectories(files, dataDirectory);
-    if (directories > 0) log.info({ directories }, 'removed what interrupted pulls left behind');
+    if (directories > 0) log.info({ directories }, 'removed the leftovers of interrupted pulls');
   } catch (error) {
-    log.warn({ problem: describeError(error) }, 'what interrupted pulls left behind cannot be removed');
+    log.warn({ problem: describeError(error) }, 'cannot remove the leftovers of interrupted pulls');
   }
 }
 

@@ -61,7 +61,7 @@ export function awaitStartOrder(options: StartOrderOptions, signal: AbortSignal)
   const look = async () => {
     let remindMs = clock.monotonicMs() + FIRST_REMINDER_MS;
     while (!over.signal.aborted) {
-      if ((await files.status(path)) !== undefined) return order.abort('a user starts the safekeeper');
+      if ((await files.status(path)) !== undefined) return order.abort('a user forces the start of the safekeeper');
       const waitsFor = tally.waitsFor();
       if (clock.monotonicMs() >= remindMs && waitsFor.length > 0) {
         remindMs = clock.monotonicMs() + REMINDER_INTERVAL_MS;

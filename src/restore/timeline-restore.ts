@@ -247,7 +247,7 @@ export class TimelineRestore implements AsyncDisposable {
       signal.throwIfAborted();
       if (error instanceof Failure && DISK_REASONS.has(error.reason)) throw error;
       const fields = { tenant: id.tenantId, timeline: id.timelineId, problem: describeError(error) };
-      log.warn(fields, 'committed WAL could not be copied before the fence; all WAL is copied behind it');
+      log.warn(fields, 'committed WAL could not be copied before the fence; all WAL is copied after it');
     }
   }
 

@@ -256,7 +256,7 @@ describe('safety', () => {
     await stopPeers();
     await startPeer(1, 'resident_partial');
     await startPeer(2, undefined);
-    expectLine(await install(), 3, /^refused: Too few members have their own history/m);
+    expectLine(await install(), 3, /^refused: Too few intact replicas are left/m);
     expectNothing();
   });
 

@@ -166,7 +166,7 @@ test.each([
   [['nope/x'], '"nope" is no type that is known here'],
   [['approve'], 'names are missing'],
   [['approve', '-l', ''], 'names are missing'],
-  [['approve', 'x', '-l', 'a=b'], 'names and selectors exclude each other'],
+  [['approve', 'x', '-l', 'a=b'], 'give either names or a selector, not both'],
   [['pause', 'skc', '-l', 'a=b'], 'labels select timelines'],
   [['approve', 'x', 'y', '--proposal', 'id'], 'one timeline at a time'],
   [['force-donor', 'x', '-l', 'a=b'], "unknown option '-l'"],

@@ -105,7 +105,7 @@ describe('repair', () => {
 
   test.each([
     ['Present Unreachable Damaged', false, 'sk-2 is not ready'],
-    ['Present Hollow Unreachable', true, 'no majority of sound replicas'],
+    ['Present Hollow Unreachable', true, 'no majority of healthy replicas'],
     ['Present Present Damaged', true, 'its disk is there'],
   ])('changes nothing with the replicas %s (new disk: %s)', async (states, newDisk, message) => {
     await using session = await cluster(...states.split(' '));

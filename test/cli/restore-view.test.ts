@@ -141,7 +141,7 @@ describe('the result', () => {
       outcome: { ...REFUSED, message: index < 6 ? 'Safekeeper 2 does not answer.' : `Too few members: ${index}.` },
     }));
     const lines = summaryLines({ ...all, refused: 30, lacking });
-    expect(lines[0]).toBe('Only a part is there: 3 restored, 30 refused; 3.0 MiB in 1.5 s.');
+    expect(lines[0]).toBe('Only some timelines are there: 3 restored, 30 refused; 3.0 MiB in 1.5 s.');
     expect(lines[1]).toBe('6 timelines: QuorumLost: Safekeeper 2 does not answer.');
     expect(lines[2]).toBe(`${id.tenantId}/${id.timelineId}: QuorumLost: Too few members: 6.`);
     expect(lines.slice(-2)).toEqual(['and 5 more', 'Run the same command again to continue.']);

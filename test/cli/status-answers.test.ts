@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type Question, viewCluster } from '../../src/cli/status/model/cluster.ts';
+import { describeState } from '../../src/cli/status/model/timeline.ts';
 import { isAllRedundant } from '../../src/cli/status/overview.ts';
 import { slimTimeline } from '../../src/cli/status/slim.ts';
 import {
@@ -9,6 +10,7 @@ import {
   lost,
   present,
   proposedStatus,
+  PULLING,
   pullingStatus,
   quorumLostStatus,
   RECOVERED,
@@ -66,6 +68,15 @@ describe('can the databases commit', () => {
     expect(ask('todo', scene)).toBe('green Nothing:');
   });
 
+  test('timelines whose commits wait are shown as unable to commit', () => {
+    const waits: Claims = { ...PULLING, Reconciling: ['True', 'GracePeriod'], Available: ['False', 'CommitsWaiting'] };
+    const timelines = many(3, 'waiting', { ...waitingStatus('GracePeriod'), conditions: conditions(waits) });
+    const scene = withStatus({ ...healthy(3), timelines }, { conditions: conditions(waits) });
+    expect(ask('commits', scene)).toBe('red No: Commits wait for a recovery.');
+    expect(viewOf(scene)).toMatchObject({ severity: 'Unavailable', counts: '3 timelines known: 3 unable to commit' });
+    expect(describeState(timelines[0]!)).toBe('GracePeriod, commits wait');
+  });
+
   test('what is not known is no yes', () => {
     expect(ask('commits', withoutObjects(lostDisk(14)))).toMatch(/^dim Unknown/);
     expect(ask('commits', claiming({ Available: ['Unknown', 'Observing'] }))).toMatch(/^dim Unknown/);
@@ -92,7 +103,7 @@ test('a safekeeper may be stopped only if cluster and timelines agree', () => {
 describe('what is being done, and until when', () => {
   test('a queue goes on at the pace that it has had, in a watch too', () => {
     const scene = lostDisk(14);
-    const expected = 'cyan Restoring: 6 timelines to go, 4 of them queued. Done in about 4m17s (12:04 UTC).';
+    const expected = 'cyan Restoring: 6 timelines to go, 4 of them queued. Done in about 4m (12:04 UTC).';
     expect(ask('work', scene)).toBe(expected);
     expect(ask('work', { ...scene, timelines: scene.timelines.map(slimTimeline) })).toBe(expected);
   });
@@ -111,7 +122,7 @@ describe('what is being done, and until when', () => {
   test('a grace period has an end', () => {
     const { cluster, timelines } = having(many(2, 'lost', waitingStatus('GracePeriod')));
     const spec = { ...cluster.spec, recovery: { gracePeriod: '15m' } };
-    expect(ask('work', { cluster: { ...cluster, spec }, timelines })).toContain('grace period in 3m (12:03 UTC).');
+    expect(ask('work', { cluster: { ...cluster, spec }, timelines })).toContain('grace period, 3m more (12:03 UTC).');
   });
 
   test('a replacement shows its progress', () => {
@@ -169,4 +180,22 @@ test('timelines are folded by their faults, wherever their healthy replicas are'
   );
   expect(groups.map(({ count }) => count)).toEqual([5, 1]);
   expect([1, 2, 3, 4].map((id) => groups[0]?.replicas.get(id)?.count)).toEqual([5, 5, 2, 3]);
+});
+
+test.each([
+  ['ReplicaHollow', 'Repair the replica soon, unless the message says that a compute refills it.'],
+  ['RecoveryDisabled', 'Set spec.recovery.mode to Automatic or Propose, or restore the replica by hand.'],
+  ['OfANewerOperator', 'Read its message.'],
+])('the step for %s is the first sentence of its runbook, as plain text', (reason, sentence) => {
+  const status = { ...waitingStatus('Idle'), conditions: conditions({ ...PULLING, Stalled: ['True', reason] }) };
+  expect(ask('todo', having(many(2, 'blocked', status)))).toContain(
+    `${reason} of 2 timelines: ${sentence} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`,
+  );
+});
+
+test('an unprotected cluster says what its first finding is', () => {
+  const scene = claiming({ Protected: ['False', 'MajorityInOneZone'] }, { Protected: 'All in one zone. Spread them.' });
+  expect(ask('todo', scene)).toMatch(
+    /^yellow 1 step: Protect the cluster\. All in one zone\. kubectl safekeepers check/,
+  );
 });

@@ -114,7 +114,7 @@ describe('status reads', () => {
     [['skt,skc', 'x'], {}, 'names need one type'],
     [['skt', 'skt/x'], {}, 'write skt x'],
     [['x'], { namespace: undefined }, 'use -n instead of -A'],
-    [['x'], { labelSelector: 'a=b' }, 'exclude each other'],
+    [['x'], { labelSelector: 'a=b' }, 'not both'],
   ])('%j with %j is bad usage', async (args, change, message) => {
     await expect(read(args, change)).rejects.toMatchObject({
       reason: 'BadUsage',

@@ -142,7 +142,7 @@ export function proposedStatus(id = 'abcdef012345'): SafekeeperTimelineStatus {
 export function quorumLostStatus(id = 'fedcba543210', walLostBytes = 16_777_216): SafekeeperTimelineStatus {
   return {
     redundancy: '1/3',
-    message: `Needs you: Too few members have their own history (1 Present, 2 Lost, 3 Lost), so acknowledged commits may be missing from all of them. Bring a lost disk back, or accept the loss of at least ${walLostBytes} bytes of WAL with the annotation safekeeper.dev/force-donor: "${id}".`,
+    message: `Needs you: Too few intact replicas are left (1 Present, 2 Lost, 3 Lost), so acknowledged commits may be missing from all of them. Bring a lost disk back, or accept the loss of at least ${walLostBytes} bytes of WAL with the annotation safekeeper.dev/force-donor: "${id}".`,
     members: [1, 2, 3],
     replicas: [present(1), lost(2), lost(3)],
     proposal: { id, forced: true, donor: 1, recipient: 2, members: [1, 2, 3], generation: '4', walLostBytes },

@@ -66,7 +66,7 @@ function troubled(): Overview {
 describe('the report', () => {
   test('shows clusters with their safekeepers, then timelines, the worst first', () => {
     const lines = report(troubled());
-    expect(lines.slice(0, 2)).toEqual(['▲ cluster neon/main', '  At risk: 2 of 4 timelines lack a replica.']);
+    expect(lines.slice(0, 2)).toEqual(['✖ cluster neon/main', '  At risk: 2 of 4 timelines lack a replica.']);
     expect(lines[2]).toMatch(/^ {2}1 {2}http.* 14,000 timelines {2}ok$/);
     expect(lines[3]).toMatch(/^ {2}2 {2}http.* 13,998 timelines {2}2 lost$/);
     expect(lines[4]).toMatch(/^ {2}3 {2}http.* +\? timelines {2}unreachable, seen 3m ago$/);
@@ -344,7 +344,7 @@ describe('on a terminal of 24 rows', () => {
     expect(lines).toHaveLength(height);
     expect(lines).toContain(`       → kubectl safekeepers ${verb} t10 -n neon`);
     expect(lines.filter((line) => line.includes('░░░░'))).not.toHaveLength(0);
-    expect(lines.slice(0, 2)).toEqual(['▲ cluster neon/main', '  At risk: 2 of 4 timelines lack a replica.']);
+    expect(lines.slice(0, 2)).toEqual(['✖ cluster neon/main', '  At risk: 2 of 4 timelines lack a replica.']);
   });
 });
 

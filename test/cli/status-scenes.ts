@@ -42,7 +42,7 @@ export function many(count: number, prefix: string, status: SafekeeperTimelineSt
 export function waitingStatus(reason: string): SafekeeperTimelineStatus {
   return {
     redundancy: '2/3',
-    message: 'At risk: Restoring safekeeper 2 waits until others have finished.',
+    message: 'At risk: The recovery of safekeeper 2 is queued behind others.',
     replicas: [present(1), lost(2), present(3)],
     conditions: conditions({ ...PULLING, Reconciling: ['True', reason] }),
   };
@@ -76,7 +76,7 @@ export function lostDisk(total: number): Scene {
   return withStatus(
     { cluster: clusterObject('main', PULLING), timelines },
     {
-      message: `Needs you: ${half} of ${total} timelines have all their replicas; ${half - 1} are being restored; 1 needs you.`,
+      message: `Needs you: 1 timeline is blocked, and ${half - 1} timelines are being restored. ${half} of ${total} timelines have all their replicas.`,
       safekeepers: [safekeeper(1, total), safekeeper(2, half, half), safekeeper(3, total)],
       timelines: { total, redundant: half, degraded: half, recovering: half - 1, blocked: 1 },
       maintenance: { allowed: false, holding: half, heldBy: [] },

@@ -60,7 +60,7 @@ describe('approve', () => {
     const paused = conditions({ ...PROPOSED, Paused: ['True', 'Paused'] });
     await world.put(timelineObject('a', { ...proposedStatus(), conditions: paused }));
     await approveIt('a');
-    expect(console.warned).toEqual(['Recovery of a is paused: it runs once that is over.']);
+    expect(console.warned).toEqual(['Recovery of a is paused: it runs when the pause ends.']);
   });
 
   test('reports the storm brake of the cluster', async () => {
@@ -274,7 +274,11 @@ describe('force-donor', () => {
   test.each([
     ['another answer', new FakeConsole(() => Promise.resolve('yes')), 'not confirmed, nothing was written'],
     ['the end of the input', new FakeConsole(() => Promise.resolve(undefined)), 'not confirmed, nothing was written'],
-    ['nobody to ask', new FakeConsole(), 'standard input is no terminal to confirm this on: add --yes if you mean it'],
+    [
+      'nobody to ask',
+      new FakeConsole(),
+      'standard input is not a terminal, so nobody can confirm: add --yes if you mean it',
+    ],
   ])('%s is a refusal', async (_what, answering, message) => {
     await world.put(timelineObject('a', quorumLostStatus('abc')));
     console = answering;

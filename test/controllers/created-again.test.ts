@@ -40,7 +40,7 @@ test.each(['Empty', 'WithLaterStart'] as const)(
     replace(world, 2, CREATED[how]);
     const alarm = await world.untilTimeline(2, 'an alarm', (skt) => reasonsOf(skt) === QUORUM_LOST);
     expect(alarm.status?.message).toContain('delete this object (kubectl delete ');
-    expect(alarm.status?.message).toContain(how === 'Empty' ? 'older than they were' : 'created again');
+    expect(alarm.status?.message).toContain(how === 'Empty' ? 'all were rolled back' : 'created again');
     await world.untilCluster('it tells', (skc) => reasonsOf(skc) === QUORUM_LOST);
     await world.stopOperator();
     world.startOperator();

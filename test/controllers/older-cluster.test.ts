@@ -22,7 +22,7 @@ test('a cluster with the safekeepers of an older one waits until that is deleted
   expect(world.pulls()).toEqual([]);
   const waiting = world.cluster('renamed');
   expect(conditionOf(waiting, 'Ready')).toMatchObject({ status: 'False', reason: 'Duplicate' });
-  expect(waiting.status?.message).toContain('SafekeeperCluster main is older');
+  expect(waiting.status?.message).toContain('SafekeeperCluster main already manages');
 
   world.deleteCluster();
   const isRestored = (timeline: SafekeeperTimeline) => timeline.spec.clusterRef.name === 'renamed' && isReady(timeline);

@@ -53,7 +53,7 @@ test('an old list is read again, and does not count without an answer', async ()
   state.failure = new Error('gone');
   expect(await of(0)).toBe('NoAnswer');
   expect(ownership.problem).toEqual({ kind: 'Unusable', message: 'gone' });
-  expect(ownership.named(SK)?.size).toBe(1);
+  expect(ownership.lastListOf(SK)?.size).toBe(1);
   state.failure = undefined;
   await clock.advance(5_000);
   expect(await of(0)).toBe('Named');
@@ -74,7 +74,7 @@ test('safekeepers that left the cluster are forgotten', async () => {
   const { ownership } = rig();
   await ownership.refresh([SK], never);
   await ownership.refresh([], never);
-  expect(ownership.named(SK)).toBeUndefined();
+  expect(ownership.lastListOf(SK)).toBeUndefined();
 });
 
 test('a request without an answer does not delay the lists of other safekeepers', async () => {

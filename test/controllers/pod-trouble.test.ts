@@ -80,5 +80,5 @@ test('a pod that no node takes', () => {
     metadata: { namespace: 'neon', name: 'a' },
     status: { conditions },
   };
-  expect(podTrouble(pod)).toBe('no node takes the pod: 0/1 nodes are available');
+  expect(podTrouble(pod)).toBe('the pod cannot be scheduled: 0/1 nodes are available');
 });

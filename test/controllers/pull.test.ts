@@ -15,7 +15,7 @@ async function cancelledPull(tookMs: number) {
         setTimeout(() => resolve({ kind: 'Pulled' }), tookMs);
         signal.addEventListener('abort', () => reject(signal.reason as Error));
       }),
-    disownUploads: (timeline: unknown) => {
+    clearInheritedUploads: (timeline: unknown) => {
       disowned.push(timeline);
       return Promise.resolve(disowned.length < 2 ? Promise.reject(new Error('busy')) : []);
     },

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { recover, type RecoveryOrder } from '../../src/controllers/timeline/act.ts';
-import { takeEnded } from '../../src/controllers/timeline/ended.ts';
+import { takeRecoveryResult } from '../../src/controllers/timeline/ended.ts';
 import type { RecoveryTask } from '../../src/controllers/timeline/recovery-task.ts';
 import type { Tracking } from '../../src/controllers/timeline/tracking.ts';
 import { EMPTY_MEMORY } from '../../src/domain/recovery-memory.ts';
@@ -44,7 +44,7 @@ test('a recovery that does not get its turn gives up its place, which is no fail
 
   const task = { result, intent: order.intent, attempt: 1 } as unknown as RecoveryTask;
   const tracking = { task, ended: [], failed: undefined, disks: new Map() } as unknown as Tracking;
-  expect(takeEnded({ tracking, clock: new FakeClock() } as never)).toBe(task);
+  expect(takeRecoveryResult({ tracking, clock: new FakeClock() } as never)).toBe(task);
   expect(tracking).toMatchObject({ task: undefined, ended: [], failed: undefined });
 });
 

@@ -30,7 +30,7 @@ test('a timeline that the storage controller does not name is not restored; the 
   world.wipe(2);
   const deleted = 'TimelineDeleted/-/TimelineDeleted';
   const blocked = await world.untilTimeline(1, 'it is not restored', (skt) => reasonsOf(skt) === deleted);
-  expect(blocked.status?.message).toContain('does not name this timeline on safekeeper 2');
+  expect(blocked.status?.message).toContain('does not list this timeline for safekeeper 2');
   await world.untilTimeline(2, 'it is restored', ({ status }) => status?.history?.length === 1);
   await world.pass(40);
   expect(world.pulls().map(({ timeline_id }) => timeline_id)).toEqual([timelineId(2)]);
@@ -107,7 +107,7 @@ test('one without lists is asked about each lost replica, and one that its tenan
   const deleted = await world.untilTimeline(2, 'it is not', (skt) => reasonsOf(skt).startsWith('TimelineDeleted/'));
   expect(deleted.status?.message).toContain('the tenant does not have this timeline any more');
   const moved = await world.untilTimeline(3, 'nor is it', (skt) => reasonsOf(skt).startsWith('GenerationConflict/'));
-  expect(moved.status?.message).toContain('keeps this timeline on safekeepers 1, 3, 4');
+  expect(moved.status?.message).toContain('assigns this timeline to safekeepers 1, 3, 4');
   // Excluded is not deleted: it has moved back.
   place(3, [1, 2, 3]);
   await world.untilTimeline(3, 'it is back', isReady);

@@ -24,7 +24,7 @@ test('a safekeeper that answers but takes no WAL is reported, until it goes on',
   const world = await Stage.ready({}, { inventory: { verifyInterval: '10s' }, recovery: { unknownTimeout: '5s' } });
   putAhead(world, [1, 3]);
   const stuck = await world.untilTimeline(1, 'reported', (skt) => reasonsOf(skt) === 'ReplicaStuck/-/ReplicaStuck');
-  expect(stuck.status?.message).toContain('Safekeeper 2 responds, but has taken no WAL for');
+  expect(stuck.status?.message).toContain('Safekeeper 2 responds, but has accepted no WAL for');
   const cluster = await world.untilCluster('its cluster says so', ({ status }) => status?.timelines?.blocked === 1);
   // Without another one commits would stop.
   expect(cluster.status?.maintenance).toMatchObject({ allowed: false, holding: 1 });

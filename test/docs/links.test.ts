@@ -23,6 +23,7 @@ const RELEASED_LINKS = [
   'docs/alerts.md#safekeeperreplicalostforlong',
   'docs/alerts.md#safekeepertimelinesneedaperson',
   'docs/lost-timelines.md',
+  'docs/snapshot-files.md',
   'docs/troubleshooting.md',
 ];
 

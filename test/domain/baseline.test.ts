@@ -48,7 +48,7 @@ test('the message says whether the timeline was created again or the disks are o
   expect(planOf(since(700))).toMatchObject({ ...lost, message: expect.stringContaining('lost and created again') });
   expect(planOf(present({ flushLsn: 10, commitLsn: 10 }))).toMatchObject({
     ...lost,
-    message: expect.stringContaining('older than they were'),
+    message: expect.stringContaining('all were rolled back'),
   });
 });
 

@@ -24,7 +24,7 @@ const plan = (input: Partial<MigrationInput>) =>
     mayLeave: () => true,
     isUntouched: () => true,
     isStuck: false,
-    mayGiveUp: () => true,
+    mayRemoveMember: () => true,
     ...input,
   });
 
@@ -74,7 +74,7 @@ test('a change is taken back that waits for an empty member which cannot be fill
 
 test('a safekeeper that gives a replica up has to answer', () => {
   const input = { members: members(2, [1, 2, 3], [1, 2, 4]), begun: ids(3) };
-  const without = (absent: number) => ({ ...input, mayGiveUp: (each: SafekeeperId) => each !== id(absent) });
+  const without = (absent: number) => ({ ...input, mayRemoveMember: (each: SafekeeperId) => each !== id(absent) });
   expect(plan(without(3))).toMatchObject({ kind: 'Migrate', absent: ids(3) });
   expect(plan(without(4))).toMatchObject({ kind: 'Migrate', absent: [] });
   const undo = { replacements: new Map() };
@@ -89,7 +89,11 @@ test('the last configuration is requested until it is confirmed', () => {
 });
 
 test('of several safekeepers that have left, each has to answer until the last configuration is confirmed', () => {
-  const input = { members: members(5, [1, 4, 6]), begun: ids(3, 5), mayGiveUp: (each: SafekeeperId) => each !== id(5) };
+  const input = {
+    members: members(5, [1, 4, 6]),
+    begun: ids(3, 5),
+    mayRemoveMember: (each: SafekeeperId) => each !== id(5),
+  };
   expect(plan(input)).toMatchObject({ kind: 'Migrate', givenUpBy: ids(3, 5), absent: ids(5) });
 });
 

@@ -30,7 +30,7 @@ test('a timeline that has moved away is not restored, and the message names its 
     kind: 'Blocked',
     reason: 'GenerationConflict',
     message: expect.stringMatching(
-      /on safekeepers 1, 2, 4, .* not restored on safekeeper 3\. Set spec.members to \[1, 2, 4\]/,
+      /to safekeepers 1, 2, 4, .* not restored on safekeeper 3\. Set spec.members to \[1, 2, 4\]/,
     ) as string,
   });
 });

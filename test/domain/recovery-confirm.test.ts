@@ -80,7 +80,7 @@ describe('the final read', () => {
     const intent = { ...intentOf(answers), witnesses: ids(1, 2, 4) };
     const raised = five({ term: FENCE_TERM });
     const ahead = { 1: raised, 2: raised, 3: LOST, 4: raised, 5: five({ term: FENCE_TERM, flushLsn: 2_000 }) };
-    expect(confirm(intent, readAgain(ahead))).toEqual(discarded(/when the disks were checked/));
+    expect(confirm(intent, readAgain(ahead))).toEqual(discarded(/disk .* was not checked/));
   });
 
   test('keeps to the planned donor where others have as much', () => {
@@ -96,11 +96,11 @@ describe('the final read', () => {
     ['the recipient is silent', { 3: SILENT }, /no longer responds/],
     ['the recipient has a directory that it could not load', { 3: CORRUPT }, /no longer responds/],
     ['the recipient is deleted', { 3: DELETED }, /no longer responds/],
-    ['the most advanced witness was lost', { 1: LOST }, /safekeeper 1 is no witness/],
-    ['the most advanced witness is away', { 1: SILENT }, /safekeeper 1 is no witness/],
-    ['a witness is not understood', { 2: UNCLEAR }, /safekeeper 2 is no witness/],
+    ['the most advanced witness was lost', { 1: LOST }, /safekeeper 1 is no longer reachable with an intact/],
+    ['the most advanced witness is away', { 1: SILENT }, /safekeeper 1 is no longer reachable with an intact/],
+    ['a witness is not understood', { 2: UNCLEAR }, /safekeeper 2 is no longer reachable with an intact/],
     ['a witness is deleted', { 2: DELETED }, /deleted/],
-    ['a witness is hollow', { 2: up({ flushLsn: 0 }) }, /safekeeper 2 is no witness/],
+    ['a witness is hollow', { 2: up({ flushLsn: 0 }) }, /safekeeper 2 is no longer reachable with an intact/],
     ['nobody was raised', PLANNED, /too few witnesses/],
     ['one of two was raised', { 2: up({ term: FENCE_TERM - 1n }) }, /too few witnesses/],
     ['the generation rose', { 1: up({ membership: configuration(5, [1, 2, 3]) }) }, /different membership generations/],
@@ -145,7 +145,7 @@ describe('the final read', () => {
 
   test("discards reads from before the fence, or after the recipient's", () => {
     expect(confirm(planned(), readAgain(RAISED), { raisedAtMs: AGAIN_MS + 1 })).toMatchObject(
-      discarded(/before everybody/),
+      discarded(/before the fence/),
     );
     expect(confirm(planned(), observe(RAISED, AGAIN_MS, 2))).toMatchObject(discarded(/was read after the recipient/));
     const atOnce = new Map([
@@ -189,7 +189,7 @@ describe('the final read', () => {
     });
     const ahead = of({ flushLsn: 9_000 });
     const lagging = { 1: raised, 2: raised, 3: LOST, 4: raised, 5: ahead };
-    expect(confirm(wide, readAgain(lagging))).toMatchObject(discarded(/most advanced witness was not raised/));
+    expect(confirm(wide, readAgain(lagging))).toMatchObject(discarded(/most advanced witness was not fenced/));
   });
 
   test('requires after a lost quorum that every answering member was raised', () => {

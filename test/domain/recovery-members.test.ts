@@ -95,11 +95,15 @@ test("the replicas' own configuration binds, and contradictions are no basis for
 });
 
 test.each<[string, Partial<MemberSources>, RegExp]>([
-  ['a safekeeper has not listed its timelines', { ...WHOLE, unlisted: ids(4) }, /but safekeeper 4 may keep it/],
-  ['a pod has no id yet', { ...WHOLE, cluster: undefined }, /but a pod that has not reported its id may keep it/],
+  ['a safekeeper has not listed its timelines', { ...WHOLE, unlisted: ids(4) }, /may have moved to safekeeper 4/],
+  ['a pod has no id yet', { ...WHOLE, cluster: undefined }, /may have moved to a pod that has not reported its id/],
   ['the cluster is unknown', { cluster: undefined }, /not every safekeeper of its cluster has reported its id/],
   ['the cluster has another size', {}, /its cluster has 4 safekeepers/],
-  ['a holder is not in the cluster', { cluster: ids(2, 3, 4) }, /safekeeper 1, which is not in its cluster, keeps it/],
+  [
+    'a holder is not in the cluster',
+    { cluster: ids(2, 3, 4) },
+    /safekeeper 1 has a replica, but is not in the SafekeeperCluster/,
+  ],
 ])('the message says why the members are not known: %s', (_, sources, message) => {
   const resolution = resolveMembers(observe({ 1: present(), 3: present() }), {
     declared: undefined,

@@ -62,7 +62,7 @@ test('disks that were all taken back on purpose have another way out than lost o
     expect(found).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost' });
     return 'message' in found ? found.message : '';
   };
-  expect(message({ 1: OK, 2: OK, 3: OK })).toContain('(1 Hollow, 2 Hollow, 3 Hollow). If the disks were rolled back');
+  expect(message({ 1: OK, 2: OK, 3: OK })).toContain('(1 Hollow, 2 Hollow, 3 Hollow). If that was intended');
   expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Bring a lost disk back, or restore from');
 });
 
@@ -75,7 +75,7 @@ test('the only whole replica is not called old, and can be copied when the unusa
   const idle = message('None', present({ flushLsn: 0 }));
   expect(idle).toContain('(1 Present, 2 Hollow, 3 Hollow)');
   expect(idle).toContain(
-    'Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeeper 2 and 3, move its directory there away',
+    "Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeeper 2 and 3, move the timeline's directory away on each",
   );
   expect(idle).toMatch(/force-donor can accept what safekeeper 1 has\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
@@ -97,10 +97,10 @@ test('an offer to accept a loss says how much WAL that is, and what else may sti
   expect(message({ 1: OK, 2: LOST, 3: LOST })).toContain('accept the loss of an unknown part of the WAL');
   expect(message({ 1: OK, 2: LOST, 3: LOST }, 1_500n)).toContain('accept the loss of at least 500 bytes of WAL');
   expect(message({ 1: OK, 2: LOST, 3: LOST, 4: LOST, 5: SILENT })).toContain(
-    'Safekeeper 5 may still run, and a compute may go on with it',
+    'Safekeeper 5 may still run, and a compute may keep writing to it',
   );
   expect(message({ 1: OK, 2: LOST, 3: LOST, 4: SILENT, 5: SILENT, 6: LOST, 7: LOST })).toContain(
-    'Safekeepers 4 and 5 may still run, and a compute may go on with them. Stop them first. With the annotation you confirm that they are stopped.',
+    'Safekeepers 4 and 5 may still run, and a compute may keep writing to them. Stop them first. With the annotation you confirm that they are stopped.',
   );
 });
 

@@ -544,7 +544,7 @@ test('an old replica that was put back counts once its object is deleted, and th
   const { plan } = planRecovery(planInput(answers, { recorded }));
   expect(plan).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost', proposal: undefined });
   expect(plan).toMatchObject({
-    message: expect.stringMatching(/The replica of safekeeper 2 is older .* delete this object/),
+    message: expect.stringMatching(/The replica of safekeeper 2 was rolled back.* delete this object/),
   });
   expect(planRecovery(planInput(answers)).plan).toMatchObject({ reason: 'QuorumLost', proposal: { donor: id(2) } });
 });

@@ -91,7 +91,7 @@ describe('a replica that a compute created again in a timeline with generations'
   test('is an alarm that says how to prevent it, and then gets a fence', () => {
     const alarm = plan(lost, { sinceMs: NOW_MS - GRACE_MS + 1 });
     expect(alarm).toMatchObject({ kind: 'Blocked', reason: 'ReplicaHollow' });
-    expect(alarm).toMatchObject({ message: expect.stringMatching(/has no vote.*begin with g#N:/) });
+    expect(alarm).toMatchObject({ message: expect.stringMatching(/has no vote.*with g#N:/) });
     // An old disk that was put back: no compute has created that replica.
     const old = { 1: led({ peerHorizonLsn: 600 }), 2: led(), 3: created({ flushLsn: 500 }) };
     const { message } = plan(old, { sinceMs: NOW_MS }) as Extract<Plan, { kind: 'Blocked' }>;
@@ -134,7 +134,7 @@ describe('a replica that a compute created again in a timeline with generations'
     const { message } = plan({ 1: idle, 2: idle, 3: old }) as Extract<Plan, { kind: 'Blocked' }>;
     expect(message).toMatch(/stop it and run restore --repair\.$/);
     const missing = plan({ 1: idle, 2: idle, 3: created() }) as Extract<Plan, { kind: 'Blocked' }>;
-    expect(missing.message).toContain('begin with g#N:');
+    expect(missing.message).toContain('with g#N:');
   });
 
   test('is refilled by the compute when it has the configuration', () => {

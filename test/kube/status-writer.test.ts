@@ -11,7 +11,7 @@ const signal = new AbortController().signal;
 async function setUp(
   cached: Widget,
   steps: readonly Step[],
-  stillHolds?: (cached: Widget, current: Widget) => boolean,
+  isUpToDate?: (cached: Widget, current: Widget) => boolean,
 ) {
   const api = await startScriptedApi(steps);
   const client = testClient(api.url, testRuntime(new FakeClock()));
@@ -22,7 +22,7 @@ async function setUp(
     type: WIDGETS,
     reflector: store,
     fieldManager: 'painter',
-    ...(stillHolds && { stillHolds }),
+    ...(isUpToDate && { isUpToDate }),
   });
   const dispose = async () => {
     await client[Symbol.asyncDispose]();

@@ -126,7 +126,7 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
         `kubectl label pv ${volume} topology.kubernetes.io/zone=gone; kubectl label node node1 topology.kubernetes.io/zone=here`,
       );
       await kubectl('delete pod sk-2');
-      await expect.poll(() => status('message')).toContain('no node takes the pod');
+      await expect.poll(() => status('message')).toContain('the pod cannot be scheduled');
       await run('kubectl safekeepers -n neon repair 3 --new-disk --yes');
       await run('kubectl label node node1 topology.kubernetes.io/zone-');
       await untilServing(3);

@@ -30,9 +30,10 @@ const REFUSALS: ReadonlyArray<readonly [RegExp, RegExp]> = [
 
 /** A block that retires a safekeeper comes last. */
 const retires = ({ text }: ShellBlock) => Number(text.includes('{"replace":'));
-const BLOCKS = RUNBOOKS.flatMap((page) => shellBlocks(page).map((block) => ({ page, ...block }))).sort(
-  (a, b) => retires(a) - retires(b),
-);
+const STOPPING = 'Stopping a safekeeper';
+const BLOCKS = RUNBOOKS.flatMap((page) => shellBlocks(page).map((block) => ({ page, ...block })))
+  .filter(({ heading }) => heading !== STOPPING)
+  .sort((a, b) => retires(a) - retires(b));
 
 let name: string;
 
@@ -74,10 +75,22 @@ async function placeholders(): Promise<Placeholders> {
   };
 }
 
+test('a safekeeper is stopped, its disk can be changed, and it starts again', async () => {
+  await follow('docs/runbooks/lost-timelines.md', STOPPING, { POD: 'safekeeper-3' });
+  const inside = (command: string) => run(`kubectl exec safekeeper-3 -c rescue -- ${command}`);
+  const inspected = async () => JSON.parse(await inside('safekeeper-operator inspect /data --json'));
+  await expect.poll(inspected).toMatchObject({ safekeeper_id: 3, in_use_by: null, sound: true });
+  await run('kubectl cp -c rescue rescue.json safekeeper-3:/data/copied');
+  await inside('rm /data/copied');
+  await run('kubectl delete pod safekeeper-3');
+  await expect.poll(() => run('kubectl wait pod/safekeeper-3 --for=condition=Ready')).toBeTruthy();
+});
+
 test.for(BLOCKS)('$page: $heading', async ({ text }, { skip }) => {
   const [, why] = LEFT_OUT.find(([pattern]) => pattern.test(text)) ?? [];
   skip(why !== undefined, why);
-  // The block before may have deleted a pod or an object, or made files.
+  // The block before may have deleted a pod or an object, or made files. A terminating pod is still ready.
+  await expect.poll(() => run('kubectl get pod safekeeper-3 -o jsonpath={.metadata.deletionTimestamp}')).toBe('');
   await expect.poll(() => run(`kubectl wait pod/safekeeper-3 skc/neon skt/${name} --for=condition=Ready`)).toBeTruthy();
   const pasted = paste(`rm -rf timeline.tar new-disk/${TENANT}\n${text}`, await placeholders());
   const [, refusal] = REFUSALS.find(([pattern]) => pattern.test(text)) ?? [];

@@ -3,7 +3,11 @@ import type { Repair } from '../../src/api/protection.ts';
 import { planBudget } from '../../src/controllers/protection/disruptions/budget-plan.ts';
 import { crashingIds, planRepair } from '../../src/controllers/protection/disruptions/repair-plan.ts';
 import { needsGuard, planRollout } from '../../src/controllers/protection/disruptions/rollout-plan.ts';
-import { fateOf, type PodFate, type Workload } from '../../src/controllers/protection/disruptions/workloads.ts';
+import {
+  rolloutStateOf,
+  type RolloutState,
+  type Workload,
+} from '../../src/controllers/protection/disruptions/workloads.ts';
 import type { Pod } from '../../src/controllers/protection/pods/pod.ts';
 import { Verification } from '../../src/controllers/protection/verification.ts';
 import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from './views.ts';
@@ -59,8 +63,10 @@ test('a pod is verified only by a scan that ended after it was found', () => {
 describe('a rollout', () => {
   const down = (id: number, spec = {}) => pod(id, { labels: GUARDED, spec, status: { conditions: [] } });
   const step = (pods: Pod[], { current = [] as Pod[], status = viewOf().status } = {}) => {
-    const fates = new Map(pods.map((each): [Pod, PodFate] => [each, current.includes(each) ? 'Current' : 'Outdated']));
-    const planned = planRollout({ ...viewOf(), pods, status }, fates, new Set([first, second, third]), 0);
+    const rolloutStates = new Map(
+      pods.map((each): [Pod, RolloutState] => [each, current.includes(each) ? 'Current' : 'Outdated']),
+    );
+    const planned = planRollout({ ...viewOf(), pods, status }, rolloutStates, new Set([first, second, third]), 0);
     return planned === undefined ? 'waits' : `${planned.kind} ${planned.pod.metadata.name}`;
   };
 
@@ -94,8 +100,13 @@ describe('a rollout', () => {
 
   test('that waits stays guarded when the guard is turned off', () => {
     const off = viewOf(threePods(), { protection: {} });
-    const fates = ['Outdated', 'Pending', 'Current', 'Released'] as const;
-    expect(fates.map((fate) => needsGuard(off, first, fate))).toEqual([true, true, false, false]);
+    const rolloutStates = ['Outdated', 'Pending', 'Current', 'Released'] as const;
+    expect(rolloutStates.map((rolloutState) => needsGuard(off, first, rolloutState))).toEqual([
+      true,
+      true,
+      false,
+      false,
+    ]);
     expect(needsGuard(off, pod(1), 'Outdated')).toBe(false);
   });
 
@@ -108,14 +119,14 @@ describe('a rollout', () => {
     ['Deployment', { strategy: { type: 'Recreate' } }, 'Outdated'],
     ['Deployment', { replicas: 0, strategy: { type: 'Recreate' } }, 'Released'],
     ['Deployment', { strategy: { rollingUpdate: { maxSurge: '25%' } } }, 'Surging'],
-  ])('of a %s with %j makes an old pod 1 %s', (kind, spec, fate) => {
+  ])('of a %s with %j makes an old pod 1 %s', (kind, spec, rolloutState) => {
     const workload = {
       kind,
       metadata: { generation: 2 },
       spec,
       status: { observedGeneration: 2, updateRevision: 'new' },
     };
-    expect(fateOf(second, workload as Workload, { spec: { replicas: 0 } } as Workload)).toBe(fate);
+    expect(rolloutStateOf(second, workload as Workload, { spec: { replicas: 0 } } as Workload)).toBe(rolloutState);
   });
 });
 
@@ -155,9 +166,17 @@ describe('a repair', () => {
       );
       return { ...view, status: { ...view.status, safekeepers } };
     };
-    const view = withState(2, { waiting: {} });
+    const looping = { waiting: { reason: 'CrashLoopBackOff' } };
+    const stopped = { waiting: { reason: 'InvalidImageName' } };
+    const view = withState(2, looping);
     const [id] = crashingIds(view);
-    expect([withState(1, {}), withState(2, { running: {} }), withState(2, {}, true)].flatMap(crashingIds)).toEqual([]);
+    const others = [
+      withState(1, looping),
+      withState(2, { running: {} }),
+      withState(2, stopped),
+      withState(2, looping, true),
+    ];
+    expect(others.flatMap(crashingIds)).toEqual([]);
     const repair = planRepair(view, new Map([[id!, []]]), 0)!;
     expect(repair).toMatchObject({ podUid: first.metadata.uid, timelines: [], isCrashing: true });
     expect(planRepair(recorded(repair, [second, third]), new Map(), 0)).toBe(repair);

@@ -34,7 +34,13 @@ test.each<[string, Partial<Evidence>]>([
   ['Undetermined', { zones: zones() }],
   ['Undetermined', { pods: RESTORING, surveys: new Map() }],
 ])('finds %j (%#)', (reasons, changes) => {
-  const sound = { ...viewOf(), surveys: surveys(), zones: zones('a', 'b', 'c'), fates: new Map(), conflicts: [] };
+  const sound = {
+    ...viewOf(),
+    surveys: surveys(),
+    zones: zones('a', 'b', 'c'),
+    rolloutStates: new Map(),
+    conflicts: [],
+  };
   expect(
     runChecks({ ...sound, ...changes })
       .map(({ reason }) => reason)

@@ -90,7 +90,7 @@ describe('without a compute', () => {
     if (decision.kind !== 'Act') return;
     expect(await recovery.confirm(decision.intent, never)).toEqual({
       kind: 'Discarded',
-      message: 'safekeeper 1 is no witness any more',
+      message: 'safekeeper 1 is no longer reachable with an intact replica',
     });
   });
 

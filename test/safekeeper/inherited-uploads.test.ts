@@ -21,7 +21,7 @@ test.each([
   await using stub = await startHttpStub((_, response) => response.end(dump));
   await using http = new HttpClient();
   const client = new SafekeeperClient({ http, url: stub.url });
-  expect(await client.disownUploads(TIMELINE, safekeeperId(1), new AbortController().signal)).toEqual(names);
+  expect(await client.clearInheritedUploads(TIMELINE, safekeeperId(1), new AbortController().signal)).toEqual(names);
   const patches = stub.requests
     .filter(({ method }) => method === 'PATCH')
     .map((request) => ({ ...request, body: parseLosslessJson(request.body) }));

@@ -4,7 +4,7 @@ import type { Finding } from '../../api/protection.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { DISRUPTION_BUDGETS, selectsAny } from '../../controllers/protection/disruptions/budget.ts';
-import { readFates } from '../../controllers/protection/disruptions/workloads.ts';
+import { readRolloutStates } from '../../controllers/protection/disruptions/workloads.ts';
 import { runChecks } from '../../controllers/protection/findings/checks.ts';
 import { finding, foreignBudget } from '../../controllers/protection/findings/finding.ts';
 import { survey } from '../../controllers/protection/findings/survey.ts';
@@ -46,7 +46,7 @@ export async function examine(client: KubeClient, view: ClusterView, signal: Abo
   const surveys = new Map(status.safekeepers.map(({ id, found }) => [id, found]));
   const identities = learnIdentities(view.identities, status, pods, (id) => surveys.get(id)?.dataDirectory);
   const zones = await readZones(client, pods, signal);
-  const fates = await readFates(client, namespace, pods, signal).catch(() => undefined);
+  const rolloutStates = await readRolloutStates(client, namespace, pods, signal).catch(() => undefined);
   const budgets = await listIfPossible(client, DISRUPTION_BUDGETS, namespace, signal);
   const foreign = budgets?.filter(
     (budget) => budget.metadata.name !== `${name}-safekeepers` && selectsAny(budget, pods),
@@ -55,9 +55,17 @@ export async function examine(client: KubeClient, view: ClusterView, signal: Abo
     finding('Undetermined', `Cannot read the ${what}.`, 'Check with the permission to read them.'),
   ];
   return [
-    ...runChecks({ ...view, status, identities, surveys, zones, fates: fates ?? new Map(), conflicts: [] }),
+    ...runChecks({
+      ...view,
+      status,
+      identities,
+      surveys,
+      zones,
+      rolloutStates: rolloutStates ?? new Map(),
+      conflicts: [],
+    }),
     ...(foreign?.map(({ metadata }) => foreignBudget(metadata.name)) ?? unread('PodDisruptionBudgets')),
-    ...(fates === undefined ? unread('workloads') : []),
+    ...(rolloutStates === undefined ? unread('workloads') : []),
   ];
 }
 

@@ -86,7 +86,7 @@ async function awaitPlan(options: FollowRosterOptions, stop: AbortSignal) {
     waitsFor = [plan.why];
     await clock.sleep(2 * POLL_MS, stop);
   }
-  log.warn('a user starts the safekeeper with an empty disk');
+  log.warn('a user forces the start of the safekeeper with an empty disk');
   return 'Start';
 }
 

@@ -138,7 +138,7 @@ export function addRestoreOptions(command: Command): Command {
     .addOption(
       new Option(
         '--repair <timelines>',
-        'replace these replicas even if they look sound: <tenant id>/<timeline id>, separated by commas',
+        'replace these replicas even if they look healthy: <tenant id>/<timeline id>, separated by commas',
       )
         .env('SAFEKEEPER_REPAIR')
         .argParser(parseTimelines),
@@ -202,7 +202,7 @@ function parseTimelines(text: string, before: readonly TenantTimelineId[] = []):
 
 function parseClaim(text: string): string {
   if (/^([a-z0-9.-]|\{pod\})*\{pod\}([a-z0-9.-]|\{pod\})*$/.test(text)) return text;
-  throw new InvalidArgumentError('It must be the name of a claim with {pod} in it, for example data-{pod}.');
+  throw new InvalidArgumentError('It must be the name of a PVC with {pod} in it, for example data-{pod}.');
 }
 
 export function parseIds(text: string): SafekeeperId[] {

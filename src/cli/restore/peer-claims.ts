@@ -57,7 +57,7 @@ export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): Pe
   /** Whether a claim that does not exist means that this peer has no disk. */
   const isTemplateRightFor = async (url: string, signal: AbortSignal): Promise<boolean> => {
     if (ownUrl === undefined) {
-      warnOnce({}, 'every unreachable peer is waited for: --peer-claim needs --own-url, to check the name of a claim');
+      warnOnce({}, 'every unreachable peer is waited for: --peer-claim needs --own-url, to check the name of a PVC');
       return false;
     }
     const own = splitHost(ownUrl);
@@ -71,7 +71,7 @@ export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): Pe
     const answer = await lookUp(claim, signal);
     if (answer === 'NotFound') {
       const message =
-        'every unreachable peer is waited for: --peer-claim is wrong, this safekeeper itself has no such claim';
+        'every unreachable peer is waited for: --peer-claim is wrong, this safekeeper itself has no such PVC';
       warnOnce({ claim, namespace: await namespaceOf({}, access) }, message);
     }
     return answer === 'Exists';

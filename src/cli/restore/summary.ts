@@ -43,7 +43,7 @@ const EXIT_OF: Readonly<Record<Verdict, number>> = {
 const VERDICT_TEXT: Readonly<Record<Verdict, string>> = {
   Everything: 'Everything is there',
   NoneOurs: 'No timeline belongs to this safekeeper',
-  Part: 'Only a part is there',
+  Part: 'Only some timelines are there',
   Nothing: 'Nothing was restored',
   Refused: 'Nothing was restored, for safety',
 };
@@ -64,7 +64,7 @@ export function summaryLines(summary: RestoreSummary): string[] {
   return [
     `${VERDICT_TEXT[verdictOf(summary)]}: ${counts.join(', ')}; ${formatBytes(bytes)} in ${formatSeconds(durationMs)}.`,
     ...(stopped === undefined ? [] : [`Stopped: ${stopped.message}`]),
-    ...unknown.map((problem) => `What there is may be more: ${problem}`),
+    ...unknown.map((problem) => `There may be more timelines: ${problem}`),
     ...groups.map(({ ids, why }) => `${ids.length === 1 ? ids[0] : `${ids.length} timelines`}: ${why}`),
     ...(hidden > 0 ? [`and ${hidden} more`] : []),
     ...(isComplete(summary) || summary.starts !== undefined ? [] : ['Run the same command again to continue.']),
@@ -72,7 +72,7 @@ export function summaryLines(summary: RestoreSummary): string[] {
     ...describeDeparted(summary.departed),
     ...(summary.leavesMark === true
       ? [
-          'An earlier restore here was over another list: run it once without --timelines-file, so that this ' +
+          'An earlier restore here used another list of timelines: run it once without --timelines-file, so that this ' +
             'counts as all.',
         ]
       : []),

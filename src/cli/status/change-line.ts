@@ -15,7 +15,7 @@ export function changeLine(change: LiveChange, context: Pick<ViewContext, 'glyph
   if (change.kind === 'Deleted') {
     return [plain(`${context.glyphs.unseen} `), span(keyOf(object), 'bold'), plain('  deleted')];
   }
-  if (change.kind === 'Updated' && essence(change.previous) === essence(object)) return undefined;
+  if (change.kind === 'Updated' && significantFields(change.previous) === significantFields(object)) return undefined;
   const severity = severityOf(object);
   const style = severityStyle(severity);
   const redundancy = isTimeline(object) ? `${object.status?.redundancy ?? '?/?'}  ` : '';
@@ -30,7 +30,7 @@ export function changeLine(change: LiveChange, context: Pick<ViewContext, 'glyph
 }
 
 /** The part of an object that makes a change relevant. */
-function essence(object: SafekeeperTimeline | SafekeeperCluster): string {
+function significantFields(object: SafekeeperTimeline | SafekeeperCluster): string {
   const paused = findCondition(object.status?.conditions, 'Paused')?.status;
   const own = isTimeline(object)
     ? [object.status?.redundancy, object.status?.proposal?.id, object.status?.recovery?.attempt]

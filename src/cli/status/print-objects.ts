@@ -108,7 +108,10 @@ async function* listedClusters(
 
 /** Printed objects cannot be taken back. */
 function onRestart(): never {
-  throw new Failure('Expired', 'the list took so long that the API server forgot where it was: narrow it down');
+  throw new Failure(
+    'Expired',
+    'the list expired before it was complete: narrow it down with a namespace or a selector',
+  );
 }
 
 /** Writes as fast as the reader reads. */

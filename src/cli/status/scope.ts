@@ -21,7 +21,7 @@ export interface Scope {
 export function checkScope(scope: Scope): void {
   if (scope.targets.named.length === 0) return;
   if (scope.namespace === undefined) throw badUsage('a name belongs to one namespace: use -n instead of -A');
-  if (hasSelector(scope)) throw badUsage('names and selectors exclude each other');
+  if (hasSelector(scope)) throw badUsage('give either names or a selector, not both');
 }
 
 function hasSelector({ labelSelector, fieldSelector }: Scope): boolean {

@@ -22,7 +22,16 @@ export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Seve
     else if (type === 'Ready' && value !== 'Unknown' && worst === 'Unseen')
       worst = value === 'True' ? 'Redundant' : 'AtRisk';
   }
-  return worst !== 'Redundant' && isUnavailable(object) ? 'Unavailable' : worst;
+  if (worst === 'Redundant') return worst;
+  if (isUnavailable(object) || doCommitsWait(object)) return 'Unavailable';
+  // A cluster is only Stalled when all its troubled timelines are.
+  const isBlocked = object.kind === 'SafekeeperCluster' && (object.status?.timelines?.blocked ?? 0) > 0;
+  return worst === 'AtRisk' && isBlocked ? 'NeedsYou' : worst;
+}
+
+/** Whether a majority is reachable, but lags too far for commits. */
+export function doCommitsWait({ status }: SafekeeperTimeline | SafekeeperCluster): boolean {
+  return findCondition(status?.conditions, 'Available')?.reason === 'CommitsWaiting';
 }
 
 /** Whether no majority is reachable. Earlier operators write no such condition: then only plain cases count. */

@@ -63,7 +63,8 @@ export async function forceDonor(
 }
 
 async function confirm(id: string, { ask }: Console): Promise<void> {
-  if (ask === undefined) throw refused('standard input is no terminal to confirm this on: add --yes if you mean it');
+  if (ask === undefined)
+    throw refused('standard input is not a terminal, so nobody can confirm: add --yes if you mean it');
   const answer = await ask(`Type the proposal's id, ${id}, to go on: `);
   if (answer !== id) throw refused('not confirmed, nothing was written');
 }

@@ -51,7 +51,7 @@ export async function inspectPod(session: Session, id: SafekeeperId, flags: Insp
   const { client, namespace, console, clock, signal } = session;
   const found = await findSafekeeperPod(session, await findCluster(session, flags.cluster), id);
   const { metadata, spec } = found.pod;
-  if (spec.nodeName === undefined) throw refused(`pod ${metadata.name} is on no node, so its volume is not mounted`);
+  if (spec.nodeName === undefined) throw refused(`pod ${metadata.name} is not scheduled, so its volume is not mounted`);
   const name = `inspect-${Math.floor(clock.wallTimeMs()).toString(36)}`;
   const patch = {
     metadata: { uid: metadata.uid },

@@ -116,7 +116,8 @@ export async function survey(
 
 /** Asks for the id of the safekeeper, unless standard input is no terminal. */
 export async function confirm(safekeeper: SafekeeperId, what: string, { ask }: Console): Promise<void> {
-  if (ask === undefined) throw refused('standard input is no terminal to confirm this on: add --yes if you mean it');
+  if (ask === undefined)
+    throw refused('standard input is not a terminal, so nobody can confirm: add --yes if you mean it');
   const answer = await ask(`Type the id of the safekeeper ${what}, ${safekeeper}, to go on: `);
   if (answer !== String(safekeeper)) throw refused('not confirmed, nothing was written');
 }

@@ -49,7 +49,7 @@ export async function replaceClaim(session: Session, claim: Claim, deletePod: ()
     await client.create(CLAIMS, empty, signal);
   } catch (error) {
     if (isApiError(error, 'AlreadyExists')) return;
-    console.warn(`When the pod and its old claim are gone, create this one: ${JSON.stringify(empty)}`);
+    console.warn(`When the pod and its old PVC are gone, create this one: ${JSON.stringify(empty)}`);
     throw error;
   }
 }

@@ -12,7 +12,7 @@ export async function obstacles(session: Session, timeline: SafekeeperTimeline):
   const stalled = findCondition(cluster?.status?.conditions, 'Stalled');
   return [
     ...(findCondition(timeline.status?.conditions, 'Paused')?.status === 'True'
-      ? [`Recovery of ${timeline.metadata.name} is paused: it runs once that is over.`]
+      ? [`Recovery of ${timeline.metadata.name} is paused: it runs when the pause ends.`]
       : []),
     ...(stalled?.status === 'True' && stalled.reason === 'StormBrake'
       ? [`The cluster starts no recovery at present. ${printable(stalled.message)}`]

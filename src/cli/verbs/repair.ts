@@ -53,7 +53,7 @@ export async function repair(session: Session, id: SafekeeperId, flags: RepairFl
   for (const line of warnings) console.warn(line);
   if (claim !== undefined) {
     console.warn(
-      `Claim ${claim.metadata.name} is replaced by an empty one. That gives up all replicas on it, and its quarantine.`,
+      `PVC ${claim.metadata.name} is replaced by an empty one. That deletes all replicas on it, and its quarantine.`,
     );
     console.warn(`Kubernetes deletes volume ${claim.spec.volumeName ?? '(none)'} unless its reclaim policy is Retain.`);
   }
@@ -122,14 +122,14 @@ async function requireOthers(
     );
     if (sound.length < members.length) explained.add(timeline.metadata.name);
     if (members.includes(id) && sound.filter((member) => member !== id).length < quorumSize(members.length))
-      throw refused(`timeline ${timeline.metadata.name} has no majority of sound replicas without safekeeper ${id}`);
+      throw refused(`timeline ${timeline.metadata.name} has no majority of healthy replicas without safekeeper ${id}`);
   }
   const unseen = timelines.degraded - explained.size;
   return [
     ...notices.map((notice) => describeNotice(notice, clock.wallTimeMs())),
     ...(unseen > 0
       ? [
-          `For ${count(unseen)} without an object it is only known that the others have a replica, not that it is sound.`,
+          `For ${count(unseen)} without an object it is only known that the others have a replica, not that it is healthy.`,
         ]
       : []),
   ];

@@ -31,7 +31,7 @@ export function replaceCommand(program: string): Command {
   )
     .option('--by <id>', 'id of its successor, which runs already', parseSafekeeperIdArgument)
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
-    .option('--undo', 'take it back, as long as nothing was copied')
+    .option('--undo', 'cancel the replacement, if nothing was copied yet')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
     .action(async (safekeeper: SafekeeperId, _flags: ReplaceFlags, self: Command) => {
       const flags = self.optsWithGlobals<ReplaceFlags>();
@@ -144,7 +144,7 @@ function consequences(
     'What may go wrong:',
     ...(copied > 0 || configured === 0
       ? [
-          `- If safekeeper ${safekeeper} ever starts again, acknowledged commits may be lost. Delete its pod, its volume claim`,
+          `- If safekeeper ${safekeeper} ever starts again, acknowledged commits may be lost. Delete its pod, its PVC`,
           '  and its disk, or lock it out, and never reuse its id.',
         ]
       : []),

@@ -3,7 +3,7 @@ import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 export type Maintenance = NonNullable<SafekeeperClusterStatus['maintenance']>;
 
 /** For people, in one sentence; undefined while a safekeeper may be stopped. */
-export function describeHolds({ holding, heldBy }: Maintenance): string | undefined {
+export function describeMaintenanceBlockers({ holding, heldBy }: Maintenance): string | undefined {
   if (holding === 0) return undefined;
   const more = holding - heldBy.length;
   const who =

@@ -39,7 +39,7 @@ export interface FailedMigration extends Pick<Migration, 'kind'> {
 }
 
 /** The storage controller is unreachable. */
-export interface Silence {
+export interface Outage {
   /** Monotonic time in ms. */
   readonly sinceMs: number;
   readonly problem: string;
@@ -64,7 +64,7 @@ export class Migrations {
     maxSize: CONFIRMED_MAX,
     sizeCalculation: () => 1,
   });
-  private outage: Silence | undefined;
+  private outage: Outage | undefined;
   private isPausing = false;
 
   constructor(options: MigrationsOptions) {
@@ -95,7 +95,7 @@ export class Migrations {
   }
 
   /** Set from the first request without a response until the next response. */
-  get silence(): Silence | undefined {
+  get silence(): Outage | undefined {
     return this.outage;
   }
 
@@ -246,7 +246,7 @@ export class Migrations {
   private async watch(areThere: (signal: AbortSignal) => Promise<boolean>, request: Deadline): Promise<void> {
     try {
       while (await areThere(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
-      request.cancel(new Failure('Unreachable', 'a safekeeper that has to give the timeline up is unreachable'));
+      request.cancel(new Failure('Unreachable', 'an outgoing member is unreachable'));
     } catch {
       // The request has ended.
     }

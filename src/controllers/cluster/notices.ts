@@ -80,7 +80,7 @@ export function noticesOf(
     ...when(
       ownership?.lastingProblem,
       'StorageControllerSilent',
-      'The storage controller gives no usable response, and until it does no lost replica is restored',
+      'The storage controller gives no usable response, so no lost replica is restored',
     ),
     ...when(
       aheadOfClock,

@@ -13,7 +13,7 @@ import type { Priority } from '../../kube/queue/queue.ts';
 import type { Store } from '../../kube/watching/store.ts';
 import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
 import { judgeDeletion } from '../deletion.ts';
-import { isWantedAlike } from '../still-holds.ts';
+import { hasSameSettings } from '../up-to-date.ts';
 import { TimelineTable } from '../table/table.ts';
 import { splitTimelineKey, timelineKeyOf, type TimelineStore } from '../timeline-keys.ts';
 import { byPrecedence } from '../timeline/siblings.ts';
@@ -107,7 +107,7 @@ export class ClusterReconciler {
    */
   private latest(object: SafekeeperCluster): SafekeeperCluster {
     const latest = this.options.clusters.get(keyOf(object));
-    return latest !== undefined && isWantedAlike(object, latest) ? latest : object;
+    return latest !== undefined && hasSameSettings(object, latest) ? latest : object;
   }
 
   /** Runs a part of the reconcile. An unexpected error ends only this part, and appears in the cluster's status. */
@@ -249,7 +249,7 @@ export class ClusterReconciler {
     const locations = present.map(({ url }) => ({ url, podName: pods.get(url)?.name, podUid: pods.get(url)?.uid }));
     const older = findOlderCluster(object, locations, this.options.clusters.values());
     if (older === undefined) return true;
-    const message = `SafekeeperCluster ${older.name} is older and has the safekeeper at ${older.url}, too. Delete one of the two clusters.`;
+    const message = `SafekeeperCluster ${older.name} already manages the safekeeper at ${older.url}. Delete one of the two clusters.`;
     await this.refuse(object, 'Duplicate', message, signal);
     return false;
   }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import type { TimelineRecord } from '../table/record.ts';
-import type { Voided } from '../table/table.ts';
+import type { Invalidated } from '../table/table.ts';
 import { wantsObject } from '../timeline/objects.ts';
 import type { ClusterRuntime } from './cluster-runtime.ts';
 import { scanCluster } from './inventory/inventory.ts';
@@ -23,7 +23,7 @@ export function circumstancesOf({ spec, memberIds, paused, inventory }: ClusterR
 }
 
 /** Reads the safekeepers' lists into the table. */
-export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortSignal): Promise<Voided> {
+export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortSignal): Promise<Invalidated> {
   const { timelines, safekeepers, discovery, ownership, spec } = cluster;
   const [now] = await Promise.all([
     scanCluster(
@@ -46,7 +46,7 @@ export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortS
 /** Has the timelines reconciled for which something has changed since `before`, possible losses first. */
 export function dispatch(
   cluster: ClusterRuntime,
-  voided: Voided | undefined,
+  voided: Invalidated | undefined,
   before: Circumstances | undefined,
   nowMs: number,
 ): void {
@@ -57,7 +57,7 @@ export function dispatch(
   const withoutObject: TimelineRecord[] = [];
   let freeCount = trackings.freeCount;
   for (const record of timelines.values()) {
-    if (now.members !== before?.members) record.voidVerdict(nowMs);
+    if (now.members !== before?.members) record.invalidateVerdict(nowMs);
     const isTracked = trackings.has(record);
     const isLeftOver = record.verdict?.needsAttention === true && !isTracked && freeCount-- > 0;
     if (record.isStale || isLeftOver || (hasChanged && (isTracked || record.object !== undefined))) due.push(record);

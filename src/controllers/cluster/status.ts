@@ -200,5 +200,6 @@ function majorityConditions(census: Census | undefined): Condition[] {
   };
   if (unavailable === undefined)
     return [quorumLostCount > 0 ? lost : QUORUM_PRESENT, commitsWaitingCount > 0 ? waiting : AVAILABLE];
-  return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, { ...UNAVAILABLE, message: describeUnavailable(unavailable) }];
+  const stopped = { ...UNAVAILABLE, message: `${describeUnavailable(unavailable)}: no majority is reachable.` };
+  return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, stopped];
 }

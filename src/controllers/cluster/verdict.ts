@@ -40,16 +40,16 @@ export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Cens
     maxUnavailable: cluster.spec.recovery.maxUnavailablePercent / 100,
   });
   if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake);
-  if (unnamedCount > 0) return needsYou('AllReplicasLost', describeEmptied(unnamedCount));
+  if (unnamedCount > 0) return needsYou('AllReplicasLost', describeAllDisksEmpty(unnamedCount));
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
   const unreachable = describeUnreachable(cluster, views);
   if (unreachable !== undefined) {
-    const lead = counts.unavailable === undefined ? '' : `${describeUnavailable(counts.unavailable)} `;
+    const lead = counts.unavailable === undefined ? 'At risk' : describeUnavailable(counts.unavailable);
     return {
       ready: { status: 'False', reason: 'ReplicaUnreachable' },
       reconciling: counts.recovering > 0 ? 'Pulling' : 'WaitingForWitnesses',
       stalled: undefined,
-      message: `${lead}At risk: ${unreachable}.${areAway ? ' No recovery is started until they are back.' : ''} ${figures}.`,
+      message: `${lead}: ${unreachable}.${areAway ? ' No recovery is started until they are back.' : ''} ${figures}.`,
     };
   }
   if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
@@ -82,10 +82,10 @@ export const ID_ZERO =
   'Safekeeper 0: computes that use membership generations do not count a safekeeper with id 0. Give new safekeepers ids from 1.';
 
 export function describeUnavailable(count: number): string {
-  return `No majority is reachable for ${count} ${count === 1 ? 'timeline' : 'timelines'}, so commits have probably stopped.`;
+  return `On ${count} ${count === 1 ? 'timeline' : 'timelines'} commits have probably stopped`;
 }
 
-function describeEmptied(count: number): string {
+function describeAllDisksEmpty(count: number): string {
   return (
     `all safekeepers were empty when the operator came back, and had ${count} timelines or more before. Keep their old ` +
     'disks and volumes, and bring them back (docs/runbooks/lost-timelines.md). If the timelines were deleted on purpose, delete ' +
@@ -97,9 +97,11 @@ function describeEmptied(count: number): string {
 function describeUnreachable({ discovery }: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
   const troubles = new Map(discovery?.safekeepers.map(({ id, trouble }) => [id, trouble]));
   const unreachable = views.flatMap(({ id, state }) =>
-    state.kind === 'Unreachable' ? [{ who: `safekeeper ${id}`, problem: troubles.get(id) ?? state.problem }] : [],
+    state.kind === 'Unreachable'
+      ? [{ kind: 'safekeeper', name: `${id}`, problem: troubles.get(id) ?? state.problem }]
+      : [],
   );
-  const unidentified = (discovery?.unidentified ?? []).map(({ pod, problem }) => ({ who: `pod ${pod}`, problem }));
+  const unidentified = (discovery?.unidentified ?? []).map(({ pod, problem }) => ({ kind: 'pod', name: pod, problem }));
   // A pod that does not respond says more than its safekeeper, as which then no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {
@@ -107,8 +109,19 @@ function describeUnreachable({ discovery }: ClusterRuntime, views: readonly Safe
   }
   // A new pod that has not reported its id is mostly that of an unreachable safekeeper.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
-  const problem = named.includes(first) ? first.problem : `${first.who}: ${first.problem}`;
-  return `${named.map(({ who }) => who).join(', ')} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
+  const problem = named.includes(first) ? first.problem : `${nameAll([first])}: ${first.problem}`;
+  return `${nameAll(named)} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
+}
+
+/** `pod a and safekeepers 1 and 3` */
+function nameAll(all: ReadonlyArray<{ readonly kind: string; readonly name: string }>): string {
+  return [...new Set(all.map(({ kind }) => kind))]
+    .map((kind) => {
+      const names = all.filter((each) => each.kind === kind).map(({ name }) => name);
+      const last = names.pop();
+      return names.length === 0 ? `${kind} ${last}` : `${kind}s ${names.join(', ')} and ${last}`;
+    })
+    .join(' and ');
 }
 
 /**
@@ -123,11 +136,8 @@ function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, 
   const [stalled] = reasons('stalled');
   // Whether all remaining timelines need a person.
   const isStuck = counts.blocked >= counts.degraded;
-  const detail = [
-    figures,
-    ...tally(counts.recovering, 'is being restored', 'are being restored'),
-    ...tally(counts.blocked, 'needs you', 'need you'),
-  ].join('; ');
+  const troubled = [...tally(counts.blocked, 'blocked'), ...tally(counts.recovering, 'being restored')].join(', and ');
+  const detail = troubled === '' ? figures : `${troubled}. ${figures}`;
   return {
     ready: { status: 'False', reason: ready },
     reconciling: isStuck ? undefined : counts.recovering > 0 ? 'Pulling' : waitReason(reasons('reconciling')),
@@ -136,8 +146,8 @@ function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, 
   };
 }
 
-function tally(count: number, ofOne: string, ofMany: string): string[] {
-  return count === 0 ? [] : [`${count} ${count === 1 ? ofOne : ofMany}`];
+function tally(count: number, state: string): string[] {
+  return count === 0 ? [] : [`${count} ${count === 1 ? 'timeline is' : 'timelines are'} ${state}`];
 }
 
 /** The wait to show when there are several. */

@@ -11,7 +11,7 @@ import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-poli
 import { mark, marksFor, releasePods } from './disruptions/marks.ts';
 import { crashingIds, planRepair } from './disruptions/repair-plan.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
-import { type PodFate, readFates } from './disruptions/workloads.ts';
+import { type RolloutState, readRolloutStates } from './disruptions/workloads.ts';
 import { runChecks } from './findings/checks.ts';
 import {
   APPLY_MANIFESTS,
@@ -101,18 +101,21 @@ export class ClusterProtection {
     const verifiedIn = ({ pods }: ClusterView) => new Set(pods.filter(({ metadata }) => uids.has(metadata.uid)));
 
     const mayChange = await this.checkPermission(round, read);
-    const fates = (mayChange === true ? await this.readRollouts(round, read) : undefined) ?? new Map<Pod, PodFate>();
-    const marked = mayChange === true ? await this.markPods(round, read, verifiedIn(read), fates) : undefined;
+    const rolloutStates =
+      (mayChange === true ? await this.readRollouts(round, read) : undefined) ?? new Map<Pod, RolloutState>();
+    const marked = mayChange === true ? await this.markPods(round, read, verifiedIn(read), rolloutStates) : undefined;
     const view = marked ?? read;
     const budget = await this.updateBudget(round, view, verifiedIn(view), mayChange !== false);
     const injects = mayChange !== undefined && (await this.updateWebhook(round, view, mayChange));
     const acting = cluster?.isPaused === false && budget !== undefined ? cluster : undefined;
     const repair = await this.repair(round, view, injects && budget?.own !== undefined ? acting : undefined);
     const mayRoll = acting !== undefined && podToRepair(view) === undefined;
-    const step = mayRoll ? planRollout(read, fates, verifiedIn(read), this.options.clock.wallTimeMs()) : undefined;
+    const step = mayRoll
+      ? planRollout(read, rolloutStates, verifiedIn(read), this.options.clock.wallTimeMs())
+      : undefined;
     if (step !== undefined)
       await attempt(round, 'replace an outdated pod', () => replacePod(this.options, round, step));
-    await this.check(round, read, fates, cluster?.conflicts ?? []);
+    await this.check(round, read, rolloutStates, cluster?.conflicts ?? []);
 
     const protection = {
       findings: sortFindings(round.findings).slice(0, FINDING_COUNT_MAX),
@@ -126,7 +129,7 @@ export class ClusterProtection {
       protection,
       budget: budget?.own,
       isSettled: uids.size === view.pods.length,
-      isActive: mayChange === true && (fates.size > 0 || needsPermission(view)),
+      isActive: mayChange === true && (rolloutStates.size > 0 || needsPermission(view)),
     };
   }
 
@@ -157,7 +160,7 @@ export class ClusterProtection {
     return isAllowed;
   }
 
-  private async readRollouts(round: Round, view: ClusterView): Promise<Map<Pod, PodFate> | undefined> {
+  private async readRollouts(round: Round, view: ClusterView): Promise<Map<Pod, RolloutState> | undefined> {
     const { client } = this.options;
     const { pods, namespace, spec } = view;
     if (spec.protection?.guardRollouts !== true && !pods.some((pod) => isLabelled(view, pod, 'guarded')))
@@ -165,18 +168,25 @@ export class ClusterProtection {
     const readPolicy = () => this.recent.policy.get(undefined, RECHECK_MS, () => readGuardPolicy(client, round.signal));
     const policy = await attempt(round, 'look for the admission policy', readPolicy);
     if (policy === undefined || policy === 'Installed')
-      return await attempt(round, 'read the workloads', () => readFates(client, namespace, pods, round.signal));
+      return await attempt(round, 'read the workloads', () => readRolloutStates(client, namespace, pods, round.signal));
     round.findings.push(guardUnavailable(policy));
     // Evictions would come on top of the controllers' own deletions.
     return new Map(pods.map((pod) => [pod, 'Released']));
   }
 
-  private markPods(round: Round, view: ClusterView, verified: ReadonlySet<Pod>, fates: ReadonlyMap<Pod, PodFate>) {
+  private markPods(
+    round: Round,
+    view: ClusterView,
+    verified: ReadonlySet<Pod>,
+    rolloutStates: ReadonlyMap<Pod, RolloutState>,
+  ) {
     const { client } = this.options;
     return attempt(round, 'label the pods', async (): Promise<ClusterView> => {
       const pods: Pod[] = [];
       for (const pod of view.pods)
-        pods.push(await mark(client, pod, marksFor(view, pod, verified.has(pod), fates.get(pod)), round.signal));
+        pods.push(
+          await mark(client, pod, marksFor(view, pod, verified.has(pod), rolloutStates.get(pod)), round.signal),
+        );
       await this.recent.release.get(round.object.metadata.generation, SLOW_RECHECK_MS, () =>
         releasePods(client, view, pods, round.signal),
       );
@@ -237,14 +247,14 @@ export class ClusterProtection {
   private async check(
     round: Round,
     view: ClusterView,
-    fates: ReadonlyMap<Pod, PodFate>,
+    rolloutStates: ReadonlyMap<Pod, RolloutState>,
     conflicts: readonly string[],
   ): Promise<void> {
     const nodes = view.pods.map(({ spec }) => spec.nodeName);
     const read = () =>
       this.recent.zones.get(nodes, SLOW_RECHECK_MS, () => readZones(this.options.client, view.pods, round.signal));
     const zones = (await attempt(round, 'read the nodes', read)) ?? new Map();
-    round.findings.push(...runChecks({ ...view, surveys: this.surveys.results, zones, fates, conflicts }));
+    round.findings.push(...runChecks({ ...view, surveys: this.surveys.results, zones, rolloutStates, conflicts }));
   }
 
   private recordRestores({ object }: Round, before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {

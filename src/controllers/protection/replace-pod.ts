@@ -5,7 +5,7 @@ import { KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { EventRecorder } from '../../kube/reporting/events.ts';
 import { semanticEqual } from '../../kube/reporting/semantic-equal.ts';
-import { isWantedAlike } from '../still-holds.ts';
+import { hasSameSettings } from '../up-to-date.ts';
 import { neededIds, podToRepair } from './disruptions/budget-plan.ts';
 import { mayRestart } from './disruptions/repair-plan.ts';
 import type { RolloutStep } from './disruptions/rollout-plan.ts';
@@ -62,7 +62,7 @@ export async function restartForRepair(
   const { object, signal } = round;
   const stored = await options.client.get<SafekeeperCluster>(CLUSTER_RESOURCE, object.metadata, signal);
   if (
-    !isWantedAlike(object, stored) ||
+    !hasSameSettings(object, stored) ||
     !semanticEqual(stored.status?.protection?.repair, view.status.protection?.repair)
   )
     return;

@@ -39,7 +39,7 @@ export function reportedLoss(known: Loss | undefined, process: ProcessStart | un
 }
 
 /** Follows a clock that was set: the next operator learns from these dates which losses came together. */
-export function redated(loss: Loss, clock: Now): Loss {
+export function withCorrectedDate(loss: Loss, clock: Now): Loss {
   const wallMs = clock.wallTimeMs() - (clock.monotonicMs() - loss.sinceMs);
   return Math.abs(wallMs - Date.parse(loss.since)) > CLOCK_STEP_MS ? { ...loss, since: formatTimestamp(wallMs) } : loss;
 }

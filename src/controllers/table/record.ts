@@ -120,7 +120,7 @@ export class TimelineRecord {
   }
 
   /** The facts stay. */
-  voidVerdict(nowMs: number): void {
+  invalidateVerdict(nowMs: number): void {
     this.voidedAtMs = nowMs;
   }
 

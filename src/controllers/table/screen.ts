@@ -26,7 +26,7 @@ export async function screen(
         for (const replica of batch) {
           const { membership, segmentBytes, flushLsn } = replica;
           const record = table.get(formatTenantTimelineId(replica));
-          if (record === undefined || !waitsForItsTurn(record, id)) continue;
+          if (record === undefined || !needsScreening(record, id)) continue;
           const change = compareSummary(record.positions, id, { ...replica, generation: membership.generation });
           if (change === 'Different') due.add(record);
           if (change !== 'Advanced') continue;
@@ -45,6 +45,6 @@ export async function screen(
 }
 
 /** Other timelines are about to be read anyway, and other replicas count for nothing. */
-function waitsForItsTurn({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
+function needsScreening({ verdict, isStale }: TimelineRecord, id: SafekeeperId): boolean {
   return !isStale && verdict?.needsAttention === false && verdict.witnesses.includes(id);
 }

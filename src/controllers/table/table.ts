@@ -16,7 +16,7 @@ import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
 
 /** Timelines whose verdicts a scan has voided. */
-export interface Voided {
+export interface Invalidated {
   /** A list contradicts the verdict, so a replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
   /** They are on a safekeeper with a new process, whose files may have changed. */
@@ -131,7 +131,11 @@ export class TimelineTable {
   }
 
   /** Takes a scan. `expected` are the safekeepers that should respond; none while some are unknown. */
-  follow(now: Inventory, expected: readonly SafekeeperView[], ownership: Pick<Ownership, 'named'> | undefined): Voided {
+  follow(
+    now: Inventory,
+    expected: readonly SafekeeperView[],
+    ownership: Pick<Ownership, 'lastListOf'> | undefined,
+  ): Invalidated {
     const before = this.lastScan;
     const contradicted = new Set<TimelineRecord>();
     const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
@@ -157,7 +161,7 @@ export class TimelineTable {
         if (isOlder(record) && verdict?.having.includes(id) === false && !verdict.unanswered.includes(id))
           contradicted.add(record);
       }
-      for (const [key, timeline] of ownership?.named(id) ?? []) if (!this.records.has(key)) this.add(timeline);
+      for (const [key, timeline] of ownership?.lastListOf(id) ?? []) if (!this.records.has(key)) this.add(timeline);
     }
     const { changed, restarted } = compareScans(before, now);
     const unread: TimelineRecord[] = [];
@@ -174,7 +178,7 @@ export class TimelineTable {
       else if (changed.some((id) => record.involves(id) || !before.views.has(id))) unread.push(record);
     }
     const nowMs = this.clock.monotonicMs();
-    for (const record of [...contradicted, ...unread]) record.voidVerdict(nowMs);
+    for (const record of [...contradicted, ...unread]) record.invalidateVerdict(nowMs);
 
     this.lastScan = now;
     this.lastCounts = new Map(

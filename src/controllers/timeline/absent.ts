@@ -14,7 +14,7 @@ type Blocked = Extract<Plan, { kind: 'Blocked' }>;
  * Replaces a lost quorum for a timeline that was never seen on the safekeepers that lack it: the id may be wrong, or the
  * timeline is just being created. Undefined for a real loss.
  */
-export function neverComplete(subject: Subject, { reason }: Blocked): Outcome | undefined {
+export function outcomeIfNeverComplete(subject: Subject, { reason }: Blocked): Outcome | undefined {
   const { record, timeline, object, settings, clock } = subject;
   const {
     standing: { holders, hollow, damaged },
@@ -74,5 +74,5 @@ export function isGone(subject: Subject, { plan, replicas }: Planned): boolean {
 
 /** Whether the storage controller lists the timeline for a safekeeper. */
 export function isNamed({ cluster: { safekeepers, ownership }, record }: Subject): boolean {
-  return [...safekeepers.keys()].some((id) => ownership?.named(id)?.has(record.name.key) === true);
+  return [...safekeepers.keys()].some((id) => ownership?.lastListOf(id)?.has(record.name.key) === true);
 }

@@ -59,10 +59,10 @@ const RECIPIENT_AGE_MAX_MS = 20;
 /** Copies within one attempt, when the donor's term changes during the copy. */
 const COPIES_MAX = 3;
 
-const OVERTAKEN = { kind: 'Overtaken', message: 'its turn to pull did not come in time' } as const;
+const OVERTAKEN = { kind: 'Overtaken', message: 'it timed out waiting for a free copy slot' } as const;
 const ELECTION = { kind: 'Overtaken', message: 'a compute is being elected' } as const;
 
-const NOT_LEADING = discarded('this process does not lead any more');
+const NOT_LEADING = discarded('this process is no longer the leader');
 
 type Discarded = ReturnType<typeof discarded>;
 type ComparedOrder = RecoveryOrder & { readonly comparisons: readonly Comparison[] };
@@ -78,7 +78,7 @@ export async function recover(
   progress: RecoveryProgress,
   signal: AbortSignal,
 ): Promise<RecoveryResult> {
-  const objection = notAskedAgain(order.objection, order.clock);
+  const objection = cachedPermission(order.objection, order.clock);
   try {
     const { intent, observation, tracking } = order;
     const witnesses = await residentMembers(
@@ -96,7 +96,7 @@ export async function recover(
     for (let copies = 1; ; copies++) {
       const copied = await copy(compared, progress, signal);
       if (copied.kind !== 'Copied') return copied;
-      if (copies < COPIES_MAX && (await hasLostItsTerm(order, copied, signal))) continue;
+      if (copies < COPIES_MAX && (await hasDonorTermChanged(order, copied, signal))) continue;
       const result = await conclude(order, copied, () => (progress.phase = 'Verifying'), signal);
       return result.kind === 'Recovered'
         ? ((await refuseCopy(compared, copied, result.reads, signal)) ?? result)
@@ -121,7 +121,7 @@ async function copy(
   if (raised.kind === 'Election') return ELECTION;
   if (raised.interrupts) order.onElection();
 
-  using turn = await inTime(TURN_TIMEOUT_MS, order.takeTurn, signal);
+  using turn = await withTimeout(TURN_TIMEOUT_MS, order.takeTurn, signal);
   if (turn === undefined) return OVERTAKEN;
   return await confirmAndPull(order, { turn, lostSinceMs, raisedAtMs: raised.atMs }, progress, signal);
 }
@@ -130,7 +130,7 @@ async function copy(
  * A snapshot breaks when its donor's term changes, for example because a compute was elected late. The copy began too
  * early, but did not fail.
  */
-async function hasLostItsTerm(
+async function hasDonorTermChanged(
   order: RecoveryOrder,
   { pulled, confirmed }: Copied,
   signal: AbortSignal,
@@ -142,7 +142,7 @@ async function hasLostItsTerm(
 }
 
 /** Reuses a permission for a moment. It is requested before the turn comes, so that it does not delay others. */
-function notAskedAgain(
+function cachedPermission(
   objection: RecoveryOrder['objection'],
   clock: RecoveryOrder['clock'],
 ): RecoveryOrder['objection'] {
@@ -158,12 +158,12 @@ function notAskedAgain(
 }
 
 /** Undefined when it does not settle in time. */
-async function inTime<Value>(
+async function withTimeout<Value>(
   timeoutMs: number,
   wait: (signal: AbortSignal) => Promise<Value>,
   signal: AbortSignal,
 ): Promise<Value | undefined> {
-  using deadline = startDeadline(timeoutMs, 'waiting for the turn to pull', signal);
+  using deadline = startDeadline(timeoutMs, 'waiting for a free copy slot', signal);
   try {
     return await wait(deadline.signal);
   } catch {
@@ -204,7 +204,7 @@ async function confirmAndPull(
   const donor = cluster.safekeepers.get(id);
   if (donor === undefined) return discarded(`safekeeper ${id} left the cluster`);
   progress.chosenDonor = id;
-  using pulling = await inTime(PULL_TIMEOUT_MS, (signal) => ready.turn.startPull(id, signal), signal);
+  using pulling = await withTimeout(PULL_TIMEOUT_MS, (signal) => ready.turn.startPull(id, signal), signal);
   if (pulling === undefined) return OVERTAKEN;
   if (clock.monotonicMs() - finalRead.atMs > RECIPIENT_AGE_MAX_MS) {
     finalRead = await takeFinalRead(order, recipient, [], finalRead, signal);
@@ -266,7 +266,7 @@ function confirm(
 ): Confirmed | Discarded {
   const { intent, tracking } = order;
   if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
-    return discarded(`safekeeper ${intent.recipient} has responded differently in the meantime`);
+    return discarded(`safekeeper ${intent.recipient} has changed its response`);
   }
   const confirmation = order.engine.confirm(intent, {
     ...order,

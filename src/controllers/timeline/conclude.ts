@@ -129,7 +129,7 @@ function explainUploadedPartial(
   { uploadedPartial, isOffloaded }: WalPlacement,
 ): string {
   if (uploadedPartial === undefined) return '';
-  const cause = `; if this repeats itself, ${uploadedPartial} is gone from remote storage, which the donor copies for the recipient`;
+  const cause = `; if this happens again, ${uploadedPartial} is gone from remote storage, which the donor copies for the recipient`;
   return isOffloaded
     ? `${cause}: the timeline is offloaded, so bring that object back`
     : `${cause}: have the donor upload it again, while its WAL is still on its disk, with POST /v1/tenant/${tenantId}/timeline/${timelineId}/backup_partial_reset`;

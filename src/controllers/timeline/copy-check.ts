@@ -93,7 +93,7 @@ export async function refuseCopy(
   return {
     kind: 'Failed',
     reason: 'RecoveryFailed',
-    message: `safekeeper ${recipient} does not read back the WAL of its donor`,
+    message: `safekeeper ${recipient} returns other WAL than its donor`,
   };
 }
 

@@ -44,7 +44,7 @@ export async function checkDisks(
   // Each further request would block a thread of a safekeeper whose disk hangs.
   const haveAllResponded = respondedCount === answersOf(observation).length;
   if (fileRound !== undefined && haveAllResponded) await scrub(subject, observation, fileRound, signal);
-  releaseWitnesses(subject, observation);
+  clearDamageMarks(subject, observation);
   if (isOffloadedTurn(subject)) await readOffloaded(subject, observation, signal);
 }
 
@@ -52,7 +52,7 @@ export async function checkDisks(
  * A member with wrong bytes counts as a witness while another one is worse off: the copy compares them anyway. And a
  * person can end the doubt about an uploaded segment.
  */
-function releaseWitnesses(subject: Subject, observation: Observation): void {
+function clearDamageMarks(subject: Subject, observation: Observation): void {
   const { disks } = subject.tracking;
   const damages = [...disks.valid()].flatMap(([id, disk]) => (disk.kind === 'Missing' ? [{ id, ...disk }] : []));
   if (damages.length === 0) return;

@@ -29,7 +29,7 @@ export function lastReads(
 /**
  * Applies the result of a recovery that has ended: its consequences for the next attempt, and its entry in the history.
  */
-export function takeEnded({
+export function takeRecoveryResult({
   tracking,
   record,
   clock,

@@ -13,7 +13,7 @@ import { RecoveryEngine } from '../../recovery/engine.ts';
 import type { Slot } from '../cluster/admission/admission.ts';
 import { Claim } from './claim.ts';
 import { exclude, startMigration, takeMigrationTurn } from './migration.ts';
-import { type CurrentObjects, objectionTo } from './objection.ts';
+import { type CurrentObjects, findStaleInput } from './objection.ts';
 import { RecoveryTask, type TaskOrder } from './recovery-task.ts';
 import { sourceOf } from './replica-reads.ts';
 import { showsRecovery } from './status.ts';
@@ -189,7 +189,7 @@ export class Executor {
       pullTimeoutMs: settings.pullTimeoutMs,
       stallTimeoutMs: settings.stallTimeoutMs,
       onElection: () => metrics.elections.inc(),
-      objection: (signal) => objectionTo(basis, current, isShown, clock, signal),
+      objection: (signal) => findStaleInput(basis, current, isShown, clock, signal),
     };
     const id = Math.floor(random() * 2 ** 32)
       .toString(16)

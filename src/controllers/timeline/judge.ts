@@ -82,7 +82,7 @@ function verdictOf(
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
   // Nobody has reported a deletion, and the storage controller only leaves one member out.
   const isInDoubt = record.standing.deletedOn.length === 0 && isNamed(observed);
-  const isRemarkable = isRemarkableOutcome(observed, planned, outcome);
+  const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.standing.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
   return {
     conditions: conditions.map(({ type, status, reason }) => ({ type, status, reason })),
@@ -108,7 +108,7 @@ function allowsRestart({ paused, settings: { mode } }: Observed): boolean {
   return vetoOf('Fence', { isPaused: paused !== undefined, mode, isBraked: false, isLeading: true }) === undefined;
 }
 
-function isRemarkableOutcome(
+function isWorthReporting(
   { cluster, record, observation }: Observed,
   { members, replicas }: Planned,
   outcome: Outcome,

@@ -21,7 +21,7 @@ import type { Observed, Subject, WantedMigration } from './steps.ts';
  */
 const DELETIONS_MS = 30_000;
 /** Only a person removes a safekeeper from the list. A missing pod may return. */
-export function mayStayAway(id: SafekeeperId, { spec, safekeepers }: ClusterRuntime): boolean {
+export function mayBeUnreachable(id: SafekeeperId, { spec, safekeepers }: ClusterRuntime): boolean {
   return spec.replace.has(id) || (spec.source.kind === 'static' && !safekeepers.has(id));
 }
 
@@ -42,7 +42,7 @@ export async function takeMigrationTurn(
     return false;
   }
   if (!migrations.mayStart(key, kind === 'Abort' || (planned.members?.sets.length ?? 0) > 1)) return false;
-  const objection = await objectionToBegin(observed, wanted.migration, planned, signal);
+  const objection = await migrationBlocker(observed, wanted.migration, planned, signal);
   if (objection !== undefined) migrations.postpone(key, objection);
   return objection === undefined;
 }
@@ -50,8 +50,8 @@ export async function takeMigrationTurn(
 /** The request lasts only while all safekeepers respond that have to give the timeline up. */
 export function startMigration({ key, cluster, timeline }: Subject, { migration, migrations }: WantedMigration): void {
   migrations.start(key, timeline, migration, async (signal) => {
-    const givenUpBy = migration.givenUpBy.filter((id) => !mayStayAway(id, cluster));
-    return (await Promise.all(givenUpBy.map((id) => isThere(cluster.safekeepers.get(id), signal)))).every(Boolean);
+    const givenUpBy = migration.givenUpBy.filter((id) => !mayBeUnreachable(id, cluster));
+    return (await Promise.all(givenUpBy.map((id) => isReachable(cluster.safekeepers.get(id), signal)))).every(Boolean);
   });
 }
 
@@ -69,7 +69,7 @@ export async function exclude(
     const fields = { timeline: formatTenantTimelineId(timeline), safekeeper: id };
     try {
       await cluster.safekeepers.get(id)?.client.exclude(timeline, membership, signal);
-      log.info(fields, 'A replica was deleted that a migration had left behind');
+      log.info(fields, 'Deleted a replica that a migration had left behind');
     } catch (error) {
       signal.throwIfAborted();
       log.warn({ ...fields, error: describeError(error) }, 'A replica that a migration left behind is still there');
@@ -78,7 +78,7 @@ export async function exclude(
 }
 
 /** A busy safekeeper may take seconds to respond. One that is down refuses connections at once. */
-async function isThere(
+async function isReachable(
   safekeeper: Pick<SafekeeperHandle, 'id' | 'identity'> | undefined,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -96,7 +96,7 @@ async function isThere(
  * Why the new safekeeper cannot take the timeline now. A change that begins all the same goes no further than the joint
  * configuration, in which every commit depends on that safekeeper, too; and a full disk would stop its healthy timelines.
  */
-async function objectionToBegin(
+async function migrationBlocker(
   { cluster, observation, clock }: Observed,
   migration: Migration,
   { members, replicas }: Planned,

@@ -28,7 +28,7 @@ const CLUSTERS_MAX = 256;
  * Why a recovery must not continue although the caches allow it; undefined when the current objects do, too. A cache
  * may be outdated without knowing it: when etcd is restored from a backup, a watch can stay open and deliver nothing.
  */
-export async function objectionTo(
+export async function findStaleInput(
   { object, spec, cluster }: Basis,
   read: CurrentObjects,
   isShown: (timeline: SafekeeperTimeline) => boolean,

@@ -101,7 +101,7 @@ export class InventoryObjects {
     if (object === undefined || !prune || cluster.paused !== undefined) return;
     const isOver = isGone
       ? waitedMs >= CONFIRMING_SCANS * intervalMs
-      : outcome.kind === 'Settled' && isLongHealed(subject);
+      : outcome.kind === 'Settled' && isPastRetention(subject);
     if (isOver) await this.remove(object, cluster, signal);
   }
 
@@ -138,7 +138,7 @@ export function isOurs(
 }
 
 /** An object stays while it has a person's settings. */
-function isLongHealed({ cluster, record, object, status, paused, clock }: Subject): boolean {
+function isPastRetention({ cluster, record, object, status, paused, clock }: Subject): boolean {
   if (cluster.spec.inventory.timelines !== 'UnderReplicated' || wantsObject(cluster, record)) return false;
   if (object?.spec.members !== undefined || object?.spec.recovery !== undefined || paused !== undefined) return false;
   const ready = findCondition(status.conditions, 'Ready');

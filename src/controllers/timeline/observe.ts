@@ -8,7 +8,7 @@ import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import { readProcess } from '../cluster/connection/safekeeper-handle.ts';
 import { isNamedNowhere } from '../cluster/inventory/ownership.ts';
 import { movesOf } from '../cluster/replacements.ts';
-import { type Loss, redated, reportedLoss } from '../table/losses.ts';
+import { type Loss, withCorrectedDate, reportedLoss } from '../table/losses.ts';
 import type { Check } from '../table/schedule.ts';
 import { isReconcileRequested } from './decisions.ts';
 import { checkDisks } from './disk-checks.ts';
@@ -122,7 +122,7 @@ async function followLosses(
       record.standing.holders.includes(id) || known !== undefined
         ? await readProcess(cluster.safekeepers.get(id), signal)
         : cluster.inventory.views.get(id)?.process;
-    const loss = redated(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
+    const loss = withCorrectedDate(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
     const isUnloadable = clock.monotonicMs() < (loss.unloadableUntilMs ?? Number.NEGATIVE_INFINITY);
     losses.set(id, isUnloadable ? loss : { ...loss, unloadableUntilMs: undefined });
     if (isUnloadable) observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });

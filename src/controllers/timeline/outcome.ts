@@ -5,7 +5,7 @@ import { blocked, type Plan } from '../../domain/plan.ts';
 import type { Replica } from '../../domain/replica-state.ts';
 import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../cluster/connection/remedies.ts';
-import { beingDeleted, neverComplete } from './absent.ts';
+import { beingDeleted, outcomeIfNeverComplete } from './absent.ts';
 import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from './recovery-task.ts';
@@ -40,7 +40,7 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
     case 'Wait':
       return (
         (plan.reason === 'WaitingForWitnesses'
-          ? untrusted(cluster, spec?.members !== undefined, replicas)
+          ? configurationProblem(cluster, spec?.members !== undefined, replicas)
           : undefined) ?? plan
       );
     case 'Propose':
@@ -48,7 +48,7 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
     case 'Blocked': {
       const refusal = plan.proposal === undefined ? '' : explainRefusal(object, plan.proposal);
       return (
-        neverComplete(subject, plan) ??
+        outcomeIfNeverComplete(subject, plan) ??
         beingDeleted(subject, plan, replicas) ?? { ...plan, message: plan.message + refusal }
       );
     }
@@ -60,10 +60,10 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
       // A hollow replica is dangerous, even while nothing is done about it.
       const hollow = replicas.find(({ id, state }) => id === plan.space && state === 'Hollow');
       if (hollow === undefined)
-        return held === 'Uninspected' ? uninspected(subject, plan, waitedMs) : queued(plan.space, held);
+        return held === 'Uninspected' ? waitForEvidence(subject, plan, waitedMs) : queued(plan.space, held);
       return blocked(
         'ReplicaHollow',
-        `Safekeeper ${hollow.id}: ${hollow.message}. It votes without its history, which endangers commits.`,
+        `Safekeeper ${hollow.id}: ${hollow.message}. It votes with incomplete WAL, so commits can be lost.`,
       );
     }
   }
@@ -73,7 +73,7 @@ function queued(recipient: SafekeeperId, held: Acted['held']): Outcome {
   const message =
     held === 'Paused'
       ? `Safekeeper ${recipient} lost its replica, which is not restored while recovery is paused.`
-      : `Restoring safekeeper ${recipient} waits until others have finished.`;
+      : `The recovery of safekeeper ${recipient} is queued behind others.`;
   return { kind: 'Queued', message };
 }
 
@@ -91,11 +91,11 @@ function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readon
   const isConfigured = replicas.some(({ status }) => (status?.membership.generation ?? 0) > 0);
   return isConfigured
     ? `Safekeeper ${id} is a member by the timeline's own configuration, but not in the cluster. Add it to the cluster.`
-    : `Safekeeper ${id} kept this timeline and is not in the cluster any more. Add it again, and replace it if it is gone for good (kubectl safekeepers replace ${id} --by ID). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
+    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (kubectl safekeepers replace ${id} --by ID). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
 }
 
 /** A member is unusable because of the cluster's configuration, so waiting does not help. */
-function untrusted(
+function configurationProblem(
   { inventory, spec, memberIds }: ClusterRuntime,
   isDeclared: boolean,
   replicas: readonly Replica[],
@@ -126,7 +126,7 @@ function untrusted(
   return undefined;
 }
 
-function uninspected(
+function waitForEvidence(
   { settings, cluster, timeline, clock }: Subject,
   { space: recipient, disks }: Extract<Plan, { kind: 'Inspect' }>,
   waitedMs: number,

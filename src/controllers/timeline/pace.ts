@@ -17,7 +17,7 @@ const POLL_MS_EACH = 20;
 const QUEUE_UNREPORTED_MS = 20_000;
 
 /** Whether the next reconcile will soon report the same progress, so that this one need not. */
-export function isPassing({ held, waitedMs }: Judged): boolean {
+export function isTransientProgress({ held, waitedMs }: Judged): boolean {
   return held === 'Queued' && waitedMs < QUEUE_UNREPORTED_MS;
 }
 
@@ -25,7 +25,7 @@ export function isPassing({ held, waitedMs }: Judged): boolean {
  * Ends a reconcile, and returns the time in ms until the next one. A timeline that needs no attention gives its tracking up,
  * and is left to the schedule.
  */
-export function pace(subject: Subject, judged: Judged): number {
+export function nextReconcileMs(subject: Subject, judged: Judged): number {
   const { cluster, record, tracking, object, clock } = subject;
   const { outcome, verdict, waitedMs, isGone } = judged;
   const isShownBusy = object !== undefined && outcome.kind !== 'Settled' && !cluster.trackings.isCrowded;
@@ -39,7 +39,11 @@ export function pace(subject: Subject, judged: Judged): number {
   if (!isBusy) cluster.trackings.end(record, 'nothing is left to do');
   const { replaced, computeHasList } = record.standing;
   const nowMs = clock.monotonicMs();
-  const againMs = isPassing(judged) ? QUEUE_UNREPORTED_MS - waitedMs : isBusy ? againAfterMs(outcome, clock) : Infinity;
+  const againMs = isTransientProgress(judged)
+    ? QUEUE_UNREPORTED_MS - waitedMs
+    : isBusy
+      ? againAfterMs(outcome, clock)
+      : Infinity;
   return Math.min(
     Math.max(againMs, Math.min(cluster.trackings.size * POLL_MS_EACH, idleForMs(outcome, nowMs))),
     isGone && outcome.kind === 'Deleting' ? cluster.spec.inventory.intervalMs : Infinity,

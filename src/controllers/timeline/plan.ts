@@ -7,7 +7,7 @@ import { type Planned, planRecovery } from '../../domain/recovery-plan.ts';
 import { historyOf } from '../../domain/timeline-facts.ts';
 import { movesOf } from '../cluster/replacements.ts';
 import { pendingDecisions } from './decisions.ts';
-import { mayStayAway } from './migration.ts';
+import { mayBeUnreachable } from './migration.ts';
 import { begunMoves } from './replacement.ts';
 import type { Decision, Observed, Subject } from './steps.ts';
 
@@ -68,6 +68,6 @@ function movesFor({ key, cluster, record }: Subject, { members }: Planned): Move
     begun: begunMoves(record, movesOf(spec), members),
     isConfirmed: record.standing.computeHasList || migrations.isConfirmed(key, current),
     isReplaced: (id) => spec.replace.has(id),
-    mayStayAway: (id) => mayStayAway(id, cluster),
+    mayBeUnreachable: (id) => mayBeUnreachable(id, cluster),
   };
 }

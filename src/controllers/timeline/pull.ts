@@ -42,7 +42,7 @@ export async function pull(
       order.pullTimeoutMs,
       stall.signal,
     );
-    if (pulled.kind === 'Pulled') await disownUploads(order, recipient, stall.signal);
+    if (pulled.kind === 'Pulled') await clearInheritedUploads(order, recipient, stall.signal);
     return pulled;
   } finally {
     watching.abort();
@@ -51,7 +51,7 @@ export async function pull(
 }
 
 /** At once, because the recipient may upload its own partial segment at any time, and then deletes the others. */
-async function disownUploads(
+async function clearInheritedUploads(
   { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },
   recipient: { readonly id: SafekeeperId } & Pick<SafekeeperHandle, 'client'>,
   signal: AbortSignal,
@@ -59,12 +59,13 @@ async function disownUploads(
   const fields = { timeline: formatTenantTimelineId(timeline), safekeeper: recipient.id };
   for (let tries = 1; tries <= DISOWN_TRIES; tries++) {
     try {
-      const names = await recipient.client.disownUploads(timeline, recipient.id, signal);
-      if (names.length > 0) log.info({ ...fields, names }, 'The new replica no longer names uploads of its donor');
+      const names = await recipient.client.clearInheritedUploads(timeline, recipient.id, signal);
+      if (names.length > 0)
+        log.info({ ...fields, names }, 'Cleared the upload records that the new replica inherited from its donor');
       return;
     } catch (error) {
       signal.throwIfAborted();
-      const message = 'The new replica may delete an upload of its donor from remote storage';
+      const message = "Cannot clear an inherited upload record: the new replica may delete its donor's partial segment";
       if (tries === DISOWN_TRIES) log.warn({ ...fields, error: describeError(error) }, message);
     }
   }

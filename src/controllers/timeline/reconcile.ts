@@ -3,18 +3,21 @@ import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
 import { splitTimelineKey } from '../timeline-keys.ts';
 import { describeUnexpected, isUnexpected } from '../unexpected.ts';
-import { takeEnded } from './ended.ts';
+import { takeRecoveryResult } from './ended.ts';
 import { Executor, type ExecutorOptions } from './executor.ts';
 import { judge } from './judge.ts';
 import { observe } from './observe.ts';
-import { pace } from './pace.ts';
+import { nextReconcileMs } from './pace.ts';
 import { plan } from './plan.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import { byPrecedence } from './siblings.ts';
-import { Strays, type StraysOptions } from './strays.ts';
+import { UnmanagedObjects, type UnmanagedObjectsOptions } from './unmanaged-objects.ts';
 import { subjectOf } from './subject.ts';
 
-export interface TimelineReconcilerOptions extends ReporterOptions, StraysOptions, Omit<ExecutorOptions, 'metrics'> {
+export interface TimelineReconcilerOptions
+  extends ReporterOptions,
+    UnmanagedObjectsOptions,
+    Omit<ExecutorOptions, 'metrics'> {
   /** Called when a cluster's table has changed. */
   readonly onChanged: (cluster: ObjectKey, hasLostRedundancy: boolean) => void;
 }
@@ -22,7 +25,7 @@ export interface TimelineReconcilerOptions extends ReporterOptions, StraysOption
 /** Reconciles every timeline, with an object or without. A reconcile is short; recoveries and migrations run beside it. */
 export class TimelineReconciler {
   readonly executor: Executor;
-  readonly strays: Strays;
+  readonly unmanaged: UnmanagedObjects;
   private readonly options: TimelineReconcilerOptions;
   private readonly reporter: Reporter;
 
@@ -30,13 +33,13 @@ export class TimelineReconciler {
     this.options = options;
     this.executor = new Executor(options);
     this.reporter = new Reporter(options);
-    this.strays = new Strays(options, this.reporter);
+    this.unmanaged = new UnmanagedObjects(options, this.reporter);
   }
 
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
     const entry = this.options.registry.get(splitTimelineKey(key).clusterKey);
     const timelineMs = entry?.kind === 'Usable' ? await this.reconcileTimeline(key, entry.cluster, signal) : Infinity;
-    const delayMs = Math.min(timelineMs, await this.strays.report(key, signal));
+    const delayMs = Math.min(timelineMs, await this.unmanaged.report(key, signal));
     return delayMs === Infinity ? { kind: 'Done' } : { kind: 'RequeueAfter', delayMs };
   };
 
@@ -52,7 +55,7 @@ export class TimelineReconciler {
     using _changes = this.announceChanges(cluster, name);
     const subject = subjectOf(key, cluster, byPrecedence(objects.byIndex('timeline', key)), clock);
     if (subject === undefined) return Infinity;
-    const ended = takeEnded(subject);
+    const ended = takeRecoveryResult(subject);
     if (ended !== undefined) reporter.reportEnd(subject, ended);
     executor.supervise(subject);
 
@@ -63,7 +66,7 @@ export class TimelineReconciler {
     const judged = judge(observed, acted);
     await reporter.report(subject, judged, signal);
     longWork.start();
-    return pace(subject, judged);
+    return nextReconcileMs(subject, judged);
   }
 
   /** Has the cluster summed up again, if the record is another when this is disposed. */
@@ -85,7 +88,7 @@ export class TimelineReconciler {
   readonly reportUnexpected = async (key: ObjectKey, error: unknown, signal: AbortSignal): Promise<void> => {
     const { registry, objects, clusterObject, events, clock } = this.options;
     const { clusterKey, name } = splitTimelineKey(key);
-    if (isUnexpected(error)) registry.timelinesOf(clusterKey)?.get(name)?.voidVerdict(clock.monotonicMs());
+    if (isUnexpected(error)) registry.timelinesOf(clusterKey)?.get(name)?.invalidateVerdict(clock.monotonicMs());
     const [object] = byPrecedence(objects.byIndex('timeline', key));
     const message = describeUnexpected(
       error,

@@ -33,14 +33,18 @@ export async function readAll(
     const state = observer.cluster.inventory.views.get(id)?.state;
     if (state?.kind === 'Unreachable' && state.hasTimedOut) return { kind: 'Unreachable', problem: state.problem };
     const answer = await ask(observer, id, signal);
-    const problem = hasAnswered(answer) ? await doubtAbout(observer, id, signal) : undefined;
+    const problem = hasAnswered(answer) ? await identityProblem(observer, id, signal) : undefined;
     return problem === undefined ? answer : { kind: 'Unknown', problem };
   };
   return await readReplicas({ ...sourceOf(observer), ask: readUnlessUnreachable }, ids, signal);
 }
 
 /** Since the last scan a pod may have got the address of another, whose positions would then be recorded for the wrong one. */
-async function doubtAbout({ cluster }: Observer, id: SafekeeperId, signal: AbortSignal): Promise<string | undefined> {
+async function identityProblem(
+  { cluster }: Observer,
+  id: SafekeeperId,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const safekeeper = cluster.safekeepers.get(id);
   if (safekeeper === undefined || cluster.pods.length === 0) return undefined;
   try {

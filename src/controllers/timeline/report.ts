@@ -16,7 +16,7 @@ import { POSITIONS_AGE_MS_MAX } from '../table/stored-facts.ts';
 import { clusterKeyOf } from '../timeline-keys.ts';
 import { withCommand } from './name-commands.ts';
 import { type InventoryObjects, isPartOfMassLoss } from './objects.ts';
-import { isPassing } from './pace.ts';
+import { isTransientProgress } from './pace.ts';
 import type { RecoveryTask } from './recovery-task.ts';
 import { arePositionsOutdated, buildStatus, buildUnreadStatus, needsStatusUpdate } from './status.ts';
 import { correlation, type Judged, type Subject } from './steps.ts';
@@ -38,7 +38,7 @@ export interface ReporterOptions {
 const REFUSED_RETRY_MS = { min: 30_000, each: 1_000, max: 5 * 60_000 };
 
 /** What events depend on. */
-interface Said {
+interface Reported {
   readonly conditions?:
     | readonly { readonly type: string; readonly status: Condition['status']; readonly reason: string }[]
     | undefined;
@@ -104,7 +104,7 @@ export class Reporter {
     const { storable, clock } = this.options;
     const status = buildStatus(subject, object, judged, outcome);
     const isDue =
-      needsStatusUpdate(storable(before), storable(status), isPassing(judged)) ||
+      needsStatusUpdate(storable(before), storable(status), isTransientProgress(judged)) ||
       arePositionsOutdated(
         before,
         status,
@@ -171,8 +171,13 @@ export class Reporter {
 }
 
 /** Events for a failed attempt and for a new outcome. */
-function newEvents(before: Said, after: Said, outcome: Outcome, tracking?: Tracking): (OutcomeEvent | undefined)[] {
-  const condition = ({ conditions }: Said, type: ConditionType) => conditions?.find((each) => each.type === type);
+function newEvents(
+  before: Reported,
+  after: Reported,
+  outcome: Outcome,
+  tracking?: Tracking,
+): (OutcomeEvent | undefined)[] {
+  const condition = ({ conditions }: Reported, type: ConditionType) => conditions?.find((each) => each.type === type);
   const changed = (...types: ConditionType[]) =>
     types.some((type) => condition(before, type)?.reason !== condition(after, type)?.reason);
   const wasReady = condition(before, 'Ready')?.status;

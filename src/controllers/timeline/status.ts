@@ -126,21 +126,24 @@ export function arePositionsOutdated(
 }
 
 /**
- * Whether the status has news. Changes of LSNs, times and wording alone are not written. With `isPassing` neither is a
+ * Whether the status has news. Changes of LSNs, times and wording alone are not written. With `isTransientProgress` neither is a
  * change of progress.
  */
 export function needsStatusUpdate(
   before: SafekeeperTimelineStatus,
   after: SafekeeperTimelineStatus,
-  isPassing = false,
+  isTransientProgress = false,
 ): boolean {
-  return JSON.stringify(significantFields(before, isPassing)) !== JSON.stringify(significantFields(after, isPassing));
+  return (
+    JSON.stringify(significantFields(before, isTransientProgress)) !==
+    JSON.stringify(significantFields(after, isTransientProgress))
+  );
 }
 
-function significantFields(status: SafekeeperTimelineStatus, isPassing: boolean): unknown {
+function significantFields(status: SafekeeperTimelineStatus, isTransientProgress: boolean): unknown {
   return [
     status.observedGeneration,
-    isPassing ? undefined : status.state,
+    isTransientProgress ? undefined : status.state,
     status.redundancy,
     [status.members, status.holders, status.deletedOn, status.remedy],
     // Absent in statuses of earlier versions, and 0/0 until a compute has written.
@@ -160,7 +163,7 @@ function significantFields(status: SafekeeperTimelineStatus, isPassing: boolean)
     ownConditions(status.conditions, CONDITION_TYPES)?.map(({ type, status, reason, observedGeneration, message }) => [
       type,
       status,
-      isPassing && type === 'Reconciling' ? undefined : reason,
+      isTransientProgress && type === 'Reconciling' ? undefined : reason,
       observedGeneration,
       // A pause ends by itself or by a person; the message says when.
       type === 'Paused' || SEVERAL_CAUSES.has(reason) ? message : undefined,

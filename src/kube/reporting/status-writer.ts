@@ -15,7 +15,7 @@ export interface StatusWriterOptions<Status, T extends WithStatus<Status>> {
   /** Each controller needs its own, so that it owns its own fields. */
   readonly fieldManager: string;
   /** Whether a decision based on `cached` is still valid for the newer `current`. By default it never is. */
-  readonly stillHolds?: (cached: T, current: T) => boolean;
+  readonly isUpToDate?: (cached: T, current: T) => boolean;
   /** Learns which parts of a status the API server refuses. */
   readonly gaps?: CrdGaps;
 }
@@ -61,15 +61,15 @@ export class StatusWriter<Status, T extends WithStatus<Status>> {
 
   /** Retries when others write unrelated fields all the time, so that the status is written eventually. */
   private async apply(cached: T, metadata: ObjectMeta, status: Status, signal: AbortSignal): Promise<T> {
-    const { client, type, fieldManager, stillHolds, reflector } = this.options;
+    const { client, type, fieldManager, isUpToDate, reflector } = this.options;
     for (let tries = 1, { resourceVersion } = metadata; ; tries++) {
       const versioned = resourceVersion === undefined ? metadata : { ...metadata, resourceVersion };
       try {
         return await client.applyStatus(type, { metadata: versioned, status }, { fieldManager, force: true }, signal);
       } catch (error) {
-        if (stillHolds === undefined || tries === TRIES_MAX || !isApiError(error, 'Conflict')) throw error;
+        if (isUpToDate === undefined || tries === TRIES_MAX || !isApiError(error, 'Conflict')) throw error;
         const current = await client.get(type, metadata, signal);
-        if (current.metadata.uid !== metadata.uid || !stillHolds(cached, current)) {
+        if (current.metadata.uid !== metadata.uid || !isUpToDate(cached, current)) {
           // A watch that has gone silent would otherwise keep every status from being written until it is given up.
           reflector.putOwnWrite(current);
           throw error;

@@ -161,7 +161,7 @@ export class SafekeeperClient {
   }
 
   /** Makes the safekeeper forget uploads of others; see {@link InheritedUploads}. Returns their names. */
-  async disownUploads(
+  async clearInheritedUploads(
     timeline: TenantTimelineId,
     recipient: SafekeeperId,
     signal: AbortSignal,

@@ -89,7 +89,7 @@ export class WalScanner {
   /** The next page header says how much of a record to skip. */
   private isInside: boolean;
   /** Whether that record is being skipped. */
-  private isPassing = false;
+  private isTransientProgress = false;
   private boundary: Lsn | undefined;
 
   /** `startLsn` is a record boundary or the start of a page; `magic` is that of the cluster's pages. */
@@ -165,8 +165,8 @@ export class WalScanner {
     this.audit?.pageHeader(this.view, at, header.sizeBytes, address);
     if (this.isInside) {
       this.isInside = false;
-      this.isPassing = this.pendingBytes > 0;
-      if (!this.isPassing) {
+      this.isTransientProgress = this.pendingBytes > 0;
+      if (!this.isTransientProgress) {
         this.boundary = lsn(address);
         this.endOffset = at + header.sizeBytes;
       }
@@ -213,7 +213,7 @@ export class WalScanner {
   private continueRecord(at: number): number {
     const next = Math.min(this.pageEnd(at), at + this.pendingBytes);
     this.pendingBytes -= next - at;
-    if (this.isPassing) return this.pendingBytes > 0 ? next : this.endPassing(next);
+    if (this.isTransientProgress) return this.pendingBytes > 0 ? next : this.endPassing(next);
     const headerBytes = Math.min(RECORD_HEADER_BYTES - this.headerFill, next - at);
     if (headerBytes > 0) {
       this.header.set(this.bytes.subarray(at, at + headerBytes), this.headerFill);
@@ -233,7 +233,7 @@ export class WalScanner {
   }
 
   private endPassing(end: number): number {
-    this.isPassing = false;
+    this.isTransientProgress = false;
     this.endOffset = alignRecord(end);
     this.boundary = lsn(this.address + BigInt(this.endOffset));
     return this.endOffset;

@@ -129,7 +129,7 @@ export class TimelineMap {
     return await explainDiskFailures('the data directory cannot be loaded', async () => {
       await syncNames(files, dataDirectory);
       const swept = await sweepTempDirectories(files, dataDirectory);
-      if (swept > 0) log.info({ directories: swept }, 'removed what interrupted pulls left behind');
+      if (swept > 0) log.info({ directories: swept }, 'removed the leftovers of interrupted pulls');
       const tombstones = await Tombstones.open(files, dataDirectory, clock);
       const { loaded, unloaded } = await loadTimelines(files, dataDirectory, log, signal);
       const map = new TimelineMap({ ...options, files }, tombstones, loaded, unloaded);

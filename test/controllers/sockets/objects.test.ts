@@ -35,7 +35,7 @@ test('problems of an object are reported in its status', async () => {
     'duplicate',
     (skt) => isDouble(skt) && reasonsOf(skt) === 'Duplicate/-/Duplicate',
   );
-  expect(duplicate.status?.message).toContain(`${metadata.name} is older`);
+  expect(duplicate.status?.message).toContain(`${metadata.name} already manages`);
   expect(isReady((await world.timelines()).find((timeline) => !isDouble(timeline))!)).toBe(true);
   // When the older object is being deleted the other one replaces it at once, whatever finalizers it has.
   await world.patch('1', { metadata: { finalizers: ['example.dev/slow'] } });

@@ -1,5 +1,5 @@
 import { findCondition } from '../../../kube/reporting/conditions.ts';
-import { formatCount, isUnavailable, severityOf } from '../severity.ts';
+import { doCommitsWait, formatCount, isUnavailable, severityOf } from '../severity.ts';
 import { type Answer, answer, type ClusterFacts, unreachableIds } from './answer.ts';
 import { sizeOf } from './groups.ts';
 import { countOf, nameSafekeepers } from './words.ts';
@@ -25,7 +25,10 @@ export function answerCommits({ cluster, groups }: ClusterFacts): Answer {
   if (isQuorumLost) return answer('red', 'In doubt', loss, cause);
   if (timelines === undefined) return answer('dim', 'Unknown', 'The timelines have not been read.');
   const available = findCondition(conditions, 'Available');
-  if (available?.reason === 'CommitsWaiting') return answer('red', 'Not all', available.message);
+  const waiting = sizeOf(groups.filter(({ example }) => doCommitsWait(example)));
+  if (waiting > 0 && waiting === total) return answer('red', 'No', 'Commits wait for a recovery.');
+  if (doCommitsWait(cluster)) return answer('red', 'Not all', available?.message ?? '');
+  if (waiting > 0) return answer('red', 'Not all', `Commits of ${countOf(waiting, 'timeline')} wait for a recovery.`);
   const isKnown =
     available === undefined
       ? timelines.redundant + sizeOf(groups.filter(hasMajorityLeft)) >= total && (total > 0 || away.length === 0)
@@ -42,6 +45,7 @@ function hasMajorityLeft({ severity, example }: ClusterFacts['groups'][number]):
 export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
   const { maintenance, safekeepers = [], timelines } = cluster.status ?? {};
   if (maintenance?.allowed === false) {
+    if (isUnavailable(cluster)) return answer('yellow', 'No', 'Timelines have no majority even now.');
     const who = countOf(maintenance.holding, 'timeline has', 'timelines have');
     return answer('yellow', 'No', `Stop no other safekeeper now: ${who} no replica to spare.`);
   }

@@ -5,7 +5,15 @@ import type { Style } from '../../terminal/line.ts';
 import { ageOf } from '../../terminal/quantities.ts';
 import { asKnown } from '../operator-notice.ts';
 import type { Overview } from '../overview.ts';
-import { describeCounts, formatCount, NO_COUNTS, type Severity, type SeverityCounts, severityOf } from '../severity.ts';
+import {
+  describeCounts,
+  doCommitsWait,
+  formatCount,
+  NO_COUNTS,
+  type Severity,
+  type SeverityCounts,
+  severityOf,
+} from '../severity.ts';
 import { unseenMessage } from '../unseen.ts';
 import type { ViewContext } from '../view-context.ts';
 import { totalOf } from '../worst.ts';
@@ -127,7 +135,8 @@ function ungroupedOf({ cluster, groups }: ClusterFacts): UngroupedTimelines[] {
   const within = (count: number, max: number) => Math.max(0, Math.min(count, max));
   const total = counts.total - sizeOf(groups);
   const degraded = within(counts.degraded - grouped('QuorumLost', 'Unavailable', 'NeedsYou', 'AtRisk'), total);
-  const stopped = within((counts.unavailable ?? 0) - grouped('QuorumLost', 'Unavailable'), total);
+  const waiting = sizeOf(groups.filter(({ example }) => doCommitsWait(example)));
+  const stopped = within((counts.unavailable ?? 0) - grouped('QuorumLost', 'Unavailable') + waiting, total);
   const blocked = within(counts.blocked - grouped('QuorumLost', 'NeedsYou'), degraded - stopped);
   const rest = total - Math.max(degraded, stopped);
   const redundant = within(counts.redundant - grouped('Redundant'), rest);

@@ -5,15 +5,15 @@ import { findCondition } from '../../../kube/reporting/conditions.ts';
 import type { Style } from '../../terminal/line.ts';
 import { ageOf, formatBytes } from '../../terminal/quantities.ts';
 import { isPausedItself } from '../advice.ts';
-import { reasonOf, severityOf } from '../severity.ts';
+import { doCommitsWait, reasonOf, severityOf } from '../severity.ts';
 import { unseenMessage } from '../unseen.ts';
 import type { ViewContext } from '../view-context.ts';
 import type { ReplicaPosition } from '../wal-bars.ts';
 
-/** `Pulling`, `ReplicaLost, paused` */
+/** `Pulling`, `GracePeriod, commits wait`, `ReplicaLost, paused` */
 export function describeState(timeline: SafekeeperTimeline): string {
   const isPaused = findCondition(timeline.status?.conditions, 'Paused')?.status === 'True';
-  return `${reasonOf(timeline)}${isPaused ? ', paused' : ''}`;
+  return `${reasonOf(timeline)}${doCommitsWait(timeline) ? ', commits wait' : ''}${isPaused ? ', paused' : ''}`;
 }
 
 /** Its safekeepers have changed, and no compute was seen with the new ones. */

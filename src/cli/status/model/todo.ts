@@ -1,5 +1,7 @@
 import { labels } from '../../../api/names.ts';
 import type { SafekeeperCluster } from '../../../api/resources.ts';
+import { REASON_GUIDES } from '../../../domain/reason-guide.ts';
+import type { Reason } from '../../../domain/reasons.ts';
 import { findCondition } from '../../../kube/reporting/conditions.ts';
 import { adviceOf, commandFor, isPausedItself } from '../advice.ts';
 import { isUnavailable } from '../severity.ts';
@@ -18,7 +20,14 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const away = unreachableIds(cluster);
   const decisions = [...clusterSteps(facts, context), ...timelineSteps(facts, context)];
   const notes = [
-    ...(away.length === 0 ? [] : [{ text: `Bring back ${nameSafekeepers(away)}: check pod, node and network.` }]),
+    ...(away.length === 0
+      ? []
+      : [
+          {
+            text: `Bring back ${nameSafekeepers(away)}: check pod, node and network.`,
+            command: kubectl(cluster, 'get pods -o wide', context),
+          },
+        ]),
     ...decisions,
     ...pauseSteps(facts, context),
     ...newListSteps(facts),
@@ -44,7 +53,7 @@ function clusterSteps({ cluster, groups }: ClusterFacts, context: ViewContext): 
   }
   const stalled = findCondition(conditions, 'Stalled');
   if (stalled?.status === 'True' && !groups.some(({ reason }) => reason === stalled.reason)) {
-    return [{ text: `Resolve ${stalled.reason} of the cluster.`, command }];
+    return [{ text: `${stalled.reason}: ${firstStep(stalled.reason)}`, command }];
   }
   const unseen = Math.min(
     (timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson)),
@@ -73,8 +82,19 @@ function stepOf(group: TimelineGroup, context: ViewContext): Note {
   const text =
     severity === 'QuorumLost'
       ? `Bring back a lost disk of ${who} before you accept a loss.`
-      : `Resolve ${reason} of ${who}.`;
+      : `${reason} of ${who}: ${firstStep(reason)}`;
   return { text, command: commandFor(example, `status skt/${name}`, context) };
+}
+
+/** The first sentence of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
+function firstStep(reason: string): string {
+  const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
+  const plain = todo?.replaceAll(/\]\(.*?\)|[[`]/g, '') ?? 'Read its message.';
+  return `${firstSentence(plain)} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
+}
+
+function firstSentence(text: string): string {
+  return text.split(/(?<=\.)\s/, 1)[0] ?? '';
 }
 
 /** A forced recovery that is running needs nobody, although its quorum is lost. */
@@ -110,7 +130,7 @@ function newListSteps({ cluster, groups }: ClusterFacts): Note[] {
 function installationSteps(cluster: SafekeeperCluster, context: ViewContext): Note[] {
   return (cluster.status?.conditions ?? []).flatMap(({ type, status, reason, message }): Note[] => {
     if (type === 'Protected') {
-      const text = 'Protect the cluster: a lost disk can lose commits.';
+      const text = `Protect the cluster. ${firstSentence(message)}`;
       return status === 'False' ? [{ text, command: commandFor(cluster, 'check', context) }] : [];
     }
     return type === reason && status === 'True' && type !== 'Paused' && type !== 'Available' ? [{ text: message }] : [];
@@ -118,5 +138,9 @@ function installationSteps(cluster: SafekeeperCluster, context: ViewContext): No
 }
 
 function eventsCommand(cluster: SafekeeperCluster, context: ViewContext): string {
-  return commandFor(cluster, `describe skc ${cluster.metadata.name}`, { ...context, program: 'kubectl' });
+  return kubectl(cluster, `describe skc ${cluster.metadata.name}`, context);
+}
+
+function kubectl(cluster: SafekeeperCluster, words: string, context: ViewContext): string {
+  return commandFor(cluster, words, { ...context, program: 'kubectl' });
 }

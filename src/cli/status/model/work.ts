@@ -1,5 +1,6 @@
 import { formatTimestamp } from '../../../base/clock.ts';
 import { durationMsOf } from '../../../base/duration.ts';
+import type { WaitReason } from '../../../domain/plan.ts';
 import { findCondition } from '../../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
 import { progressOf } from '../rates.ts';
@@ -15,13 +16,13 @@ const PACE_WINDOW_MS = 600_000;
 const PACE_SAMPLES_MIN = 3;
 
 const WAITS_FOR: Readonly<Record<string, string>> = {
-  GracePeriod: 'the end of the grace period',
+  GracePeriod: 'the grace period',
   RetryBackoff: 'the next attempt',
   WaitingForWitnesses: 'unreachable safekeepers',
   WaitingForCompute: 'the compute',
   Migrating: 'the storage controller',
   Observing: 'the first check',
-};
+} satisfies Record<WaitReason | 'Observing', string>;
 
 /** What is being done, and until when? */
 export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
@@ -55,7 +56,9 @@ function describeRestoring({ cluster, groups }: ClusterFacts, context: ViewConte
     (seen === count ? queueMs([...running, ...queued], groups, context.nowMs) : undefined);
   return [
     `${countOf(count, 'timeline')} to go${queued.length === 0 ? '' : `, ${formatCount(sizeOf(queued))} of them queued`}.`,
-    leftMs === undefined ? 'The end cannot be estimated.' : `Done in about ${describeTime(leftMs, context.nowMs)}.`,
+    leftMs === undefined
+      ? 'The end cannot be estimated.'
+      : `Done in about ${describeTime(rounded(leftMs), context.nowMs)}.`,
   ];
 }
 
@@ -79,7 +82,7 @@ function describeWaits(facts: ClusterFacts, nowMs: number): string[] {
     const waiting = facts.groups.filter((group) => group.reason === reason);
     if (waiting.length === 0) return [];
     const leftMs = earliest(waiting.flatMap((group) => endsOfWait(group, facts))) - nowMs;
-    const when = Number.isFinite(leftMs) && leftMs > 0 ? ` in ${describeTime(leftMs, nowMs)}` : '';
+    const when = Number.isFinite(leftMs) && leftMs > 0 ? `, ${describeTime(leftMs, nowMs, ' more')}` : '';
     return `${countOf(sizeOf(waiting), 'timeline waits', 'timelines wait')} for ${what}${when}.`;
   });
 }
@@ -95,10 +98,15 @@ function earliest(timesMs: readonly number[]): number {
   return timesMs.reduce((first, ms) => (ms < first ? ms : first), Number.POSITIVE_INFINITY);
 }
 
+/** An estimate of minutes has no seconds. */
+function rounded(durationMs: number): number {
+  return durationMs < 120_000 ? durationMs : Math.round(durationMs / 60_000) * 60_000;
+}
+
 const DAY_MS = 86_400_000;
 
 /** `12m (12:14 UTC)` */
-function describeTime(leftMs: number, nowMs: number): string {
-  const age = formatAge(Math.max(1_000, leftMs));
+function describeTime(leftMs: number, nowMs: number, suffix = ''): string {
+  const age = formatAge(Math.max(1_000, leftMs)) + suffix;
   return leftMs < 60_000 || leftMs >= DAY_MS ? age : `${age} (${formatTimestamp(nowMs + leftMs).slice(11, 16)} UTC)`;
 }

@@ -53,7 +53,7 @@ export const TURN_TIMEOUT_MS = 10_000;
 export const PULL_TIMEOUT_MS = 1_000;
 
 /** How many may begin ahead of their pull. */
-interface Ahead {
+interface LookaheadLimits {
   /** At most so many times the limits for pulls. */
   readonly factorMax: number;
   /** At most as many as get their pull within this time. */
@@ -64,8 +64,8 @@ interface Ahead {
  * Checking disks, fencing, statuses and the comparison take longer than a quick pull, and the limits would otherwise not
  * be used.
  */
-const RECOVERIES: Ahead = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
-const FINAL_READS: Ahead = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
+const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
+const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
 
 /**
  * Bounded places for recoveries ("One pull at a time" in docs/internals/safety.md), the most exposed timelines first.
@@ -176,7 +176,7 @@ export class Admission {
     };
   }
 
-  private limitsFor({ factorMax, waitMs }: Ahead): AdmissionLimits {
+  private limitsFor({ factorMax, waitMs }: LookaheadLimits): AdmissionLimits {
     const factor = Math.floor(waitMs / this.pulls.usualMs);
     return multiply(this.limits, Math.min(factorMax, Math.max(1, factor)));
   }

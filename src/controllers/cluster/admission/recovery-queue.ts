@@ -31,10 +31,10 @@ export class RecoveryQueue<Item extends Pair> {
    */
   takeSlots(budget: ConcurrencyBudget<Item>, mayEnter: (item: Item) => boolean = () => true): Item[] {
     const entering: Item[] = [];
-    const parts = [...this.byPair.values()].map((items) => new Part(items));
+    const parts = [...this.byPair.values()].map((items) => new PairQueue(items));
     for (;;) {
       const open = parts.filter(({ head }) => head !== undefined && budget.has(head));
-      const next = open.reduce<Part<Item> | undefined>((first, part) => this.earlier(first, part), undefined);
+      const next = open.reduce<PairQueue<Item> | undefined>((first, part) => this.earlier(first, part), undefined);
       if (next?.head === undefined) return entering;
       if (mayEnter(next.head)) {
         budget.take(next.head);
@@ -44,14 +44,14 @@ export class RecoveryQueue<Item extends Pair> {
     }
   }
 
-  private earlier(one: Part<Item> | undefined, other: Part<Item>): Part<Item> {
+  private earlier(one: PairQueue<Item> | undefined, other: PairQueue<Item>): PairQueue<Item> {
     if (one?.head === undefined || other.head === undefined) return other;
     return this.order(one.head, other.head) < 0 ? one : other;
   }
 }
 
 /** Items with the same donor and recipient. */
-class Part<Item> {
+class PairQueue<Item> {
   private readonly rest: Iterator<Item>;
   head: Item | undefined;
 

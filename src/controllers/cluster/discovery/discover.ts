@@ -98,17 +98,17 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
 /** Safekeepers that a former operator found, from a status of exactly this spec. */
 export function foundBefore(object: SafekeeperCluster): Map<SafekeeperId, Place> {
   if (object.status?.observedGeneration !== object.metadata.generation) return new Map();
-  return saidBefore(object, ({ url, podUid }) => ({ url, podUid }));
+  return valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }));
 }
 
 /** Number of timelines in each safekeeper's last list, as a former operator saw it. */
 export function listedBefore(object: SafekeeperCluster): Map<SafekeeperId, number> {
-  return saidBefore(object, ({ timelines }) => timelines);
+  return valuesInStatus(object, ({ timelines }) => timelines);
 }
 
 type SafekeeperEntry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
 
-function saidBefore<Value>({ status }: SafekeeperCluster, valueOf: (entry: SafekeeperEntry) => Value | undefined) {
+function valuesInStatus<Value>({ status }: SafekeeperCluster, valueOf: (entry: SafekeeperEntry) => Value | undefined) {
   const values = new Map<SafekeeperId, Value>();
   for (const entry of status?.safekeepers ?? []) {
     const [id, value] = [parseSafekeeperId(entry.id), valueOf(entry)];

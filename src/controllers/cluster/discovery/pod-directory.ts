@@ -39,7 +39,7 @@ export interface PodProbes {
   readonly podsAt: (url: string, signal: AbortSignal) => Promise<readonly string[]>;
 }
 
-interface Home extends Place {
+interface KnownPlace extends Place {
   /** Monotonic time in ms. */
   readonly goneSinceMs: number | undefined;
 }
@@ -65,14 +65,14 @@ const FORGET_AFTER_MS = 60 * 60_000;
  */
 export class PodDirectory {
   private readonly probes: PodProbes;
-  private readonly homes: Map<SafekeeperId, Home>;
+  private readonly homes: Map<SafekeeperId, KnownPlace>;
 
   /**
    * `known` are safekeepers found by a former operator or spec. The address is undefined when it is no longer valid.
    */
   constructor(probes: PodProbes, known: ReadonlyMap<SafekeeperId, Place | undefined>) {
     this.probes = probes;
-    const home = (place: Place = { url: '', podUid: undefined }): Home => ({ ...place, goneSinceMs: undefined });
+    const home = (place: Place = { url: '', podUid: undefined }): KnownPlace => ({ ...place, goneSinceMs: undefined });
     this.homes = new Map([...known].map(([id, place]) => [id, home(place)]));
   }
 
@@ -153,7 +153,7 @@ export class PodDirectory {
   /** The old address, if the former process may still be there. */
   private async formerAddress(
     { id, pod }: Claim,
-    home: Home | undefined,
+    home: KnownPlace | undefined,
     { pods, claims }: { readonly pods: readonly SafekeeperPod[]; readonly claims: readonly Claim[] },
     signal: AbortSignal,
   ): Promise<string | undefined> {
@@ -171,7 +171,7 @@ export class PodDirectory {
   }
 
   /** Whether only pods other than the former one have its address. An unknown pod may be the former one. */
-  private async belongsToAnother({ url, podUid }: Home, signal: AbortSignal): Promise<boolean> {
+  private async belongsToAnother({ url, podUid }: KnownPlace, signal: AbortSignal): Promise<boolean> {
     if (podUid === undefined) return false;
     const uids = await this.probes.podsAt(url, signal).catch((): readonly string[] => []);
     signal.throwIfAborted();

@@ -11,7 +11,7 @@ export function podTrouble({ status }: Pod): string | undefined {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
   if (scheduled?.status === 'False') {
     const hint = /volume.* node affinity/i.test(scheduled.message ?? '') ? NEW_DISK_HINT : '';
-    return `no node takes the pod: ${scheduled.message ?? scheduled.reason}${hint}`;
+    return `the pod cannot be scheduled: ${scheduled.message ?? scheduled.reason}${hint}`;
   }
   const stopped = status?.containerStatuses?.find(({ state }) => state?.running === undefined);
   if (stopped === undefined) return undefined;

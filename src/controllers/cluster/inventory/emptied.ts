@@ -25,7 +25,7 @@ export class EmptiedCluster {
   follow(
     { views }: Pick<Inventory, 'views'>,
     expected: readonly SafekeeperView[],
-    ownership: Pick<Ownership, 'named'> | undefined,
+    ownership: Pick<Ownership, 'lastListOf'> | undefined,
     namedCount: number,
   ): void {
     const listedCount = Math.max(0, ...[...views.values()].map(({ timelines }) => timelines?.size ?? 0));
@@ -36,7 +36,7 @@ export class EmptiedCluster {
       this.listedBefore = undefined;
     }
     // The storage controller knows the names, so each timeline has an alarm of its own.
-    const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.named(id) !== undefined);
+    const areNamed = expected.length > 0 && expected.every(({ id }) => ownership?.lastListOf(id) !== undefined);
     // Fewer may be new ones: a compute creates its timeline again, empty.
     if (areNamed || listedCount >= this.count) this.count = 0;
   }

@@ -60,9 +60,9 @@ export async function scanCluster(
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
   /** Ids that responded at a wrong address, with that address. */
-  const strays = new Map<SafekeeperId, string>();
+  const unmanaged = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
-    scanSafekeeper(safekeeper, before.views.get(safekeeper.id), strays, { names, clock }, signal);
+    scanSafekeeper(safekeeper, before.views.get(safekeeper.id), unmanaged, { names, clock }, signal);
   const views = await Promise.all([...safekeepers].map(scan));
   signal.throwIfAborted();
   const distinct = views.map((view): SafekeeperView => {
@@ -74,7 +74,7 @@ export async function scanCluster(
     });
     const dispute = disputed.get(view.id);
     if (dispute !== undefined) return conflict(dispute);
-    const elsewhere = strays.get(view.id);
+    const elsewhere = unmanaged.get(view.id);
     if (elsewhere === undefined || view.state.kind !== 'Reachable') return view;
     return conflict(`${elsewhere} responds with id ${view.id} too, besides ${view.url}`);
   });
@@ -89,7 +89,7 @@ export async function scanCluster(
 async function scanSafekeeper(
   safekeeper: SafekeeperHandle,
   before: SafekeeperView | undefined,
-  strays: Map<SafekeeperId, string>,
+  unmanaged: Map<SafekeeperId, string>,
   context: ScanContext,
   signal: AbortSignal,
 ): Promise<SafekeeperView> {
@@ -104,7 +104,7 @@ async function scanSafekeeper(
     const node = await client.nodeStatus(signal);
     hasAnswered = true;
     if (node.id !== id) {
-      strays.set(node.id, url);
+      unmanaged.set(node.id, url);
       return conflict(`${url} responds with id ${node.id}, not ${id}`);
     }
     const [process = earlier.process, timelines, peer] = await Promise.all([

@@ -97,7 +97,7 @@ export class Ownership {
   }
 
   /** The last list for a safekeeper, however old. */
-  named(id: SafekeeperId): ReadonlyMap<string, TenantTimelineId> | undefined {
+  lastListOf(id: SafekeeperId): ReadonlyMap<string, TenantTimelineId> | undefined {
     return this.lists.get(id)?.timelines;
   }
 

@@ -1,7 +1,7 @@
 import { podMarks, type Repair } from '../../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { PodSelector } from '../../cluster/discovery/selector.ts';
-import { describeHolds } from '../../cluster/maintenance.ts';
+import { describeMaintenanceBlockers } from '../../cluster/maintenance.ts';
 import { type ClusterView, idOf, isReplaced } from '../pods/cluster-view.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
@@ -60,7 +60,8 @@ export function planBudget(
   );
   const unverified = needed.filter((id) => good.every((pod) => idOf(view, pod) !== id));
   const waiting = unverified.length === 0 ? undefined : `safekeeper ${unverified.join(', ')}: no verified pod`;
-  const heldBy = (status.maintenance === undefined ? undefined : describeHolds(status.maintenance)) ?? waiting;
+  const heldBy =
+    (status.maintenance === undefined ? undefined : describeMaintenanceBlockers(status.maintenance)) ?? waiting;
   if (heldBy !== undefined) return { heldBy, spec: { minAvailable: possiblePodCount(view), selector } };
   if (status.maintenance === undefined) return undefined;
   if (!mayLabel || !good.every((pod) => isLabelled(view, pod, 'verified')))

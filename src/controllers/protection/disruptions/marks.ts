@@ -7,16 +7,21 @@ import { readsRoster } from '../pods/layout.ts';
 import { type Pod, PODS } from '../pods/pod.ts';
 import { rosterFor } from '../pods/roster.ts';
 import { needsGuard } from './rollout-plan.ts';
-import type { PodFate } from './workloads.ts';
+import type { RolloutState } from './workloads.ts';
 
 /** Null removes one. */
 type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /** The labels and annotations that a pod should have. A pod stays verified: trouble closes the budget instead. */
-export function marksFor(view: ClusterView, pod: Pod, isVerified: boolean, fate: PodFate | undefined): Marks {
+export function marksFor(
+  view: ClusterView,
+  pod: Pod,
+  isVerified: boolean,
+  rolloutState: RolloutState | undefined,
+): Marks {
   const { source } = view.spec;
   if (source.kind !== 'pods') return { labels: {}, annotations: {} };
-  const isGuarded = needsGuard(view, pod, fate);
+  const isGuarded = needsGuard(view, pod, rolloutState);
   return {
     labels: {
       ...(isVerified && (source.disruptionBudget || isGuarded) ? { [podMarks.verified]: view.name } : {}),

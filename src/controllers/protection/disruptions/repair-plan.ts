@@ -20,7 +20,7 @@ export function planRepair(
   nowMs: number,
 ): Repair | undefined {
   const last = view.status.protection?.repair;
-  if (last !== undefined && isUnderWay(last)) return follow(view, last, wanted.has(last.safekeeper));
+  if (last !== undefined && isUnderWay(last)) return advanceRepair(view, last, wanted.has(last.safekeeper));
   // After a step of the clock the record may be from the future.
   const ageMs = last === undefined ? Infinity : Math.abs(nowMs - Date.parse(last.decidedAt));
   const restarts = ageMs > 2 * PAUSE_MAX_MS ? 0 : (last?.restarts ?? 0);
@@ -38,7 +38,7 @@ export function planRepair(
   return last;
 }
 
-function follow(view: ClusterView, repair: Repair, isWanted: boolean): Repair {
+function advanceRepair(view: ClusterView, repair: Repair, isWanted: boolean): Repair {
   const pod = podToRepair(view);
   const ended = { ...repair, timelines: [], isCrashing: undefined };
   if (pod !== undefined)
@@ -59,7 +59,9 @@ export function crashingIds(view: ClusterView): number[] {
     const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
     const { restartCount = 0, state, lastState } = container ?? {};
     const { exitCode = 0 } = state?.terminated ?? lastState?.terminated ?? {};
-    const isCrashing = restartCount >= CRASHES_MIN && state?.running === undefined && exitCode !== 0;
+    // Waiting for an image is no crash, and is how a person stops a safekeeper.
+    const isDown = state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff';
+    const isCrashing = restartCount >= CRASHES_MIN && isDown && exitCode !== 0;
     return isCrashing && entry?.reachable === false && isLabelled(view, pod, 'verified') ? entry.id : [];
   });
 }

@@ -3,7 +3,7 @@ import { layoutOf } from '../pods/identities.ts';
 import { isPersistent, restoreState } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
 import { isLabelled, neededIds } from './budget-plan.ts';
-import type { PodFate } from './workloads.ts';
+import type { RolloutState } from './workloads.ts';
 
 /** An eviction passes the budget, which is the only lock against drains. A pod that serves no quorum is deleted. */
 export interface RolloutStep {
@@ -15,16 +15,18 @@ export interface RolloutStep {
 const STARTING_MS = 60_000;
 
 /** When the guard is turned off it stays on outdated pods, whose controllers would otherwise delete them together. */
-export function needsGuard(view: ClusterView, pod: Pod, fate: PodFate | undefined): boolean {
-  if (fate === undefined) return isLabelled(view, pod, 'guarded');
-  if (fate === 'Released' || fate === 'Surging') return false;
-  return view.spec.protection?.guardRollouts === true || (isLabelled(view, pod, 'guarded') && fate !== 'Current');
+export function needsGuard(view: ClusterView, pod: Pod, rolloutState: RolloutState | undefined): boolean {
+  if (rolloutState === undefined) return isLabelled(view, pod, 'guarded');
+  if (rolloutState === 'Released' || rolloutState === 'Surging') return false;
+  return (
+    view.spec.protection?.guardRollouts === true || (isLabelled(view, pod, 'guarded') && rolloutState !== 'Current')
+  );
 }
 
 /** The one outdated pod that may be replaced now, if any. `verified` are the pods that have all their replicas now. */
 export function planRollout(
   view: ClusterView,
-  fates: ReadonlyMap<Pod, PodFate>,
+  rolloutStates: ReadonlyMap<Pod, RolloutState>,
   verified: ReadonlySet<Pod>,
   nowMs: number,
 ): RolloutStep | undefined {
@@ -32,14 +34,15 @@ export function planRollout(
   if (pods.some(isTerminating)) return undefined;
   // From the highest ordinal down, as a StatefulSet does.
   const outdated = pods
-    .filter((pod) => fates.get(pod) === 'Outdated' && isLabelled(view, pod, 'guarded'))
+    .filter((pod) => rolloutStates.get(pod) === 'Outdated' && isLabelled(view, pod, 'guarded'))
     .toSorted((a, b) => b.metadata.name.localeCompare(a.metadata.name, 'en', { numeric: true }));
   const healthy = new Set(pods.filter((pod) => isReady(pod) && verified.has(pod)).map((pod) => idOf(view, pod)));
   const unhealthy = neededIds(view).filter((id) => !healthy.has(id));
   const areOthersHealthy = (pod: Pod) => healthy.size > 0 && unhealthy.every((id) => id === idOf(view, pod));
   const isUpdateFailing = (pod: Pod) =>
     pods.some(
-      (other) => !isReady(other) && fates.get(other) === 'Current' && workloadOf(other)?.name === workloadOf(pod)?.name,
+      (other) =>
+        !isReady(other) && rolloutStates.get(other) === 'Current' && workloadOf(other)?.name === workloadOf(pod)?.name,
     );
   // The update may be its repair, and its controller does not get to it while others are refused.
   const isBroken = (pod: Pod) => {

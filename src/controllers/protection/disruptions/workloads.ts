@@ -18,18 +18,18 @@ export interface Workload extends KubeObject {
  * What a pod's workload wants of it. `Pending`: its controller has not read the last change. `Released`: it is scaled away,
  * or has no StatefulSet or Deployment. `Surging`: a rollout starts a second pod beside it, which cannot be guarded.
  */
-export type PodFate = 'Current' | 'Outdated' | 'Pending' | 'Released' | 'Surging';
+export type RolloutState = 'Current' | 'Outdated' | 'Pending' | 'Released' | 'Surging';
 
 export function workloadType(kind: string): ResourceType<Workload> {
   return { group: 'apps', version: 'v1', plural: `${kind.toLowerCase()}s`, kind, namespaced: true };
 }
 
-export async function readFates(
+export async function readRolloutStates(
   client: Pick<KubeClient, 'get'>,
   namespace: string,
   pods: readonly Pod[],
   signal: AbortSignal,
-): Promise<Map<Pod, PodFate>> {
+): Promise<Map<Pod, RolloutState>> {
   const known = new Map<string, Workload | undefined>();
   const read = async (kind: string, name: string) => {
     const key = `${kind}/${name}`;
@@ -37,20 +37,20 @@ export async function readFates(
       known.set(key, await unlessMissing(client.get(workloadType(kind), { namespace, name }, signal)));
     return known.get(key);
   };
-  const fates = new Map<Pod, PodFate>();
+  const rolloutStates = new Map<Pod, RolloutState>();
   for (const pod of pods) {
     const { kind = '', name = '' } = workloadOf(pod) ?? {};
     const workload = kind === 'StatefulSet' || kind === 'Deployment' ? await read(kind, name) : undefined;
     const hash = pod.metadata.labels?.['pod-template-hash'];
-    fates.set(
+    rolloutStates.set(
       pod,
-      fateOf(pod, workload, kind === 'Deployment' ? await read('ReplicaSet', `${name}-${hash}`) : undefined),
+      rolloutStateOf(pod, workload, kind === 'Deployment' ? await read('ReplicaSet', `${name}-${hash}`) : undefined),
     );
   }
-  return fates;
+  return rolloutStates;
 }
 
-export function fateOf({ metadata }: Pod, workload: Workload | undefined, replicaSet?: Workload): PodFate {
+export function rolloutStateOf({ metadata }: Pod, workload: Workload | undefined, replicaSet?: Workload): RolloutState {
   if (workload === undefined || workload.metadata.deletionTimestamp !== undefined) return 'Released';
   const { replicas = 1, ordinals, updateStrategy, strategy } = workload.spec;
   const isPending = workload.status?.observedGeneration !== workload.metadata.generation;

@@ -3,7 +3,7 @@ import { parseRestoreReport } from '../../../api/roster.ts';
 import { limits } from '../../../base/limits.ts';
 import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import { formatSelector } from '../../cluster/discovery/selector.ts';
-import type { PodFate } from '../disruptions/workloads.ts';
+import type { RolloutState } from '../disruptions/workloads.ts';
 import { type ClusterView, idOf, isReplaced, memberSetsOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreState, showsCommand } from '../pods/layout.ts';
@@ -15,7 +15,7 @@ import type { Zones } from './zones.ts';
 export interface Evidence extends ClusterView {
   readonly surveys: ReadonlyMap<number, Survey>;
   readonly zones: Zones;
-  readonly fates: ReadonlyMap<Pod, PodFate>;
+  readonly rolloutStates: ReadonlyMap<Pod, RolloutState>;
   /** Addresses that respond with the same id, for people. */
   readonly conflicts: readonly string[];
 }
@@ -32,16 +32,24 @@ export function runChecks(all: Evidence): Finding[] {
     return [finding('NoPods', message, 'Correct spec.discovery.pods.selector.')];
   }
   const evidence = { ...all, pods: all.pods.filter((pod) => !isTerminating(pod) && !isReplaced(all, idOf(all, pod))) };
-  return [ids, volumes, restore, restoreReports, tokens, wal, rollouts, spread, versions].flatMap((check) =>
-    check(evidence),
-  );
+  return [
+    checkIds,
+    checkVolumes,
+    checkRestoreContainer,
+    checkRestoreReports,
+    checkPeerTokens,
+    checkWalLength,
+    checkRollouts,
+    checkSpread,
+    checkVersions,
+  ].flatMap((check) => check(evidence));
 }
 
-function about(pods: readonly Pod[], describe: (names: string) => Finding): Finding[] {
+function findingFor(pods: readonly Pod[], describe: (names: string) => Finding): Finding[] {
   return pods.length === 0 ? [] : [describe(namePods(pods))];
 }
 
-function ids(evidence: Evidence): Finding[] {
+function checkIds(evidence: Evidence): Finding[] {
   const { pods, identities, conflicts } = evidence;
   const all = pods.map((pod) => idOf(evidence, pod));
   const twins = pods.filter((_, index) => all[index] !== undefined && all.filter((id) => id === all[index]).length > 1);
@@ -55,20 +63,20 @@ function ids(evidence: Evidence): Finding[] {
   return [
     finding(
       'TooFewSafekeepers',
-      `With ${count} of 3 safekeepers a lost disk takes the quorum.`,
+      `With only ${count} of 3 safekeepers, one lost disk breaks the quorum.`,
       'Run three safekeepers.',
     ),
   ];
 }
 
-function volumes({ pods, identities }: Evidence): Finding[] {
+function checkVolumes({ pods, identities }: Evidence): Finding[] {
   const problemOf = (pod: Pod) => {
     const layout = layoutOf(pod, identities);
     if (!layout.ok) return layout.error.reason;
     return isPersistent(layout) ? undefined : 'NoPersistentVolume';
   };
   return [
-    ...about(
+    ...findingFor(
       pods.filter((pod) => problemOf(pod) === 'DataVolumeUnknown'),
       (names) =>
         finding(
@@ -77,7 +85,7 @@ function volumes({ pods, identities }: Evidence): Finding[] {
           'Name the container safekeeper, and give it --datadir with an absolute path.',
         ),
     ),
-    ...about(
+    ...findingFor(
       pods.filter((pod) => problemOf(pod) === 'NoPersistentVolume'),
       (names) =>
         finding(
@@ -89,14 +97,14 @@ function volumes({ pods, identities }: Evidence): Finding[] {
   ];
 }
 
-function restore({ pods, spec, surveys, namespace }: Evidence): Finding[] {
+function checkRestoreContainer({ pods, spec, surveys, namespace }: Evidence): Finding[] {
   const read = [...surveys.values()].flatMap(({ timelines }) =>
     timelines !== undefined && timelines.count > 0 ? timelines : [],
   );
   if (read.length > 0 && read.every(({ lacksGenerations }) => !lacksGenerations)) return [];
   if (spec.source.kind === 'static') {
     const message =
-      'Cannot determine whether listed safekeepers run restore before they start, which timelines without membership generations need.';
+      'Cannot check whether safekeepers that are listed by URL run restore at startup. Timelines without membership generations need it.';
     return [finding('Undetermined', message, 'Use spec.discovery for safekeepers in pods.')];
   }
   const fix =
@@ -104,7 +112,7 @@ function restore({ pods, spec, surveys, namespace }: Evidence): Finding[] {
       ? `New pods get it: run \`kubectl delete pod -n ${namespace} NAME\` for one at a time, each when the cluster is Ready.`
       : 'Set spec.protection.injectRestore, or run what `kubectl safekeepers check --patch` prints.';
   const why = read.length > 0 ? 'timelines have no membership generations' : 'membership generations were not seen';
-  return about(
+  return findingFor(
     pods.filter((pod) => findRestore(pod) === undefined),
     (names) =>
       finding(
@@ -115,7 +123,7 @@ function restore({ pods, spec, surveys, namespace }: Evidence): Finding[] {
   );
 }
 
-function restoreReports({ pods }: Evidence): Finding[] {
+function checkRestoreReports({ pods }: Evidence): Finding[] {
   return pods
     .flatMap((pod) => {
       const { problem } = parseRestoreReport(restoreState(pod)?.terminated?.message ?? '') ?? {};
@@ -126,7 +134,7 @@ function restoreReports({ pods }: Evidence): Finding[] {
     .slice(0, USUAL_MEMBER_COUNT);
 }
 
-function tokens({ pods, spec }: Evidence): Finding[] {
+function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
   const stateOf = (pod: Pod) => {
     const container = findSafekeeper(pod);
     if (container !== undefined && hasFlag(container, '--auth-token-path')) return 'Fine';
@@ -137,7 +145,7 @@ function tokens({ pods, spec }: Evidence): Finding[] {
   };
   const fix = 'Start the safekeepers with --auth-token-path and a token with the scope safekeeperdata.';
   return [
-    ...about(
+    ...findingFor(
       pods.filter((pod) => stateOf(pod) === 'Missing'),
       (names) =>
         finding(
@@ -146,7 +154,7 @@ function tokens({ pods, spec }: Evidence): Finding[] {
           fix,
         ),
     ),
-    ...about(
+    ...findingFor(
       pods.filter((pod) => stateOf(pod) === 'Hidden'),
       (names) =>
         finding('Undetermined', `Cannot determine whether the start script of ${names} passes --auth-token-path.`, fix),
@@ -154,7 +162,7 @@ function tokens({ pods, spec }: Evidence): Finding[] {
   ];
 }
 
-function wal({ surveys, pods, spec: { source } }: Evidence): Finding[] {
+function checkWalLength({ surveys, pods, spec: { source } }: Evidence): Finding[] {
   // Over plain connections `restore` streams WAL of any length.
   if (source.kind === 'pods' && source.pods.scheme === 'HTTP' && pods.every((pod) => findRestore(pod) !== undefined))
     return [];
@@ -168,9 +176,9 @@ function wal({ surveys, pods, spec: { source } }: Evidence): Finding[] {
   ];
 }
 
-function rollouts({ pods, fates }: Evidence): Finding[] {
-  return about(
-    pods.filter((pod) => fates.get(pod) === 'Surging'),
+function checkRollouts({ pods, rolloutStates }: Evidence): Finding[] {
+  return findingFor(
+    pods.filter((pod) => rolloutStates.get(pod) === 'Surging'),
     (names) =>
       finding(
         'GuardUnavailable',
@@ -180,14 +188,14 @@ function rollouts({ pods, fates }: Evidence): Finding[] {
   );
 }
 
-function spread(evidence: Evidence): Finding[] {
+function checkSpread(evidence: Evidence): Finding[] {
   const { pods, zones } = evidence;
   const node = findMajority(evidence, ({ spec }) => spec.nodeName);
   if (node !== undefined)
     return [
       finding(
         'MajorityOnOneNode',
-        `${node.names} run on the same node, ${node.place}, whose loss takes the quorum.`,
+        `${node.names} run on the same node, ${node.place}, whose loss breaks the quorum.`,
         SPREAD,
       ),
     ];
@@ -196,11 +204,11 @@ function spread(evidence: Evidence): Finding[] {
     return [
       finding(
         'MajorityInOneZone',
-        `${zone.names} run in the same zone, ${zone.place}, whose loss takes the quorum.`,
+        `${zone.names} run in the same zone, ${zone.place}, whose loss breaks the quorum.`,
         SPREAD,
       ),
     ];
-  return about(
+  return findingFor(
     pods.filter(({ spec }) => spec.nodeName !== undefined && !zones.has(spec.nodeName)),
     (names) => finding('Undetermined', `Cannot determine the zones of ${names}.`, 'Grant the permission to get nodes.'),
   );
@@ -219,7 +227,7 @@ function findMajority(evidence: Evidence, placeOf: (pod: Pod) => string | undefi
   return undefined;
 }
 
-function versions(evidence: Evidence): Finding[] {
+function checkVersions(evidence: Evidence): Finding[] {
   const { surveys, identities } = evidence;
   const all = identities.map(({ id }) => id).filter((id) => !isReplaced(evidence, id));
   const old = all.filter((id) => surveys.get(id)?.isOld === true);

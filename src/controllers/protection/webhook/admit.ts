@@ -6,16 +6,16 @@ import type { Pod } from '../pods/pod.ts';
 import { injectionFor, injectionPatch } from '../pods/restore-container.ts';
 import { rosterFor } from '../pods/roster.ts';
 
-export interface Admission {
+export interface PodMutation {
   /** JSON Patch. */
   readonly patch: readonly object[];
   readonly warning?: string;
 }
 
-export const UNCHANGED: Admission = { patch: [] };
+export const UNCHANGED: PodMutation = { patch: [] };
 
 /** What happens to a pod that is being created. No pod is refused. */
-export function admit(view: ClusterView, pod: Pod, image: string): Admission {
+export function admit(view: ClusterView, pod: Pod, image: string): PodMutation {
   const { source, protection } = view.spec;
   const { labels = {}, annotations } = pod.metadata;
   if (source.kind !== 'pods' || protection?.injectRestore !== true || !matchesSelector(source.pods.selector, labels))

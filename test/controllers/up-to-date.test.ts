@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import { stillHolds } from '../../src/controllers/still-holds.ts';
+import { isUpToDate } from '../../src/controllers/up-to-date.ts';
 
 function timeline(metadata: object, status: object = { redundancy: '3/3' }): SafekeeperTimeline {
   return { metadata: { name: 'a', generation: 1, ...metadata }, status } as unknown as SafekeeperTimeline;
@@ -13,5 +13,5 @@ test.each([
   ['a person has decided', timeline({ annotations: { 'safekeeper.dev/approve': 'x' } }), false],
   ['another operator has written', timeline({}, { redundancy: '2/3' }), false],
 ])('when %s', (_what, current, expected) => {
-  expect(stillHolds(timeline({}), current)).toBe(expected);
+  expect(isUpToDate(timeline({}), current)).toBe(expected);
 });

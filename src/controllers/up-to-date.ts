@@ -6,12 +6,12 @@ import { semanticEqual } from '../kube/reporting/semantic-equal.ts';
  * Whether a decision about one version of an object is still valid for a later one: neither the spec nor the operator's
  * status has changed. Labels and annotations of others do not matter.
  */
-export function stillHolds<T extends SafekeeperCluster | SafekeeperTimeline>(cached: T, current: T): boolean {
-  return isWantedAlike(cached, current) && semanticEqual(cached.status, current.status);
+export function isUpToDate<T extends SafekeeperCluster | SafekeeperTimeline>(cached: T, current: T): boolean {
+  return hasSameSettings(cached, current) && semanticEqual(cached.status, current.status);
 }
 
 /** Whether people want the same of two versions of an object. */
-export function isWantedAlike<T extends SafekeeperCluster | SafekeeperTimeline>(one: T, other: T): boolean {
+export function hasSameSettings<T extends SafekeeperCluster | SafekeeperTimeline>(one: T, other: T): boolean {
   return (
     one.metadata.uid === other.metadata.uid &&
     one.metadata.generation === other.metadata.generation &&

@@ -11,7 +11,7 @@ import { BLOCKED_RECHECK_MS } from './pace.ts';
 import type { Reporter, ReporterOptions } from './report.ts';
 import { byPrecedence } from './siblings.ts';
 
-export interface StraysOptions extends Pick<ReporterOptions, 'clusterObject' | 'inventory' | 'clock'> {
+export interface UnmanagedObjectsOptions extends Pick<ReporterOptions, 'clusterObject' | 'inventory' | 'clock'> {
   readonly objects: TimelineStore;
   readonly registry: ClusterRegistry;
   readonly enqueue: (key: ObjectKey) => void;
@@ -24,13 +24,13 @@ const FIRST_SCAN_TIMEOUT_MS = 10_000;
 const COLLECTION_TIMEOUT_MS = 60_000;
 
 /** Objects that show no timeline: duplicates, those being deleted, and those without a usable cluster. */
-export class Strays {
-  private readonly options: StraysOptions;
+export class UnmanagedObjects {
+  private readonly options: UnmanagedObjectsOptions;
   private readonly reporter: Reporter;
   /** Monotonic time in ms since when objects have been waiting for their cluster. */
   private readonly awaited = new Map<ObjectKey, number>();
 
-  constructor(options: StraysOptions, reporter: Reporter) {
+  constructor(options: UnmanagedObjectsOptions, reporter: Reporter) {
     this.options = options;
     this.reporter = reporter;
   }
@@ -52,7 +52,7 @@ export class Strays {
    * Whether the first scan of its cluster will enqueue the object. After a start that saves a reconcile of each. If the scan
    * takes long they are enqueued before, so that their statuses say what they wait for.
    */
-  isLeftToScan(object: SafekeeperTimeline): boolean {
+  isHandledByScan(object: SafekeeperTimeline): boolean {
     const { registry, clusterObject, objects, enqueue, clock, signal } = this.options;
     const cluster = clusterKeyOf(object);
     if (registry.get(cluster) !== undefined || clusterObject(cluster) === undefined) return false;
@@ -89,10 +89,7 @@ export class Strays {
     if (leading !== undefined && object !== leading) {
       if (!isMadeByInventory(object.metadata.labels) || isMadeByInventory(leading.metadata.labels)) {
         return {
-          ...problem(
-            'Duplicate',
-            `${leading.metadata.name} is older and has the same timeline. Delete one of the two.`,
-          ),
+          ...problem('Duplicate', `${leading.metadata.name} already manages this timeline. Delete one of the two.`),
           remedy: 'DeleteObject',
         };
       }
