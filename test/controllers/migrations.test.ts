@@ -117,15 +117,15 @@ test('while the storage controller is away all wait a moment, and none has faile
   expect([asks('a'), asks('b'), asks('c')]).toEqual([false, false, false]);
   // It calls all of them again.
   await expect.poll(() => enqueued.slice(2), { timeout: 10_000 }).toEqual([key('a'), key('b'), key('c')]);
-  const { sinceMs } = migrations.silence ?? {};
+  const { sinceMs } = migrations.controllerOutage ?? {};
   migrations.start(key('a'), TIMELINE, MIGRATION);
   answers.at(-1)?.reject(away);
   await expect.poll(() => enqueued.length).toBe(6);
-  expect(migrations.silence?.sinceMs).toBe(sinceMs);
+  expect(migrations.controllerOutage?.sinceMs).toBe(sinceMs);
   // One that was still under way is answered.
   migrations.start(key('b'), TIMELINE, MIGRATION);
   answers.at(-1)?.resolve('Done');
-  await expect.poll(() => migrations.silence).toBeUndefined();
+  await expect.poll(() => migrations.controllerOutage).toBeUndefined();
   expect(asks('c')).toBe(true);
 });
 
@@ -133,8 +133,8 @@ test('an outage is forgotten when no timeline waits for its end', async () => {
   const { migrations, answers } = newMigrations();
   migrations.start(key('a'), TIMELINE, MIGRATION);
   answers[0]?.reject(new Failure('Unreachable', 'connect ECONNREFUSED'));
-  await expect.poll(() => migrations.silence).toBeDefined();
-  await expect.poll(() => migrations.silence, { timeout: 10_000 }).toBeUndefined();
+  await expect.poll(() => migrations.controllerOutage).toBeDefined();
+  await expect.poll(() => migrations.controllerOutage, { timeout: 10_000 }).toBeUndefined();
 });
 
 test('a request ends when a safekeeper that gives the timeline up goes away, and is no success', async () => {

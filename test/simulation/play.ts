@@ -27,6 +27,8 @@ const HEALING_S = 480;
 const RESTORE_ROUND_S = 190;
 /** After it the next pod is restarted for a repair, by any operator. */
 const REPAIR_PAUSE_S = 300;
+/** For so long after its start a safekeeper gets no migration. The next round then begins it. */
+const NEW_MEMBER_S = 30;
 const PAUSE_MAX_S = 45;
 
 /** Plays a history, lets the world come to rest, and judges the product all along. */
@@ -157,7 +159,10 @@ class Game {
     for (const endMs = world.time.nowMs + HEALING_S * 1_000; world.time.nowMs < endMs; ) {
       const before = activity();
       const roundS = world.inService.some(({ initContainer }) => initContainer) ? RESTORE_ROUND_S : ROUND_S;
-      if (!(await world.within(roundS, () => activity() !== before))) return;
+      const isMoving = world.moves.some(({ from }) =>
+        world.neon.liveTimelines.some((each) => each.members.includes(from)),
+      );
+      if (!(await world.within(roundS + (isMoving ? NEW_MEMBER_S : 0), () => activity() !== before))) return;
     }
     referee.findings.add([{ kind: 'the operator does not come to rest', detail: world.resources.describe() }]);
   }

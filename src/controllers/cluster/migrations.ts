@@ -95,7 +95,7 @@ export class Migrations {
   }
 
   /** Set from the first request without a response until the next response. */
-  get silence(): Outage | undefined {
+  get controllerOutage(): Outage | undefined {
     return this.outage;
   }
 
@@ -137,14 +137,14 @@ export class Migrations {
   }
 
   /**
-   * Sends one request, beside the reconciles. It ends when `areThere` turns false: the storage controller then goes no
+   * Sends one request, beside the reconciles. It ends when `areReachable` turns false: the storage controller then goes no
    * further, and continues with the next request.
    */
   start(
     key: ObjectKey,
     timeline: TenantTimelineId,
     migration: Migration,
-    areThere: (signal: AbortSignal) => Promise<boolean> = () => Promise.resolve(true),
+    areReachable: (signal: AbortSignal) => Promise<boolean> = () => Promise.resolve(true),
   ): void {
     if (this.running.has(key)) return;
     this.begun.delete(key);
@@ -153,7 +153,7 @@ export class Migrations {
     this.objections.delete(key);
     // The same members may have been confirmed before, and have changed since.
     this.confirmed.delete(key);
-    void this.run(key, timeline, migration, areThere).finally(() => {
+    void this.run(key, timeline, migration, areReachable).finally(() => {
       this.running.delete(key);
       if (this.options.closed.aborted) return;
       this.options.enqueue(key);
@@ -190,13 +190,13 @@ export class Migrations {
     key: ObjectKey,
     timeline: TenantTimelineId,
     { kind, target }: Migration,
-    areThere: (signal: AbortSignal) => Promise<boolean>,
+    areReachable: (signal: AbortSignal) => Promise<boolean>,
   ): Promise<void> {
     const { client, clock, log, closed } = this.options;
     using request = startDeadline(REQUEST_MS_MAX, 'the migration', closed);
     const fields = { timeline: formatTenantTimelineId(timeline), safekeepers: target.join(), kind };
     const startedMs = clock.monotonicMs();
-    void this.watch(areThere, request);
+    void this.watch(areReachable, request);
     try {
       if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
       else await this.migrate(timeline, target, request.signal);
@@ -243,9 +243,9 @@ export class Migrations {
   }
 
   /** Cancels the request when a safekeeper that has to give the timeline up goes away. */
-  private async watch(areThere: (signal: AbortSignal) => Promise<boolean>, request: Deadline): Promise<void> {
+  private async watch(areReachable: (signal: AbortSignal) => Promise<boolean>, request: Deadline): Promise<void> {
     try {
-      while (await areThere(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
+      while (await areReachable(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
       request.cancel(new Failure('Unreachable', 'an outgoing member is unreachable'));
     } catch {
       // The request has ended.

@@ -140,10 +140,10 @@ export function waitForMigration(subject: Subject, wanted: WantedMigration): Out
   const nowMs = clock.monotonicMs();
   const silentForMs = (id: SafekeeperId) => nowMs - (tracking.memory.since.get(id)?.sinceMs ?? nowMs);
   const isOverdue = migration.absent.some((id) => silentForMs(id) >= settings.unknownTimeoutMs);
-  const { silence } = migrations;
+  const { controllerOutage: outage } = migrations;
   const isFailing =
     (failure?.count ?? 0) >= ATTEMPTS_BEFORE_STALLED ||
-    (silence !== undefined && nowMs - silence.sinceMs >= settings.unknownTimeoutMs);
+    (outage !== undefined && nowMs - outage.sinceMs >= settings.unknownTimeoutMs);
   return {
     kind: 'Wait',
     reason: 'Migrating',
@@ -169,7 +169,7 @@ function describe(migration: Migration, migrations: Migrations, key: ObjectKey):
   if (absent.length > 0)
     return `${what} when safekeeper ${absent.join(' and ')} responds. Otherwise its old replica would be deleted later, and with it WAL in remote storage. If it is gone for good, name it in spec.replace.`;
   if (empty.length > 0) return `${what}. Before that, safekeeper ${empty.join(' and ')} needs a copy of it.`;
-  const obstacle = migrations.silence?.problem ?? migrations.objection(key);
+  const obstacle = migrations.controllerOutage?.problem ?? migrations.objection(key);
   if (obstacle !== undefined) return `${what} when that is possible: ${obstacle}.`;
   const failure = migrations.failure(key, kind);
   return failure === undefined || failure.count === 0
