@@ -1,3 +1,4 @@
+import { nameAll } from '../base/text.ts';
 import { formatTimestamp } from '../base/clock.ts';
 import type { SafekeeperId } from './ids.ts';
 import type { Members } from './members.ts';
@@ -70,13 +71,12 @@ export function planPendingMembership(
   replicas: readonly Replica[],
   message: string,
 ): Plan {
-  const nameAll = (ids: readonly SafekeeperId[]) => ids.map((id) => `safekeeper ${id}`).join(' and ');
   if (unchangedForMs(input, members) >= input.policy.unknownTimeoutMs) {
     const missed = missedMembership(input.observation, members, replicas);
     const todo =
       missed === undefined
         ? `Finish or repeat the membership change${describeChange(input, members)}.`
-        : `The change is finished, but ${nameAll(missed.missedBy)} missed it. Send the configuration of safekeeper ${missed.knownBy.join(' and ')} there with PUT /v1/tenant/TENANT/timeline/TIMELINE/membership.`;
+        : `The change is finished, but ${nameAll('safekeeper', missed.missedBy)} missed it. Send the configuration of safekeeper ${missed.knownBy.join(' and ')} there with PUT /v1/tenant/TENANT/timeline/TIMELINE/membership.`;
     return blocked('GenerationConflict', `${message} ${todo}`, missed === undefined ? undefined : 'SendMembership');
   }
   const due = dueDelivery(input, members, replicas);
@@ -89,7 +89,7 @@ export function planPendingMembership(
     message:
       due === undefined
         ? message
-        : `${message} The newest configuration is delivered to ${nameAll(due.missedBy)}, which missed it.`,
+        : `${message} The newest configuration is delivered to ${nameAll('safekeeper', due.missedBy)}, which missed it.`,
   };
 }
 

@@ -1,3 +1,4 @@
+import { nameAll } from '../base/text.ts';
 import { isCreatedAgain } from './baseline.ts';
 import type { SafekeeperId } from './ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from './lsn.ts';
@@ -37,7 +38,7 @@ export function planWithoutDonor(
   if (unreachable.length > 0 && usable.length === 0) {
     return lost(
       'BringBack',
-      `Too few intact replicas are left (${summary(replicas)}). Bring ${nameAll(unreachable)} back first, because the complete timeline may be there.`,
+      `Too few intact replicas are left (${summary(replicas)}). Bring ${nameHolders(unreachable)} back first, because the complete timeline may be there.`,
     );
   }
   const problem = `Too few intact replicas are left (${summary(replicas)}). Bring a lost disk back, or restore from a backup.`;
@@ -48,14 +49,14 @@ export function planWithoutDonor(
       mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
       problem +
         (mayGrow ? ' As long as hollow replicas grow, a compute refills them. Wait, and do not restart it.' : '') +
-        ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameAll(unusable)}, move the timeline's directory away on each, and start ` +
-        `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameAll(usable)} has.`,
+        ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
+        `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameHolders(usable)} has.`,
     );
   }
   if (older.length === 0) return lost('BringBack', problem);
   return lost(
     'DeleteObject',
-    `${problem} The replica of ${nameAll(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept it.`,
+    `${problem} The replica of ${nameHolders(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept it.`,
   );
 }
 
@@ -76,6 +77,9 @@ export function summary(replicas: readonly Replica[]): string {
   return replicas.map(({ id, state }) => `${id} ${state}`).join(', ');
 }
 
-function nameAll(replicas: readonly Replica[]): string {
-  return `safekeeper ${replicas.map(({ id }) => id).join(' and ')}`;
+function nameHolders(replicas: readonly Replica[]): string {
+  return nameAll(
+    'safekeeper',
+    replicas.map(({ id }) => id),
+  );
 }

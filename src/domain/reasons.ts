@@ -58,7 +58,8 @@ export const REASONS = {
   DefinitionsOutdated: 'The CRDs on the API server are older than the operator; its statuses lack some fields.',
   ObjectsRefused: 'The API server refuses objects for timelines; they are healed without one.',
   StorageControllerSilent: 'The storage controller gives no usable response, so no lost replica is restored.',
-  TermAheadOfClock: "A timeline's term is ahead of the operator's clock, so a later fence may not get a higher term.",
+  TermAheadOfClock:
+    "A timeline's term is ahead of the operator's clock, which then cannot order concurrent recoveries.",
   RecordsIncomplete: "The cluster's status cannot store all that is known of timelines without an object.",
   AnotherOperator: 'Another operator manages the same cluster.',
   RecoveryDisabled: 'Recovery is disabled in the spec.',

@@ -82,7 +82,7 @@ describe('a change that was broken off before every old member knew of it', () =
   test('is delivered to them after the grace period, even if only one knows it', () => {
     expect(planOf(answers)).toMatchObject({
       missed: { membership: JOINT, missedBy: ids(2, 4) },
-      plan: { kind: 'Wait', message: expect.stringContaining('delivered to safekeeper 2 and safekeeper 4') as string },
+      plan: { kind: 'Wait', message: expect.stringContaining('delivered to safekeepers 2 and 4') as string },
     });
     expect(planOf(answers, { sinceMs: NOW_MS - GRACE_MS + 1 }).missed).toBeUndefined();
   });

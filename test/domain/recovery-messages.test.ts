@@ -75,7 +75,7 @@ test('the only whole replica is not called old, and can be copied when the unusa
   const idle = message('None', present({ flushLsn: 0 }));
   expect(idle).toContain('(1 Present, 2 Hollow, 3 Hollow)');
   expect(idle).toContain(
-    "Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeeper 2 and 3, move the timeline's directory away on each",
+    "Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeepers 2 and 3, move the timeline's directory away on each",
   );
   expect(idle).toMatch(/force-donor can accept what safekeeper 1 has\.$/);
   expect(idle).not.toMatch(/older|do not restart/);

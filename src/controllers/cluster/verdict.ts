@@ -1,3 +1,4 @@
+import { nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions.ts';
 import type { Reason } from '../../domain/reasons.ts';
 import { areTooManyAway } from '../../domain/storm-brake.ts';
@@ -109,18 +110,19 @@ function describeUnreachable({ discovery }: ClusterRuntime, views: readonly Safe
   }
   // A new pod that has not reported its id is mostly that of an unreachable safekeeper.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
-  const problem = named.includes(first) ? first.problem : `${nameAll([first])}: ${first.problem}`;
-  return `${nameAll(named)} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
+  const problem = named.includes(first) ? first.problem : `${nameByKind([first])}: ${first.problem}`;
+  return `${nameByKind(named)} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
 }
 
 /** `pod a and safekeepers 1 and 3` */
-function nameAll(all: ReadonlyArray<{ readonly kind: string; readonly name: string }>): string {
+function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: string }>): string {
   return [...new Set(all.map(({ kind }) => kind))]
-    .map((kind) => {
-      const names = all.filter((each) => each.kind === kind).map(({ name }) => name);
-      const last = names.pop();
-      return names.length === 0 ? `${kind} ${last}` : `${kind}s ${names.join(', ')} and ${last}`;
-    })
+    .map((kind) =>
+      nameAll(
+        kind,
+        all.flatMap((each) => (each.kind === kind ? [each.name] : [])),
+      ),
+    )
     .join(' and ');
 }
 

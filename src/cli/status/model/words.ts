@@ -1,3 +1,4 @@
+import { nameAll } from '../../../base/text.ts';
 import { formatCount } from '../severity.ts';
 
 /** `1 timeline`, `1,000 timelines` */
@@ -7,5 +8,5 @@ export function countOf(count: number, one: string, many = `${one}s`): string {
 
 /** `safekeeper 1`, `safekeepers 1, 2 and 3` */
 export function nameSafekeepers(ids: readonly number[]): string {
-  return ids.length === 1 ? `safekeeper ${ids[0]}` : `safekeepers ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`;
+  return nameAll('safekeeper', ids);
 }
