@@ -67,7 +67,7 @@ test('the first role allows to see and watch everything, and to decide nothing',
     targets: { kinds: [], named: [] },
   });
   await store.start([], NEVER);
-  expect(store.overview(10)).toMatchObject({ timelineCounts: { NeedsYou: 1 }, clusterCounts: { AtRisk: 1 } });
+  expect(store.overview(10)).toMatchObject({ timelineCounts: { NeedsYou: 1 }, clusterCounts: { NeedsYou: 1 } });
   await using client = new KubeClient(access, world.runtime);
   const decision = approve({ ...world.session(new FakeConsole()), client }, parseOne(['a']), undefined);
   await expect(decision).rejects.toMatchObject({ reason: 'Forbidden' });
