@@ -3,13 +3,16 @@ import { type Api, type Json, items, startWithWidgets, TENANT, text, WIDGETS, wi
 
 const W = `${WIDGETS}/w`;
 
+/** Sorted, because the server's order depends on the second in which each has written. */
 function managers(object: Json): string[] {
-  return items(object.metadata.managedFields).map((entry) =>
-    [entry.operation, entry.manager, entry.subresource]
-      .filter((part) => part !== undefined)
-      .map(text)
-      .join(' '),
-  );
+  return items(object.metadata.managedFields)
+    .map((entry) =>
+      [entry.operation, entry.manager, entry.subresource]
+        .filter((part) => part !== undefined)
+        .map(text)
+        .join(' '),
+    )
+    .sort();
 }
 
 function fieldsOf(object: Json, manager: string): unknown {
