@@ -45,7 +45,8 @@ describe('can the databases commit', () => {
       'red Probably not: 8 of 8 timelines have no majority. The operator cannot reach safekeepers 1 and 3.',
     );
     expect(ask('commits', withoutObjects(scene))).toMatch(/^red Probably not/);
-    expect(ask('todo', scene)).toMatch(/^red Needs you: Bring back safekeepers 1 and 3/);
+    expect(ask('todo', scene)).toMatch(/^red Needs you: Bring back safekeepers 1 and 3.* kubectl get pods -o wide/);
+    expect(ask('maintenance', scene)).toBe('yellow No: Timelines have no majority even now.');
     expect(dataOf(scene).overview.timelineCounts.Unavailable).toBe(8);
     expect(isAllRedundant(dataOf(scene).overview)).toBe(false);
   });
@@ -75,6 +76,9 @@ describe('can the databases commit', () => {
     expect(ask('commits', scene)).toBe('red No: Commits wait for a recovery.');
     expect(viewOf(scene)).toMatchObject({ severity: 'Unavailable', counts: '3 timelines known: 3 unable to commit' });
     expect(describeState(timelines[0]!)).toBe('GracePeriod, commits wait');
+    // The operator does not count them as unavailable, so these two have no object.
+    const counts = { total: 5, redundant: 0, degraded: 5, recovering: 0, blocked: 0, unavailable: 2 };
+    expect(viewOf(withStatus(scene, { timelines: counts })).counts).toBe('5 timelines known: 5 unable to commit');
   });
 
   test('what is not known is no yes', () => {

@@ -90,7 +90,9 @@ describe.each(VARIANTS)('timelines: $inventory, operator restarts: $restarts', (
       await next(world);
       await world.pass(20);
       expect([conditionOf(world, 'Available'), conditionOf(world, 'QuorumIntact')]).toEqual(['False', 'Unknown']);
-      expect(resources.status.message).toContain('commits have probably stopped');
+      expect(resources.status.message).toMatch(
+        /^On 1 timeline commits have probably stopped: safekeepers 1 and 2 are unreachable/,
+      );
       expect(await operator.metric('timelines_unavailable')).toBe(1);
       expect(await operator.metric('timelines_redundancy', { redundancy: 'below' })).toBe(0);
       resources.edit({ paused: true });
