@@ -63,3 +63,13 @@ export function errorCode(error: unknown): string | undefined {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return typeof code === 'string' ? code : undefined;
 }
+
+/** What a person typed is wrong. Commands end with exit code 2. */
+export function badUsage(message: string, cause?: unknown): Failure {
+  return new Failure('BadUsage', message, { retry: 'never', cause });
+}
+
+/** Refused for safety. Commands end with exit code 3. */
+export function refused(message: string, cause?: unknown): Failure {
+  return new Failure('Refused', message, { retry: 'never', cause });
+}

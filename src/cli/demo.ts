@@ -12,8 +12,8 @@ import { type Healing, LOST_SAFEKEEPER, playScenario } from './demo/scenario.ts'
 import { Stage } from './demo/stage.ts';
 import { supervise } from './demo/supervise.ts';
 import { createView } from './demo/create-view.ts';
-import { foldColumns } from './terminal/line.ts';
-import { lineWidthOf } from './terminal/output.ts';
+import { foldColumns } from '../terminal/line.ts';
+import { lineWidthOf } from '../terminal/output.ts';
 
 interface DemoFlags {
   readonly keep?: boolean;

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import { systemClock } from '../base/clock.ts';
-import { errorCode } from '../base/failure.ts';
+import { badUsage, errorCode } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { randomName } from '../base/random-name.ts';
 import { nodeFileSystem } from '../disk/node-file-system.ts';
@@ -18,16 +18,15 @@ import { remoteJson, remoteLines } from './inspect/remote-report.ts';
 import { InspectTable } from './inspect/inspect-table.ts';
 import type { InspectTotals, InspectView } from './inspect/inspect-view.ts';
 import { openOutput, print } from './process/output.ts';
-import { ownCommand } from './process/own-command.ts';
+import { ownCommand } from '../terminal/own-command.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { openStretchChecker, STRETCH_THREADS } from './inspect/stretch-checker.ts';
-import { badUsage } from './process/errors.ts';
 import { type Example, withExamples } from './process/help.ts';
 import { remoteStorageOption } from './options/remote-storage.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
-import { ASCII_GLYPHS, UNICODE_GLYPHS } from './terminal/glyphs.ts';
-import { knowsUnicode, lineWidthOf } from './terminal/output.ts';
-import { colorsFor } from './terminal/paint.ts';
+import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
+import { knowsUnicode, lineWidthOf } from '../terminal/output.ts';
+import { colorsFor } from '../terminal/paint.ts';
 
 interface InspectFlags {
   readonly dataDir?: string;

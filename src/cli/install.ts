@@ -2,7 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { systemClock } from '../base/clock.ts';
-import { describeError, Failure } from '../base/failure.ts';
+import { badUsage, describeError, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { createLogger } from '../base/log.ts';
 import { randomName } from '../base/random-name.ts';
@@ -34,7 +34,7 @@ import type { BodyWatch, SnapshotBody } from '../transfer/stream/watched-body.ts
 import { addOutgoingOptions, openOutgoing, type OutgoingFlags } from './options/agent-credentials.ts';
 import { durationOption } from './options/duration-option.ts';
 import { fencingOption } from './options/fencing-option.ts';
-import { canRedraw } from './terminal/output.ts';
+import { canRedraw } from '../terminal/output.ts';
 import { asRefusal, interrupted } from './process/refusals.ts';
 import { remoteStorageOption } from './options/remote-storage.ts';
 import { collectUrls, parseIds, peerUrlsOf } from './restore/options.ts';
@@ -43,8 +43,7 @@ import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { openStretchChecker, recordCheckBy } from './inspect/stretch-checker.ts';
 import { parseTimelineArgument } from './options/timeline-argument.ts';
-import { createTransferView, type TransferView } from './terminal/transfer-view.ts';
-import { badUsage } from './process/errors.ts';
+import { createTransferView, type TransferView } from '../terminal/transfer-view.ts';
 import { type Example, withExamples } from './process/help.ts';
 
 interface InstallFlags extends OutgoingFlags {

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { checkCommand } from './check/command.ts';
 import { reportCommand } from './report/command.ts';
-import { addStatusOptions } from './status/command.ts';
+import { addStatusOptions } from './status.ts';
 import { approveCommand } from './verbs/approve.ts';
 import { drainCommand } from './verbs/drain.ts';
 import { forceDonorCommand } from './verbs/force-donor.ts';

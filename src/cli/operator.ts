@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import { systemClock } from '../base/clock.ts';
-import { Failure } from '../base/failure.ts';
+import { badUsage, Failure } from '../base/failure.ts';
 import { createLogger, type Logger, type LogLevel } from '../base/log.ts';
 import { WebhookServer } from '../controllers/protection/webhook/server.ts';
 import { runControllers } from '../controllers/run-controllers.ts';
@@ -20,13 +20,13 @@ import type { Runtime } from '../kube/runtime.ts';
 import { createHealthHandler } from '../observability/health-server.ts';
 import { createRegistry, createRuntimeMetrics, registerProcessMetrics } from '../observability/metrics.ts';
 import { durationOption } from './options/duration-option.ts';
-import { badUsage, errorText } from './process/errors.ts';
+import { errorText } from './process/errors.ts';
 import { withExamples } from './process/help.ts';
 import { accessOf, addConnectionOptions, type NamespaceFlags } from './options/kube-options.ts';
 import { type ListenAddress, listenOption } from './options/listen-address.ts';
 import { keepHeapSmall } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';
-import { statusPages } from './status-page/serve.ts';
+import { statusPages } from '../status/page/serve.ts';
 
 interface OperatorFlags extends NamespaceFlags {
   readonly leaseNamespace?: string;

@@ -10,7 +10,7 @@ const NAME = 'safekeeper-operator';
 const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   operator: async () => (await import('./operator.ts')).operatorCommand(),
   agent: async () => (await import('./agent.ts')).agentCommand(),
-  status: async () => (await import('./status/command.ts')).statusCommand(),
+  status: async () => (await import('./status.ts')).statusCommand(),
   check: async () => (await import('./check/command.ts')).checkCommand(NAME),
   restore: async () => (await import('./restore.ts')).restoreCommand(),
   inspect: async () => (await import('./inspect.ts')).inspectCommand(),

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { systemClock } from '../base/clock.ts';
-import { describeError, Failure } from '../base/failure.ts';
+import { badUsage, describeError, Failure } from '../base/failure.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { randomName } from '../base/random-name.ts';
 import { RateLimit } from '../base/rate-limit.ts';
@@ -15,8 +15,8 @@ import { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 import { TransferRegistry } from '../transfer/transfer-progress.ts';
 import { openIncoming, openOutgoing } from './options/agent-credentials.ts';
 import { print } from './process/output.ts';
-import { canRedraw } from './terminal/output.ts';
-import { badUsage, EXIT, exitCodeOf as exitCodeOfError, finalText } from './process/errors.ts';
+import { canRedraw } from '../terminal/output.ts';
+import { EXIT, exitCodeOf as exitCodeOfError, finalText } from './process/errors.ts';
 import { asRefusal, interrupted } from './process/refusals.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { addRestoreOptions, peerUrlsOf, type RestoreFlags } from './restore/options.ts';

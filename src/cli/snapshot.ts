@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { systemClock } from '../base/clock.ts';
-import { Failure } from '../base/failure.ts';
+import { badUsage, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { createLogger } from '../base/log.ts';
 import { randomName } from '../base/random-name.ts';
@@ -26,7 +26,7 @@ import { openRemoteSnapshot } from '../transfer/archive/remote-snapshot.ts';
 import { openDirectorySnapshot, requestSnapshot, type SnapshotSource } from '../transfer/archive/snapshot-source.ts';
 import { TransferMemory } from '../transfer/transfer-memory.ts';
 import { addOutgoingOptions, openOutgoing, type OutgoingFlags } from './options/agent-credentials.ts';
-import { canRedraw } from './terminal/output.ts';
+import { canRedraw } from '../terminal/output.ts';
 import { asRefusal, interrupted } from './process/refusals.ts';
 import { remoteStorageOption } from './options/remote-storage.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
@@ -35,8 +35,7 @@ import { parseSafekeeperIdArgument } from './options/safekeeper-id-argument.ts';
 import { lacksScheme, parseServerUrl } from './options/url-argument.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { parseTimelineArgument } from './options/timeline-argument.ts';
-import { createTransferView } from './terminal/transfer-view.ts';
-import { badUsage } from './process/errors.ts';
+import { createTransferView } from '../terminal/transfer-view.ts';
 import { type Example, withExamples } from './process/help.ts';
 
 interface SnapshotFlags extends OutgoingFlags {

@@ -16,7 +16,7 @@ import {
   quorumLostStatus,
   redundantStatus,
   timelineObject,
-} from './status-objects.ts';
+} from '../status/status-objects.ts';
 
 function program(): Command {
   return new Command('tool')

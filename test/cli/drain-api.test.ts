@@ -5,7 +5,7 @@ import { drain } from '../../src/cli/verbs/drain.ts';
 import { replace } from '../../src/cli/verbs/replace.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { FakeConsole, ObjectsWorld } from './api-objects.ts';
-import { clusterObject, present, REDUNDANT, redundantStatus, timelineObject } from './status-objects.ts';
+import { clusterObject, present, REDUNDANT, redundantStatus, timelineObject } from '../status/status-objects.ts';
 
 let world: ObjectsWorld;
 let console: FakeConsole;

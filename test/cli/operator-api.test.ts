@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
-import { parseOne } from '../../src/cli/objects/targets.ts';
+import { parseOne } from '../../src/status/objects/targets.ts';
 import { approve } from '../../src/cli/verbs/approve.ts';
 import { forceDonor } from '../../src/cli/verbs/force-donor.ts';
 import { pause, resume } from '../../src/cli/verbs/pause.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { startOperatorProcess } from '../deploy/operator-process.ts';
 import { ObjectsWorld } from './api-objects.ts';
 import { PROGRAM } from './run-built.ts';
-import { clusterObject, REDUNDANT } from './status-objects.ts';
+import { clusterObject, REDUNDANT } from '../status/status-objects.ts';
 
 test('an operator of a namespace without clusters says so, as for a mistyped name', { timeout: 90_000 }, async () => {
   await using world = await ObjectsWorld.open();

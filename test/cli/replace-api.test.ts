@@ -5,7 +5,7 @@ import { EXIT, exitCodeOf } from '../../src/cli/process/errors.ts';
 import { replace } from '../../src/cli/verbs/replace.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { FakeConsole, NEVER, ObjectsWorld } from './api-objects.ts';
-import { clusterObject, present, REDUNDANT, redundantStatus, timelineObject } from './status-objects.ts';
+import { clusterObject, present, REDUNDANT, redundantStatus, timelineObject } from '../status/status-objects.ts';
 
 let world: ObjectsWorld;
 let console: FakeConsole;

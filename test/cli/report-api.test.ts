@@ -8,7 +8,7 @@ import type { SafekeeperCluster } from '../../src/api/resources.ts';
 import { EventRecorder } from '../../src/kube/reporting/events.ts';
 import { LEASES } from '../../src/kube/leadership/lease-record.ts';
 import { NEVER, ObjectsWorld } from './api-objects.ts';
-import { clusterObject, proposedStatus, REDUNDANT, timelineObject } from './status-objects.ts';
+import { clusterObject, proposedStatus, REDUNDANT, timelineObject } from '../status/status-objects.ts';
 
 let world: ObjectsWorld;
 beforeEach(async () => {

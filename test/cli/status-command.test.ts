@@ -15,7 +15,7 @@ import {
   REDUNDANT,
   redundantStatus,
   timelineObject,
-} from './status-objects.ts';
+} from '../status/status-objects.ts';
 
 const DIST = resolve(import.meta.dirname, '../../dist');
 

@@ -6,7 +6,7 @@ import { APPROVE, decide, openProposal } from '../../src/cli/verbs/decide.ts';
 import { forceDonor } from '../../src/cli/verbs/force-donor.ts';
 import { pause, resume } from '../../src/cli/verbs/pause.ts';
 import { findSelected, forEachTarget } from '../../src/cli/verbs/several.ts';
-import { parseNamed, parseOne, type Target } from '../../src/cli/objects/targets.ts';
+import { parseNamed, parseOne, type Target } from '../../src/status/objects/targets.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { FakeConsole, NEVER, ObjectsWorld } from './api-objects.ts';
 import {
@@ -18,7 +18,7 @@ import {
   quorumLostStatus,
   redundantStatus,
   timelineObject,
-} from './status-objects.ts';
+} from '../status/status-objects.ts';
 
 let world: ObjectsWorld;
 let console: FakeConsole;

@@ -1,8 +1,8 @@
 // `make picture`: the status page of made-up objects, for the README.
 import { resolve } from 'node:path';
-import { statusPage } from '../../src/cli/status-page/page.ts';
-import { pageContext } from '../../src/cli/status-page/page-data.ts';
-import { dataOf, lostDisk } from '../cli/status-scenes.ts';
+import { statusPage } from '../../src/status/page/page.ts';
+import { pageContext } from '../../src/status/page/page-data.ts';
+import { dataOf, lostDisk } from '../status/status-scenes.ts';
 import { runChromium } from '../support/chromium.ts';
 
 const { overview, nowMs } = dataOf(lostDisk(240));

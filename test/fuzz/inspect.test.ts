@@ -6,7 +6,7 @@ import { severityOf } from '../../src/inspect/finding.ts';
 import { InspectJson } from '../../src/cli/inspect/inspect-json.ts';
 import { createColors } from 'picocolors';
 import { InspectTable } from '../../src/cli/inspect/inspect-table.ts';
-import { ASCII_GLYPHS } from '../../src/cli/terminal/glyphs.ts';
+import { ASCII_GLYPHS } from '../../src/terminal/glyphs.ts';
 import type { InspectView } from '../../src/cli/inspect/inspect-view.ts';
 import { parseLosslessJson } from '../../src/http/json.ts';
 import { checkInThisThread } from '../../src/inspect/stretch-threads.ts';

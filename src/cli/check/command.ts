@@ -19,8 +19,8 @@ import {
 import { EXIT } from '../process/errors.ts';
 import { withExamples } from '../process/help.ts';
 import { print } from '../process/output.ts';
-import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
-import { knowsUnicode } from '../terminal/output.ts';
+import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../../terminal/glyphs.ts';
+import { knowsUnicode } from '../../terminal/output.ts';
 import { type Checked, checkNamespace, type Scope } from './check-namespace.ts';
 import { groupSafekeepers } from './find-safekeepers.ts';
 import { findInstallation, listAll } from './installation.ts';

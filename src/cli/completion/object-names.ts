@@ -5,8 +5,8 @@ import { limits } from '../../base/limits.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
 import type { ResourceType } from '../../kube/object.ts';
 import { accessOf, interactiveRuntime, namespaceOf } from '../options/kube-options.ts';
-import { listObjects } from '../objects/objects.ts';
-import { parseTargets } from '../objects/targets.ts';
+import { listObjects } from '../../status/objects/objects.ts';
+import { parseTargets } from '../../status/objects/targets.ts';
 import type { NameSource } from './candidates.ts';
 
 /** Nobody waits longer for a completion. */

@@ -5,7 +5,7 @@ import { systemClock } from '../../base/clock.ts';
 import { shellWord } from '../../base/shell.ts';
 import { EVENTS, type KubeEvent } from '../../kube/reporting/events.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import { formatBytes, formatSeconds } from '../terminal/quantities.ts';
+import { formatBytes, formatSeconds } from '../../terminal/quantities.ts';
 import { CLUSTER_NAME, NAMESPACE } from './manifests.ts';
 import type { Healing } from './scenario.ts';
 import { type Stage, titleOf } from './stage.ts';

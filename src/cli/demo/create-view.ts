@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
-import { canRedraw, type Environment, type Output } from '../terminal/output.ts';
+import { canRedraw, type Environment, type Output } from '../../terminal/output.ts';
 import { createLineView } from './line-view.ts';
 import { createTerminalView } from './terminal-view.ts';
 import type { StoryView } from './view.ts';

@@ -1,7 +1,7 @@
-import type { Glyphs } from '../terminal/glyphs.ts';
-import { clipLine, type Line, padEnd, plain, shortenName, type Style } from '../terminal/line.ts';
-import type { ScreenSize } from '../terminal/output.ts';
-import { formatBytes, formatSeconds } from '../terminal/quantities.ts';
+import type { Glyphs } from '../../terminal/glyphs.ts';
+import { clipLine, type Line, padEnd, plain, shortenName, type Style } from '../../terminal/line.ts';
+import type { ScreenSize } from '../../terminal/output.ts';
+import { formatBytes, formatSeconds } from '../../terminal/quantities.ts';
 import type { RowState, TimelineRow } from './timeline-row.ts';
 
 /** Content of the live picture. */

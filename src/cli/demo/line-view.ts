@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
-import type { Output } from '../terminal/output.ts';
-import { formatBytes } from '../terminal/quantities.ts';
+import type { Output } from '../../terminal/output.ts';
+import { formatBytes } from '../../terminal/quantities.ts';
 import type { TimelineRow } from './timeline-row.ts';
 import type { StoryView } from './view.ts';
 

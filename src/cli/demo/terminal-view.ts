@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
-import { createLiveFrame } from '../terminal/live-frame.ts';
-import type { Environment, Output } from '../terminal/output.ts';
+import { createLiveFrame } from '../../terminal/live-frame.ts';
+import type { Environment, Output } from '../../terminal/output.ts';
 import { composeFrame } from './frame.ts';
 import type { TimelineRow } from './timeline-row.ts';
 import type { StoryView } from './view.ts';

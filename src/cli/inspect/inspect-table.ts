@@ -8,9 +8,9 @@ import { type Finding, severityOf } from '../../inspect/finding.ts';
 import { type DirectoryReport, isSound, type TimelineReport } from '../../inspect/report.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import type { InspectTotals, InspectView } from './inspect-view.ts';
-import type { Glyphs } from '../terminal/glyphs.ts';
-import { foldBehind, wrapWords } from '../terminal/line.ts';
-import type { Colors } from '../terminal/paint.ts';
+import type { Glyphs } from '../../terminal/glyphs.ts';
+import { foldBehind, wrapWords } from '../../terminal/line.ts';
+import type { Colors } from '../../terminal/paint.ts';
 
 /** After a recovery terms have 13 digits, and both are shown. An LSN has 17 characters at most. */
 const WIDTHS = [65, 10, 29, 6, 17, 17, 9] as const;

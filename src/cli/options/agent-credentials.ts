@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { AgentOptions } from '../../agent/agent.ts';
 import { systemClock } from '../../base/clock.ts';
-import { Failure } from '../../base/failure.ts';
+import { badUsage, Failure } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import { readTexts } from '../../disk/read-texts.ts';
 import type { HttpClientOptions, TokenSource } from '../../http/client.ts';
@@ -9,7 +9,6 @@ import type { CredentialSource } from '../../http/reloaded.ts';
 import { type KeyPair, openClientTls, openServerTls } from '../../http/tls.ts';
 import { fixedToken, openTokenFile } from '../../http/token-file.ts';
 import { openPublicKeys, TokenVerifier } from '../../http/token-verifier.ts';
-import { badUsage } from '../process/errors.ts';
 
 /** Paths of files. `httpAuthPublicKeyPath`, `tlsClientCa` and `sslCaFile` may also be directories. */
 export interface CredentialFlags extends OutgoingFlags {

@@ -1,12 +1,11 @@
 import { readlink, realpath } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { errorCode, whyUnusable } from '../../base/failure.ts';
+import { badUsage, errorCode, whyUnusable } from '../../base/failure.ts';
 import { SAFEKEEPER_ID_FILE_NAME } from '../../disk/data-directory.ts';
 import type { DirectoryEntry } from '../../disk/file-system.ts';
 import { nodeFileSystem } from '../../disk/node-file-system.ts';
 import { isCanonicalId } from '../../domain/ids.ts';
 import { CONTROL_FILE_NAME } from '../../safekeeper/control-file/control-file-codec.ts';
-import { badUsage } from '../process/errors.ts';
 
 /** Timelines that are checked to recognize a tenant's directory. */
 const TIMELINES_MAX = 8;

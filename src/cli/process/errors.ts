@@ -4,16 +4,6 @@ import { printableOutput } from '../../base/printable.ts';
 /** Exit codes. */
 export const EXIT = { done: 0, failed: 1, usage: 2, refused: 3, partly: 4 } as const;
 
-/** Exit code 2: the command line is wrong. */
-export function badUsage(message: string, cause?: unknown): Failure {
-  return new Failure('BadUsage', message, { retry: 'never', cause });
-}
-
-/** Exit code 3: refused for safety. */
-export function refused(message: string, cause?: unknown): Failure {
-  return new Failure('Refused', message, { retry: 'never', cause });
-}
-
 const USAGE_REASONS: ReadonlySet<string | undefined> = new Set(['BadUsage', 'SafekeeperIdMissing']);
 
 /** Depends on the reason of a Failure; 1 for all other errors. */

@@ -1,8 +1,8 @@
 import { Argument, Command } from 'commander';
 import { didYouMean, nearNames } from '../../base/near-names.ts';
 import { shellWordsOf } from '../../base/shell.ts';
-import { wrapWords } from '../terminal/line.ts';
-import { badUsage } from './errors.ts';
+import { wrapWords } from '../../terminal/line.ts';
+import { badUsage } from '../../base/failure.ts';
 
 const HELP_WIDTH = 80;
 

@@ -1,5 +1,4 @@
-import { describeError, Failure } from '../../base/failure.ts';
-import { refused } from './errors.ts';
+import { describeError, Failure, refused } from '../../base/failure.ts';
 
 /** Turns a Failure with one of the reasons into exit code 3. Returns other errors unchanged. */
 export function asRefusal(error: unknown, reasons: ReadonlySet<string>): unknown {

@@ -1,5 +1,5 @@
 import { limits } from '../../base/limits.ts';
-import { SHOW_CURSOR } from '../terminal/screen.ts';
+import { SHOW_CURSOR } from '../../terminal/screen.ts';
 
 const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 

@@ -6,10 +6,10 @@ import { isApiError } from '../../kube/api-error.ts';
 import { EVENTS, type KubeEvent } from '../../kube/reporting/events.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type KubeObject, objectKey } from '../../kube/object.ts';
-import { listObjects } from '../objects/objects.ts';
-import { formatObjects } from '../status/objects-output.ts';
-import { readOverview } from '../status/read-overview.ts';
-import { describeCounts } from '../status/severity.ts';
+import { listObjects } from '../../status/objects/objects.ts';
+import { formatObjects } from '../../status/text/objects-output.ts';
+import { readOverview } from '../../status/reading/read-overview.ts';
+import { describeCounts } from '../../status/model/severity.ts';
 import type { Section } from './format.ts';
 import { readOperatorLogs } from './operator-logs.ts';
 

@@ -6,7 +6,7 @@ import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { LEASES } from '../../kube/leadership/lease-record.ts';
 import { objectKey } from '../../kube/object.ts';
-import { getOrNothing, listObjects } from '../objects/objects.ts';
+import { getOrNothing, listObjects } from '../../status/objects/objects.ts';
 import type { Section } from './format.ts';
 
 /** In all installations. Names and labels of the pods are the user's choice. */

@@ -1,9 +1,9 @@
 import type { Tally } from '../../restore/tally.ts';
 import type { TransferProgress } from '../../transfer/transfer-progress.ts';
-import { formatBytes, formatSeconds } from '../terminal/quantities.ts';
-import type { Glyphs } from '../terminal/glyphs.ts';
-import { clipLine, type Line, plain, shortenName } from '../terminal/line.ts';
-import type { ScreenSize } from '../terminal/output.ts';
+import { formatBytes, formatSeconds } from '../../terminal/quantities.ts';
+import type { Glyphs } from '../../terminal/glyphs.ts';
+import { clipLine, type Line, plain, shortenName } from '../../terminal/line.ts';
+import type { ScreenSize } from '../../terminal/output.ts';
 
 /** Content of the live picture. */
 export interface RestoreStory {

@@ -13,7 +13,7 @@ import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts'
 import { parseTimelineArgument } from '../options/timeline-argument.ts';
 import { parseUrlArgument } from '../options/url-argument.ts';
 import type { OnPartial } from './summary.ts';
-import { badUsage } from '../process/errors.ts';
+import { badUsage } from '../../base/failure.ts';
 import { type Example, withExamples } from '../process/help.ts';
 
 export interface RestoreFlags extends OutgoingFlags {

@@ -8,7 +8,7 @@ import {
   verdictOf,
 } from '../../restore/outcome.ts';
 import { canBeLeftToOperator } from '../../restore/start-rule.ts';
-import { formatBytes, formatSeconds } from '../terminal/quantities.ts';
+import { formatBytes, formatSeconds } from '../../terminal/quantities.ts';
 import { EXIT } from '../process/errors.ts';
 
 const LACKING_SHOWN = 20;

@@ -1,10 +1,9 @@
 import { startDeadline } from '../../base/deadline.ts';
-import { whyUnusable } from '../../base/failure.ts';
+import { badUsage, whyUnusable } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { readInput } from '../../disk/read-input.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { LINE_FORM, parseTimelineList } from '../options/timeline-list.ts';
-import { badUsage } from '../process/errors.ts';
 
 /** A pipe is read to its end, within `timeoutMs`. Throws a Failure `BadUsage`, also when the file has no timeline. */
 export async function readTimelinesFile(

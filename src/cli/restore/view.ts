@@ -4,8 +4,8 @@ import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
 import { type RestoreListener, Tally } from '../../restore/tally.ts';
 import type { TransferRegistry } from '../../transfer/transfer-progress.ts';
-import { createLiveFrame } from '../terminal/live-frame.ts';
-import { canRedraw, type Environment, type Output } from '../terminal/output.ts';
+import { createLiveFrame } from '../../terminal/live-frame.ts';
+import { canRedraw, type Environment, type Output } from '../../terminal/output.ts';
 import { composeRestoreFrame } from './frame.ts';
 
 /** Shows a restore while it is running. Disposing it restores the terminal. */

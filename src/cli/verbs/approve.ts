@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { labels } from '../../api/names.ts';
 import { NameArgument } from '../completion/name-argument.ts';
 import { withExamples } from '../process/help.ts';
-import { formatTarget, parseOne, type Target } from '../objects/targets.ts';
+import { formatTarget, parseOne, type Target } from '../../status/objects/targets.ts';
 import { APPROVE, decide, openProposal } from './decide.ts';
 import { obstacles } from './obstacles.ts';
 import { addSeveral, forEachChosen, type SeveralFlags } from './several.ts';

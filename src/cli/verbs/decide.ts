@@ -1,12 +1,11 @@
 import { annotations, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { ProposalEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
-import { Failure } from '../../base/failure.ts';
+import { Failure, refused } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import { refused } from '../process/errors.ts';
-import type { Target } from '../objects/targets.ts';
+import type { Target } from '../../status/objects/targets.ts';
 import { findTimeline } from './find-one.ts';
 import type { Session } from './session.ts';
 

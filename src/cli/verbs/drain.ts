@@ -4,9 +4,9 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { MIGRATIONS_MAX } from '../../domain/migration.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
 import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
-import { badUsage, refused } from '../process/errors.ts';
+import { badUsage, refused } from '../../base/failure.ts';
 import { withExamples } from '../process/help.ts';
-import { formatSeconds } from '../terminal/quantities.ts';
+import { formatSeconds } from '../../terminal/quantities.ts';
 import { confirm, count, findCluster, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
 import { openSession, type Session } from './session.ts';
 

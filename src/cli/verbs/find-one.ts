@@ -1,7 +1,7 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import { findObjects, type FoundObject, notFound } from '../objects/objects.ts';
-import type { Target } from '../objects/targets.ts';
-import { badUsage } from '../process/errors.ts';
+import { findObjects, type FoundObject, notFound } from '../../status/objects/objects.ts';
+import type { Target } from '../../status/objects/targets.ts';
+import { badUsage } from '../../base/failure.ts';
 import type { Session } from './session.ts';
 
 /** Finds one object. Throws a Failure `NotFound` or `BadUsage`. */

@@ -2,12 +2,12 @@ import { Command } from 'commander';
 import { NameArgument } from '../completion/name-argument.ts';
 import { withExamples } from '../process/help.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { describeLoss } from '../status/advice.ts';
-import { formatTarget, parseOne, type Target } from '../objects/targets.ts';
+import { describeLoss } from '../../status/model/advice.ts';
+import { formatTarget, parseOne, type Target } from '../../status/objects/targets.ts';
 import { printable } from '../../base/printable.ts';
 import type { Console } from './console.ts';
 import { decide, FORCE_DONOR, type OpenProposal, openProposal } from './decide.ts';
-import { refused } from '../process/errors.ts';
+import { refused } from '../../base/failure.ts';
 import { obstacles } from './obstacles.ts';
 import { openSession, type Session } from './session.ts';
 

@@ -1,13 +1,12 @@
 import { posix } from 'node:path';
 import { Command } from 'commander';
-import { Failure } from '../../base/failure.ts';
+import { badUsage, Failure, refused } from '../../base/failure.ts';
 import type { ContainerStatus } from '../../controllers/cluster/connection/core-objects.ts';
 import { findRestore } from '../../controllers/protection/pods/layout.ts';
 import { type Container, type Pod, PODS } from '../../controllers/protection/pods/pod.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
 import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
-import { badUsage, refused } from '../process/errors.ts';
 import { withExamples } from '../process/help.ts';
 import { findCluster } from './leaving.ts';
 import { findSafekeeperPod, poll, type SafekeeperPod } from './safekeeper-pod.ts';

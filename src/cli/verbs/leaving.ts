@@ -3,8 +3,8 @@ import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.
 import { parseDuration } from '../../base/duration.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { KubeApiError } from '../../kube/api-error.ts';
-import { explained, getOrNothing, listObjects, notFound } from '../objects/objects.ts';
-import { badUsage, refused } from '../process/errors.ts';
+import { explained, getOrNothing, listObjects, notFound } from '../../status/objects/objects.ts';
+import { badUsage, refused } from '../../base/failure.ts';
 import type { Console } from './console.ts';
 import type { Session } from './session.ts';
 

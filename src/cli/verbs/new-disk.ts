@@ -1,7 +1,7 @@
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import { getOrNothing } from '../objects/objects.ts';
-import { refused } from '../process/errors.ts';
+import { getOrNothing } from '../../status/objects/objects.ts';
+import { refused } from '../../base/failure.ts';
 import { poll, type SafekeeperPod } from './safekeeper-pod.ts';
 import type { Session } from './session.ts';
 

@@ -2,7 +2,7 @@ import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { isApiError } from '../../kube/api-error.ts';
-import { getOrNothing } from '../objects/objects.ts';
+import { getOrNothing } from '../../status/objects/objects.ts';
 import { printable } from '../../base/printable.ts';
 import type { Session } from './session.ts';
 

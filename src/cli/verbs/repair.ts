@@ -5,13 +5,13 @@ import { findRestore, isPersistent } from '../../controllers/protection/pods/lay
 import { isReady, isTerminating, PODS, workloadOf } from '../../controllers/protection/pods/pod.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { quorumSize } from '../../domain/membership.ts';
-import { listObjects } from '../objects/objects.ts';
+import { listObjects } from '../../status/objects/objects.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
 import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
-import { refused } from '../process/errors.ts';
+import { refused } from '../../base/failure.ts';
 import { withExamples } from '../process/help.ts';
-import { describeNotice } from '../status/operator-notice.ts';
-import { OperatorWatch } from '../status/operator-watch.ts';
+import { describeNotice } from '../../status/model/operator-notice.ts';
+import { OperatorWatch } from '../../status/reading/operator-watch.ts';
 import { confirm, count, findCluster } from './leaving.ts';
 import { readClaim, replaceClaim } from './new-disk.ts';
 import { findSafekeeperPod, type SafekeeperPod } from './safekeeper-pod.ts';

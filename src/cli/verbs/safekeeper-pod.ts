@@ -1,12 +1,11 @@
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { Failure } from '../../base/failure.ts';
+import { Failure, refused } from '../../base/failure.ts';
 import { formatSelector } from '../../controllers/cluster/discovery/selector.ts';
 import { identify, layoutOf } from '../../controllers/protection/pods/identities.ts';
 import type { Layout } from '../../controllers/protection/pods/layout.ts';
 import { type Pod, PODS } from '../../controllers/protection/pods/pod.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { listObjects } from '../objects/objects.ts';
-import { refused } from '../process/errors.ts';
+import { listObjects } from '../../status/objects/objects.ts';
 import type { Session } from './session.ts';
 
 export interface SafekeeperPod {

@@ -1,12 +1,11 @@
 import type { Command } from 'commander';
 import { mapBounded } from '../../base/concurrency.ts';
-import { Failure } from '../../base/failure.ts';
+import { badUsage, Failure, refused } from '../../base/failure.ts';
 import type { NameArgument } from '../completion/name-argument.ts';
-import { badUsage, refused } from '../process/errors.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { listTimelines } from '../objects/selector.ts';
-import { checkScope } from '../status/scope.ts';
-import { parseNamed, parseTargets, type Target } from '../objects/targets.ts';
+import { listTimelines } from '../../status/objects/selector.ts';
+import { checkScope } from '../../status/model/scope.ts';
+import { parseNamed, parseTargets, type Target } from '../../status/objects/targets.ts';
 import { withoutRepeats } from './console.ts';
 import { openSession, type Session } from './session.ts';
 

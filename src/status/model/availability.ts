@@ -1,0 +1,64 @@
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import { doCommitsWait, formatCount, isUnavailable, severityOf } from './severity.ts';
+import { type Answer, answer, type ClusterFacts, unreachableIds } from './answer.ts';
+import { sizeOf } from './groups.ts';
+import { countOf, nameSafekeepers } from './words.ts';
+
+/** Can the databases commit? The operator sees safekeepers, not computes, so a no is only probable. */
+export function answerCommits({ cluster, groups }: ClusterFacts): Answer {
+  const { timelines, conditions } = cluster.status ?? {};
+  const counts: { readonly total?: number; readonly unavailable?: number | undefined } = timelines ?? {};
+  const total = Math.max(counts.total ?? 0, sizeOf(groups));
+  const stopped = Math.max(
+    counts.unavailable ?? 0,
+    groups.reduce((sum, group) => sum + group.unavailableCount, 0),
+  );
+  const away = unreachableIds(cluster);
+  const cause = away.length === 0 ? '' : `The operator cannot reach ${nameSafekeepers(away)}.`;
+  const isQuorumLost = severityOf(cluster) === 'QuorumLost' || groups.some(({ severity }) => severity === 'QuorumLost');
+  const loss = isQuorumLost ? 'Where the quorum is lost, acknowledged commits may be missing.' : '';
+  if (stopped > 0) {
+    const who = `${formatCount(stopped)} of ${countOf(total, 'timeline')} ${stopped === 1 ? 'has' : 'have'} no majority.`;
+    return answer('red', stopped < total ? 'Not all' : 'Probably not', who, cause, loss);
+  }
+  if (isUnavailable(cluster)) return answer('red', 'Probably not', cause, loss);
+  if (isQuorumLost) return answer('red', 'In doubt', loss, cause);
+  if (timelines === undefined) return answer('dim', 'Unknown', 'The timelines have not been read.');
+  const available = findCondition(conditions, 'Available');
+  const waiting = sizeOf(groups.filter(({ example }) => doCommitsWait(example)));
+  if (waiting > 0 && waiting === total) return answer('red', 'No', 'Commits wait for a recovery.');
+  if (doCommitsWait(cluster)) return answer('red', 'Not all', available?.message ?? '');
+  if (waiting > 0) return answer('red', 'Not all', `Commits of ${countOf(waiting, 'timeline')} wait for a recovery.`);
+  const isKnown =
+    available === undefined
+      ? timelines.redundant + sizeOf(groups.filter(hasMajorityLeft)) >= total && (total > 0 || away.length === 0)
+      : available.status === 'True';
+  if (!isKnown) return answer('dim', 'Unknown', available?.message ?? 'Not all timelines were read.', cause);
+  return answer('green', 'Yes', total === 0 ? 'There is no timeline yet.' : 'Every timeline has a majority.');
+}
+
+function hasMajorityLeft({ severity, example }: ClusterFacts['groups'][number]): boolean {
+  return severity !== 'Redundant' && findCondition(example.status?.conditions, 'QuorumIntact')?.status === 'True';
+}
+
+/** May a safekeeper be stopped? */
+export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
+  const { maintenance, safekeepers = [], timelines } = cluster.status ?? {};
+  if (maintenance?.allowed === false) {
+    if (isUnavailable(cluster)) return answer('yellow', 'No', 'Timelines have no majority even now.');
+    const who = countOf(maintenance.holding, 'timeline has', 'timelines have');
+    return answer('yellow', 'No', `Stop no other safekeeper now: ${who} no replica to spare.`);
+  }
+  const troubled = groups.filter(({ severity, replicas }) => severity !== 'Redundant' && replicas.size > 0);
+  const faulty = troubled.filter(({ reason }) => reason !== 'TimelineDeleted' && reason !== 'TimelineNotFound');
+  // Timelines may have lost replicas since the operator decided.
+  const considered = maintenance === undefined ? 0 : (timelines?.degraded ?? 0);
+  if (isUnavailable(cluster) || sizeOf(faulty) > considered) {
+    return answer('yellow', 'Not now', 'Timelines lack replicas.');
+  }
+  if (maintenance === undefined) return answer('dim', 'Unknown', 'The operator has not decided that yet.');
+  if (safekeepers.length < 3) {
+    return answer('yellow', 'With downtime', 'With fewer than three safekeepers every commit needs all of them.');
+  }
+  return answer('green', 'Yes', 'One at a time.');
+}

@@ -1,0 +1,151 @@
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { keyOf } from '../../kube/object.ts';
+import type { Style } from '../../terminal/line.ts';
+import { ageOf } from '../../terminal/quantities.ts';
+import { asKnown } from './operator-notice.ts';
+import type { Overview } from './overview.ts';
+import {
+  describeCounts,
+  doCommitsWait,
+  formatCount,
+  NO_COUNTS,
+  type Severity,
+  type SeverityCounts,
+  severityOf,
+} from './severity.ts';
+import { unseenMessage } from './unseen.ts';
+import type { ViewContext } from './view-context.ts';
+import { totalOf } from './worst.ts';
+import { type Answer, answer, type ClusterFacts } from './answer.ts';
+import { answerCommits, answerMaintenance } from './availability.ts';
+import { sizeOf, type TimelineGroup } from './groups.ts';
+import { answerTodo } from './todo.ts';
+import { countOf } from './words.ts';
+import { answerWork } from './work.ts';
+
+export const QUESTIONS = ['commits', 'maintenance', 'work', 'todo'] as const;
+export type Question = (typeof QUESTIONS)[number];
+
+/** Everything that is said about a cluster. The terminal and the page only lay it out. */
+export interface ClusterView {
+  readonly key: string;
+  readonly severity: Severity;
+  /** No operator keeps the statuses up to date. */
+  readonly isStale: boolean;
+  readonly message: string;
+  readonly answers: Readonly<Record<Question, Answer>>;
+  readonly safekeepers: readonly SafekeeperView[];
+  /** Each timeline once, also those without an object. */
+  readonly shares: SeverityCounts;
+  /** The same in words; undefined before the operator has counted. */
+  readonly counts: string | undefined;
+  readonly groups: readonly TimelineGroup[];
+  /** Timelines that only the cluster's status counts. */
+  readonly ungrouped: readonly UngroupedTimelines[];
+}
+
+export interface SafekeeperView {
+  readonly id: number;
+  readonly url: string;
+  readonly timelines: string;
+  readonly state: string;
+  readonly style: Style;
+}
+
+export interface UngroupedTimelines {
+  readonly severity: Severity;
+  readonly state: string;
+  readonly count: number;
+}
+
+export function viewCluster(object: SafekeeperCluster, overview: Overview, context: ViewContext): ClusterView {
+  const cluster = asKnown(object, overview.notices ?? []);
+  const key = keyOf(cluster);
+  const isStale = cluster !== object;
+  const facts = { cluster, groups: overview.groups.filter((group) => group.cluster === key) };
+  const { message = unseenMessage(cluster, context.nowMs), safekeepers = [], timelines } = cluster.status ?? {};
+  const ungrouped = ungroupedOf(facts);
+  const shares = sharesOf([...facts.groups, ...ungrouped]);
+  return {
+    key,
+    severity: severityOf(cluster),
+    isStale,
+    message,
+    answers: isStale || cluster.status === undefined ? WITHOUT_OPERATOR : answersOf(facts, context),
+    safekeepers: safekeepers.map((entry) => viewSafekeeper(entry, context.nowMs)),
+    shares,
+    counts: timelines === undefined ? undefined : describeShares(shares),
+    groups: facts.groups,
+    ungrouped,
+  };
+}
+
+const WITHOUT_OPERATOR: ClusterView['answers'] = {
+  commits: answer('dim', 'Unknown', 'Commits do not depend on the operator.'),
+  maintenance: answer('dim', 'Unknown'),
+  work: answer('dim', 'Nothing'),
+  todo: answer('yellow', 'Check the operator', 'Look at its pods and their log.'),
+};
+
+function answersOf(facts: ClusterFacts, context: ViewContext): ClusterView['answers'] {
+  return {
+    commits: answerCommits(facts),
+    maintenance: answerMaintenance(facts),
+    work: answerWork(facts, context),
+    todo: answerTodo(facts, context),
+  };
+}
+
+type SafekeeperEntry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
+type Counts = NonNullable<SafekeeperClusterStatus['timelines']>;
+
+function viewSafekeeper(
+  { id, url, timelines, reachable, lost = 0, lastSeen }: SafekeeperEntry,
+  nowMs: number,
+): SafekeeperView {
+  const age = ageOf(lastSeen, nowMs);
+  const unreachable = age === undefined ? 'unreachable' : `unreachable, seen ${age} ago`;
+  const faults = [...(reachable ? [] : [unreachable]), ...(lost > 0 ? [`${formatCount(lost)} lost`] : [])];
+  return {
+    id,
+    url,
+    timelines: timelines === undefined ? '? timelines' : countOf(timelines, 'timeline'),
+    state: faults.join(', ') || 'ok',
+    style: faults.length === 0 ? 'green' : 'red',
+  };
+}
+
+function sharesOf(rows: readonly Pick<UngroupedTimelines, 'severity' | 'count'>[]): SeverityCounts {
+  const shares = { ...NO_COUNTS };
+  for (const { severity, count } of rows) shares[severity] += count;
+  return shares;
+}
+
+function describeShares(shares: SeverityCounts): string {
+  const total = totalOf(shares);
+  return `${countOf(total, 'timeline')} known${total === 0 ? '' : `: ${describeCounts(shares)}`}`;
+}
+
+/** The operator's counts less those of the groups. The counts overlap, so each timeline goes to its worst state. */
+function ungroupedOf({ cluster, groups }: ClusterFacts): UngroupedTimelines[] {
+  const counts: (Counts & { readonly unavailable?: number | undefined }) | undefined = cluster.status?.timelines;
+  if (counts === undefined) return [];
+  const grouped = (...severities: Severity[]) => sizeOf(groups.filter(({ severity }) => severities.includes(severity)));
+  const within = (count: number, max: number) => Math.max(0, Math.min(count, max));
+  const total = counts.total - sizeOf(groups);
+  const degraded = within(counts.degraded - grouped('QuorumLost', 'Unavailable', 'NeedsYou', 'AtRisk'), total);
+  const waiting = sizeOf(groups.filter(({ example }) => doCommitsWait(example)));
+  const stopped = within((counts.unavailable ?? 0) - grouped('QuorumLost', 'Unavailable') + waiting, total);
+  const blocked = within(counts.blocked - grouped('QuorumLost', 'NeedsYou'), degraded - stopped);
+  const rest = total - Math.max(degraded, stopped);
+  const redundant = within(counts.redundant - grouped('Redundant'), rest);
+  const rows: UngroupedTimelines[] = [
+    { severity: 'Unavailable', state: 'No majority', count: stopped },
+    { severity: 'NeedsYou', state: 'Blocked', count: blocked },
+    { severity: 'AtRisk', state: 'Degraded', count: degraded - stopped - blocked },
+    { severity: 'Unseen', state: 'Not read yet', count: rest - redundant },
+    { severity: 'Redundant', state: 'Redundant', count: redundant },
+  ];
+  return rows.filter(({ count }) => count > 0);
+}

@@ -1,0 +1,101 @@
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import type { RecoveryEntry, ReplicaEntry } from '../../api/timeline-status.ts';
+import { keyOf } from '../../kube/object.ts';
+import { clusterKeyOf } from './scope.ts';
+import { isUnavailable, reasonOf, type Severity, severityOf } from './severity.ts';
+import { compareWorst } from './worst.ts';
+import { describeState, needsNewList } from './timeline.ts';
+import { countOf } from './words.ts';
+
+/** Timelines of one cluster with the same state and the same faults on the same safekeepers. */
+export interface TimelineGroup {
+  readonly key: string;
+  readonly cluster: string;
+  readonly severity: Severity;
+  readonly reason: string;
+  count: number;
+  unavailableCount: number;
+  /** The first by name, which stands for the others. */
+  example: SafekeeperTimeline;
+  /** By safekeeper id. Healthy replicas may be on any safekeeper, so their counts differ. */
+  readonly replicas: Map<number, { readonly state: ReplicaEntry['state']; count: number }>;
+  /** Start of the oldest loss; infinite without one. */
+  lostSinceMs: number;
+  readonly recoveries: Array<{ readonly key: string; readonly recovery: RecoveryEntry }>;
+  /** When the last recovery of each timeline started, if it succeeded. */
+  readonly recoveredAtMs: number[];
+}
+
+export function groupKeyOf(timeline: SafekeeperTimeline): string {
+  const severity = severityOf(timeline);
+  const start = `${clusterKeyOf(timeline)} ${severity}${needsNewList(timeline) ? ' NewList' : ''}`;
+  if (severity === 'Redundant') return start;
+  const { spec, status } = timeline;
+  return [start, describeState(timeline), status?.redundancy, describeFaults(timeline), spec.recovery?.gracePeriod]
+    .join(' ')
+    .trimEnd();
+}
+
+/** `safekeeper 2 Lost, safekeeper 3 Unreachable` */
+export function describeFaults({ status }: SafekeeperTimeline): string {
+  return (status?.replicas ?? [])
+    .filter(({ state }) => state !== 'Present')
+    .sort((a, b) => a.safekeeperId - b.safekeeperId)
+    .map(({ safekeeperId, state }) => `safekeeper ${safekeeperId} ${state}`)
+    .join(', ');
+}
+
+/** The name of a single timeline, or `12 timelines`. */
+export function nameOfGroup({ count, example }: TimelineGroup): string {
+  return count === 1 ? example.metadata.name : countOf(count, 'timeline');
+}
+
+export function sizeOf(groups: readonly TimelineGroup[]): number {
+  return groups.reduce((sum, { count }) => sum + count, 0);
+}
+
+/** Folds any number of timelines, and keeps one object of each group. */
+export class TimelineGroups {
+  private readonly groups = new Map<string, TimelineGroup>();
+
+  add(timeline: SafekeeperTimeline): void {
+    const group = this.groupOf(timeline);
+    const { replicas = [], recovery, history: [last] = [] } = timeline.status ?? {};
+    group.count++;
+    if (isUnavailable(timeline)) group.unavailableCount++;
+    if (timeline.metadata.name < group.example.metadata.name) group.example = timeline;
+    for (const { safekeeperId, state, lostSince } of replicas) {
+      const cell = group.replicas.get(safekeeperId);
+      if (cell === undefined) group.replicas.set(safekeeperId, { state, count: 1 });
+      else cell.count++;
+      if (lostSince !== undefined) group.lostSinceMs = Math.min(group.lostSinceMs, Date.parse(lostSince));
+    }
+    if (recovery !== undefined) group.recoveries.push({ key: keyOf(timeline), recovery });
+    if (last?.outcome === 'Recovered') group.recoveredAtMs.push(Date.parse(last.startedAt));
+  }
+
+  worstFirst(): TimelineGroup[] {
+    return [...this.groups.values()].sort((a, b) => compareWorst(a.example, b.example));
+  }
+
+  private groupOf(timeline: SafekeeperTimeline): TimelineGroup {
+    const key = groupKeyOf(timeline);
+    const known = this.groups.get(key);
+    if (known !== undefined) return known;
+    const group: TimelineGroup = {
+      key,
+      cluster: clusterKeyOf(timeline),
+      severity: severityOf(timeline),
+      reason: reasonOf(timeline),
+      count: 0,
+      unavailableCount: 0,
+      example: timeline,
+      replicas: new Map(),
+      lostSinceMs: Number.POSITIVE_INFINITY,
+      recoveries: [],
+      recoveredAtMs: [],
+    };
+    this.groups.set(key, group);
+    return group;
+  }
+}

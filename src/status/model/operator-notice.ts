@@ -1,0 +1,63 @@
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { keyOf, type ObjectKey } from '../../kube/object.ts';
+import type { Line } from '../../terminal/line.ts';
+import { ageOf } from '../../terminal/quantities.ts';
+import type { ViewContext } from './view-context.ts';
+import { wrapBehind } from './wrap.ts';
+
+/** Why a status may be outdated. */
+export type OperatorNotice =
+  /** No operator manages these clusters any more. */
+  | {
+      readonly kind: 'Absent';
+      readonly lease: ObjectKey;
+      /** Undefined when the lease no longer exists. */
+      readonly renewedAt: string | undefined;
+      readonly clusters: readonly ObjectKey[];
+    }
+  /** An operator is installed in `namespace`, but none of its pods runs. */
+  | { readonly kind: 'NotStarting'; readonly namespace: string; readonly problem: string }
+  /** It is not known whether an operator is running. */
+  | { readonly kind: 'Unknown'; readonly problem: string };
+
+export function isAbsent({ kind }: OperatorNotice): boolean {
+  return kind === 'Absent';
+}
+
+/** Whether two notices say the same. */
+export function isSameNotice(a: OperatorNotice, b: OperatorNotice): boolean {
+  return a.kind === 'Absent'
+    ? b.kind === 'Absent' && a.lease === b.lease
+    : b.kind === a.kind && a.problem === b.problem;
+}
+
+export function describeNotice(notice: OperatorNotice, nowMs: number): string {
+  if (notice.kind === 'Unknown') return `It is not known whether an operator is running: ${notice.problem}.`;
+  if (notice.kind === 'NotStarting') {
+    const command = `kubectl describe deployments,pods -n ${notice.namespace}`;
+    return `The operator's pods cannot start: ${notice.problem.replace(/\.$/, '')}. Run \`${command}\`.`;
+  }
+  const { lease, renewedAt, clusters } = notice;
+  const whom = clusters.length === 1 ? `cluster ${clusters[0]}` : `${clusters.length} clusters`;
+  const age = ageOf(renewedAt, nowMs);
+  const why =
+    age === undefined ? `there is no lease ${lease}` : `no operator has renewed the lease ${lease} for ${age}`;
+  return `No operator manages ${whom}: ${why}. The status may be out of date.`;
+}
+
+export function noticeLines(notice: OperatorNotice, context: ViewContext): Line[] {
+  const { glyphs, nowMs } = context;
+  const text = describeNotice(notice, nowMs);
+  return notice.kind !== 'Unknown'
+    ? wrapBehind(`${glyphs.needsYou} `, text, 'red', context)
+    : wrapBehind(`${glyphs.unseen} `, text, 'dim', context);
+}
+
+/** The cluster as it can be shown. Without an operator its state is the last known one. */
+export function asKnown(cluster: SafekeeperCluster, notices: readonly OperatorNotice[]): SafekeeperCluster {
+  const { status } = cluster;
+  const isStale = notices.some((notice) => notice.kind === 'Absent' && notice.clusters.includes(keyOf(cluster)));
+  if (!isStale || status === undefined) return cluster;
+  const conditions = (status.conditions ?? []).filter(({ type }) => type === 'Paused');
+  return { ...cluster, status: { ...status, conditions, message: `Last seen: ${status.message ?? 'nothing'}` } };
+}

@@ -1,0 +1,46 @@
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { type TimelineGroup, TimelineGroups } from './groups.ts';
+import { isAbsent, type OperatorNotice } from './operator-notice.ts';
+import type { SeverityCounts } from './severity.ts';
+import { totalOf, WorstOf } from './worst.ts';
+
+/** Content of one picture. */
+export interface Overview {
+  /** The shown clusters, the worst first. */
+  readonly clusters: readonly SafekeeperCluster[];
+  /** Counts of all clusters, including those that are not shown. */
+  readonly clusterCounts: SeverityCounts;
+  readonly timelines: readonly SafekeeperTimeline[];
+  readonly timelineCounts: SeverityCounts;
+  /** All timelines, including those that are not shown, with equal ones folded; the worst first. */
+  readonly groups: readonly TimelineGroup[];
+  /** Why the statuses may be outdated. */
+  readonly notices?: readonly OperatorNotice[];
+}
+
+/** Keeps the worst timelines, and the groups of all. */
+export class WorstTimelines extends WorstOf<SafekeeperTimeline> {
+  readonly groups = new TimelineGroups();
+
+  override add(timeline: SafekeeperTimeline): void {
+    super.add(timeline);
+    this.groups.add(timeline);
+  }
+}
+
+export function overviewOf(clusters: WorstOf<SafekeeperCluster>, timelines: WorstTimelines): Overview {
+  return {
+    clusters: clusters.worst(),
+    clusterCounts: clusters.counts,
+    timelines: timelines.worst(),
+    timelineCounts: timelines.counts,
+    groups: timelines.groups.worstFirst(),
+  };
+}
+
+/** Whether every cluster and timeline is redundant, also those that are not shown, and an operator is running. */
+export function isAllRedundant({ clusterCounts, timelineCounts, notices = [] }: Overview): boolean {
+  return (
+    !notices.some(isAbsent) && [clusterCounts, timelineCounts].every((counts) => counts.Redundant === totalOf(counts))
+  );
+}

@@ -1,0 +1,121 @@
+import { assertNever } from '../../base/assert.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { leadingReason } from '../../domain/conditions.ts';
+import { quorumSize } from '../../domain/membership.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import type { Style } from '../../terminal/line.ts';
+import type { Glyphs } from '../../terminal/glyphs.ts';
+
+/**
+ * How much attention an object needs, the worst first: acknowledged commits may be lost, commits have stopped, a
+ * person is needed, redundancy is missing, it was not read yet, all is well.
+ */
+export const SEVERITIES = ['QuorumLost', 'Unavailable', 'NeedsYou', 'AtRisk', 'Unseen', 'Redundant'] as const;
+export type Severity = (typeof SEVERITIES)[number];
+
+export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Severity {
+  let worst: Severity = 'Unseen';
+  // In one pass, because a picture checks up to 100,000 timelines.
+  for (const { type, status: value } of object.status?.conditions ?? []) {
+    if (type === 'QuorumIntact' && value === 'False') return 'QuorumLost';
+    if (type === 'Stalled' && value === 'True') worst = 'NeedsYou';
+    else if (type === 'Ready' && value !== 'Unknown' && worst === 'Unseen')
+      worst = value === 'True' ? 'Redundant' : 'AtRisk';
+  }
+  if (worst === 'Redundant') return worst;
+  if (isUnavailable(object) || doCommitsWait(object)) return 'Unavailable';
+  // A cluster is only Stalled when all its troubled timelines are.
+  const isBlocked = object.kind === 'SafekeeperCluster' && (object.status?.timelines?.blocked ?? 0) > 0;
+  return worst === 'AtRisk' && isBlocked ? 'NeedsYou' : worst;
+}
+
+/** Whether a majority is reachable, but lags too far for commits. */
+export function doCommitsWait({ status }: SafekeeperTimeline | SafekeeperCluster): boolean {
+  return findCondition(status?.conditions, 'Available')?.reason === 'CommitsWaiting';
+}
+
+/** Whether no majority is reachable. Earlier operators write no such condition: then only plain cases count. */
+export function isUnavailable(object: SafekeeperTimeline | SafekeeperCluster): boolean {
+  const available = findCondition(object.status?.conditions, 'Available');
+  if (available !== undefined) return available.status === 'False' && available.reason !== 'CommitsWaiting';
+  if (findCondition(object.status?.conditions, 'Ready')?.status !== 'False') return false;
+  if (object.kind === 'SafekeeperCluster') {
+    const { safekeepers = [] } = object.status ?? {};
+    return safekeepers.filter(({ reachable }) => reachable).length < Math.min(2, safekeepers.length);
+  }
+  const { replicas = [] } = object.status ?? {};
+  const presentCount = replicas.filter(({ state }) => state === 'Present').length;
+  return replicas.some(({ state }) => state === 'Unreachable') && presentCount < quorumSize(replicas.length);
+}
+
+/** Reason of the most relevant condition. */
+export function reasonOf({ status }: SafekeeperTimeline | SafekeeperCluster): string {
+  return leadingReason(status?.conditions) ?? 'Unseen';
+}
+
+export function severityStyle(severity: Severity): Style {
+  switch (severity) {
+    case 'QuorumLost':
+    case 'Unavailable':
+    case 'NeedsYou':
+      return 'red';
+    case 'AtRisk':
+      return 'yellow';
+    case 'Unseen':
+      return 'dim';
+    case 'Redundant':
+      return 'green';
+    default:
+      return assertNever(severity);
+  }
+}
+
+export function severityMark(severity: Severity, glyphs: Glyphs): string {
+  switch (severity) {
+    case 'QuorumLost':
+    case 'Unavailable':
+    case 'NeedsYou':
+      return glyphs.needsYou;
+    case 'AtRisk':
+      return glyphs.atRisk;
+    case 'Unseen':
+      return glyphs.unseen;
+    case 'Redundant':
+      return glyphs.redundant;
+    default:
+      return assertNever(severity);
+  }
+}
+
+/** Number of objects by severity. */
+export type SeverityCounts = Readonly<Record<Severity, number>>;
+
+export const NO_COUNTS: SeverityCounts = {
+  QuorumLost: 0,
+  Unavailable: 0,
+  NeedsYou: 0,
+  AtRisk: 0,
+  Unseen: 0,
+  Redundant: 0,
+};
+
+const COUNT_WORDS: Readonly<Record<Severity, string>> = {
+  QuorumLost: 'without a quorum',
+  Unavailable: 'unable to commit',
+  NeedsYou: 'waiting for you',
+  AtRisk: 'at risk',
+  Unseen: 'not read yet',
+  Redundant: 'redundant',
+};
+
+/** `1 without a quorum, 3 at risk, 96 redundant`: only existing ones, the worst first. */
+export function describeCounts(counts: SeverityCounts): string {
+  return SEVERITIES.filter((severity) => counts[severity] > 0)
+    .map((severity) => `${formatCount(counts[severity])} ${COUNT_WORDS[severity]}`)
+    .join(', ');
+}
+
+/** `99,980` */
+export function formatCount(count: number): string {
+  return String(count).replaceAll(/\B(?=([0-9]{3})+$)/g, ',');
+}

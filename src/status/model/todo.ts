@@ -1,0 +1,146 @@
+import { labels } from '../../api/names.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { REASON_GUIDES } from '../../domain/reason-guide.ts';
+import type { Reason } from '../../domain/reasons.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import { adviceOf, commandFor, isPausedItself } from './advice.ts';
+import { isUnavailable } from './severity.ts';
+import type { ViewContext } from './view-context.ts';
+import { type Answer, answer, type ClusterFacts, type Note, unreachableIds } from './answer.ts';
+import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
+import { needsNewList } from './timeline.ts';
+import { countOf, nameSafekeepers } from './words.ts';
+
+/** Groups that get a step of their own. */
+const GROUPS_MAX = 3;
+
+/** What should I do? The most urgent step is first, and none of the commands gives up data. */
+export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
+  const { cluster, groups } = facts;
+  const away = unreachableIds(cluster);
+  const decisions = [...clusterSteps(facts, context), ...timelineSteps(facts, context)];
+  const notes = [
+    ...(away.length === 0
+      ? []
+      : [
+          {
+            text: `Bring back ${nameSafekeepers(away)}: check pod, node and network.`,
+            command: kubectl(cluster, 'get pods -o wide', context),
+          },
+        ]),
+    ...decisions,
+    ...pauseSteps(facts, context),
+    ...newListSteps(facts),
+    ...installationSteps(cluster, context),
+  ];
+  const isStopped = isUnavailable(cluster) || groups.some(({ unavailableCount }) => unavailableCount > 0);
+  if (isStopped || decisions.length > 0) {
+    const check = { text: 'Find out why replicas do not respond.', command: eventsCommand(cluster, context) };
+    return { style: 'red', verdict: 'Needs you', notes: notes.length === 0 ? [check] : notes };
+  }
+  return notes.length === 0
+    ? answer('green', 'Nothing')
+    : { style: 'yellow', verdict: countOf(notes.length, 'step'), notes };
+}
+
+/** Problems of the cluster itself, and of timelines that are not among the groups. */
+function clusterSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
+  const { conditions, timelines, missing } = cluster.status ?? {};
+  const command = eventsCommand(cluster, context);
+  if (missing !== undefined) {
+    const who = countOf(missing.count, 'timeline is', 'timelines are');
+    return [{ text: `Keep the old disks: ${who} lost on all safekeepers.`, command }];
+  }
+  const stalled = findCondition(conditions, 'Stalled');
+  if (stalled?.status === 'True' && !groups.some(({ reason }) => reason === stalled.reason)) {
+    return [{ text: `${stalled.reason}: ${firstStep(stalled.reason)}`, command }];
+  }
+  const unseen = Math.min(
+    (timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson)),
+    (timelines?.total ?? 0) - sizeOf(groups),
+  );
+  return unseen > 0 ? [{ text: `Look at ${countOf(unseen, 'blocked timeline')} not shown here.`, command }] : [];
+}
+
+function timelineSteps({ groups }: ClusterFacts, context: ViewContext): Note[] {
+  const blocked = groups.filter(needsPerson);
+  const rest = sizeOf(blocked.slice(GROUPS_MAX));
+  return [
+    ...blocked.slice(0, GROUPS_MAX).map((group) => ({ ...stepOf(group, context), group })),
+    ...(rest === 0 ? [] : [{ text: `Look at ${countOf(rest, 'more blocked timeline')}.` }]),
+  ];
+}
+
+function stepOf(group: TimelineGroup, context: ViewContext): Note {
+  const { example, count, reason, severity } = group;
+  const { name } = example.metadata;
+  const who = nameOfGroup(group);
+  if (example.status?.proposal?.forced === false) {
+    const target = count === 1 ? name : `-l ${labels.cluster}=${example.spec.clusterRef.name}`;
+    return { text: `Approve the recovery of ${who}.`, command: commandFor(example, `approve ${target}`, context) };
+  }
+  const text =
+    severity === 'QuorumLost'
+      ? `Bring back a lost disk of ${who} before you accept a loss.`
+      : `${reason} of ${who}: ${firstStep(reason)}`;
+  return { text, command: commandFor(example, `status skt/${name}`, context) };
+}
+
+/** The first sentence of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
+function firstStep(reason: string): string {
+  const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
+  const plain = todo?.replaceAll(/\]\(.*?\)|[[`]/g, '') ?? 'Read its message.';
+  return `${firstSentence(plain)} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
+}
+
+function firstSentence(text: string): string {
+  return text.split(/(?<=\.)\s/, 1)[0] ?? '';
+}
+
+/** A forced recovery that is running needs nobody, although its quorum is lost. */
+function needsPerson({ example, severity, recoveries }: TimelineGroup): boolean {
+  const isStalled = findCondition(example.status?.conditions, 'Stalled')?.status === 'True';
+  return isStalled || (severity === 'QuorumLost' && recoveries.length === 0);
+}
+
+function pauseSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
+  const held = groups.filter(
+    ({ severity, example }) => severity !== 'Redundant' && isPausedItself(example, context.nowMs),
+  );
+  return [
+    ...adviceOf(cluster, context).map((note) => ({ ...note, text: 'Resume recoveries when your work is done.' })),
+    ...held.slice(0, GROUPS_MAX).map((group) => ({
+      text: `Resume the recovery of ${nameOfGroup(group)}.`,
+      command: commandFor(cluster, `resume skt/${group.example.metadata.name}`, context),
+      group,
+    })),
+  ];
+}
+
+function newListSteps({ cluster, groups }: ClusterFacts): Note[] {
+  const count = (cluster.status?.replacements ?? []).reduce((sum, { waiting }) => sum + waiting, 0);
+  if (count === 0) return [];
+  const group = groups.findLast(({ example }) => needsNewList(example));
+  return [
+    { text: `Give ${countOf(count, 'compute')} the new neon.safekeepers.`, ...(group === undefined ? {} : { group }) },
+  ];
+}
+
+/** The operator reports a problem of its installation as a condition that is named like its reason. */
+function installationSteps(cluster: SafekeeperCluster, context: ViewContext): Note[] {
+  return (cluster.status?.conditions ?? []).flatMap(({ type, status, reason, message }): Note[] => {
+    if (type === 'Protected') {
+      const text = `Protect the cluster. ${firstSentence(message)}`;
+      return status === 'False' ? [{ text, command: commandFor(cluster, 'check', context) }] : [];
+    }
+    return type === reason && status === 'True' && type !== 'Paused' && type !== 'Available' ? [{ text: message }] : [];
+  });
+}
+
+function eventsCommand(cluster: SafekeeperCluster, context: ViewContext): string {
+  return kubectl(cluster, `describe skc ${cluster.metadata.name}`, context);
+}
+
+function kubectl(cluster: SafekeeperCluster, words: string, context: ViewContext): string {
+  return commandFor(cluster, words, { ...context, program: 'kubectl' });
+}

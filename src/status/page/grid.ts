@@ -1,0 +1,86 @@
+import { keyOf } from '../../kube/object.ts';
+import type { ClusterView, SafekeeperView, UngroupedTimelines } from '../model/cluster.ts';
+import { nameOfGroup, sizeOf, type TimelineGroup } from '../model/groups.ts';
+import { describeState, messagesOf, needsNewList, stateStyle } from '../model/timeline.ts';
+import { countOf } from '../model/words.ts';
+import { formatCount, severityStyle } from '../model/severity.ts';
+import type { ViewContext } from '../model/view-context.ts';
+import { html, type Html } from './html.ts';
+import { bar, groupLink, link, mark, phrases } from './parts.ts';
+
+const ROWS_MAX = 30;
+/** More columns than these may have to be scrolled, so those with faults come first. */
+const COLUMNS_IN_SIGHT = 5;
+
+type Grid = Pick<ClusterView, 'safekeepers' | 'groups' | 'ungrouped'>;
+
+/** Timelines by safekeepers, a row for each group. */
+export function grid(view: Grid, context: ViewContext): Html | undefined {
+  const { groups, ungrouped } = view;
+  const columns = columnsOf(view);
+  if (columns.length + groups.length + ungrouped.length === 0) return undefined;
+  const hidden = sizeOf(groups.slice(ROWS_MAX));
+  return html`<div class="panel"><table class="grid">
+    <thead><tr><th scope="col">Timelines</th>${columns.map(columnHead)}</tr></thead>
+    <tbody>
+    ${groups.slice(0, ROWS_MAX).map((group) => groupRow(group, columns, context))}
+    ${ungrouped.map((row) => ungroupedRow(row, columns.length))}
+    </tbody></table></div>
+    ${hidden === 0 ? undefined : html`<p><a href="${link({ q: '' })}">and ${countOf(hidden, 'more timeline')}</a></p>`}`;
+}
+
+/** A timeline may have a member that its cluster does not know. */
+function columnsOf({ safekeepers, groups }: Grid): SafekeeperView[] {
+  const others = new Set(groups.slice(0, ROWS_MAX).flatMap(({ replicas }) => [...replicas.keys()]));
+  for (const { id } of safekeepers) others.delete(id);
+  const unknown = [...others].map(
+    (id): SafekeeperView => ({ id, url: '', timelines: '', state: 'unknown', style: 'dim' }),
+  );
+  const columns = [...safekeepers, ...unknown];
+  const rank = ({ style }: SafekeeperView) => (columns.length > COLUMNS_IN_SIGHT && style === 'green' ? 1 : 0);
+  return columns.sort((a, b) => rank(a) - rank(b) || a.id - b.id);
+}
+
+function columnHead({ id, url, timelines, state, style }: SafekeeperView): Html {
+  return html`<th scope="col" title="${url}"><b>Safekeeper ${id}</b>
+    <small class="state ${style}">${phrases(state.split(/(?<=,) /))}</small><small>${timelines}</small></th>`;
+}
+
+function groupRow(group: TimelineGroup, columns: readonly SafekeeperView[], context: ViewContext): Html {
+  const { example, severity, count } = group;
+  const isHealthy = severity === 'Redundant';
+  const state = `${isHealthy ? 'Redundant' : describeState(example)}${needsNewList(example) ? ', compute needs its new list' : ''}`;
+  // Messages name donors and proposals, which differ within a group.
+  const whose =
+    count === 1
+      ? undefined
+      : html` (<a href="${link({ timeline: keyOf(example) })}" title="${example.metadata.name}">example</a>)`;
+  return html`<tr><th scope="row">${mark(severity)} <a href="${groupLink(group)}">${nameOfGroup(group)}</a>
+    <span class="state ${severityStyle(severity)}">${state}</span>
+    ${isHealthy ? undefined : html`<small>${messagesOf(example, context)[0]}${whose}</small>`}</th>
+    ${columns.map(({ id }) => cell(group, id))}</tr>`;
+}
+
+function cell({ replicas, recoveries, count, severity }: TimelineGroup, id: number): Html {
+  const replica = replicas.get(id);
+  if (replica === undefined) return html`<td></td>`;
+  const copies = recoveries
+    .map(({ recovery }) => recovery)
+    .filter((each) => each.recipient === id && each.nextAttemptAt === undefined);
+  if (copies.length > 0) {
+    const sum = (field: 'bytesDone' | 'bytesExpected') =>
+      copies.reduce((bytes, each) => bytes + (each[field] ?? Number.NaN), 0);
+    const fraction = sum('bytesDone') / sum('bytesExpected');
+    return html`<td><span class="cell cyan" data-id="${id}">Restoring${Number.isFinite(fraction) ? bar(fraction) : undefined}</span></td>`;
+  }
+  const style = severity === 'Unavailable' && replica.state !== 'Present' ? 'red' : stateStyle(replica.state);
+  const share = replica.count === count ? undefined : html`<small>${formatCount(replica.count)}</small>`;
+  return html`<td><span class="cell ${style}" data-id="${id}">${replica.state}${share}</span></td>`;
+}
+
+function ungroupedRow({ severity, state, count }: UngroupedTimelines, columnCount: number): Html {
+  const style = severityStyle(severity);
+  return html`<tr><th scope="row">${mark(severity)} <b>${countOf(count, 'timeline')}</b>
+    <span class="state ${style}">${state}</span></th>
+    <td colspan="${columnCount}"><span class="cell ${style}">Counted only: no SafekeeperTimeline objects</span></td></tr>`;
+}

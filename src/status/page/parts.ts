@@ -1,0 +1,75 @@
+import { formatTimestamp } from '../../base/clock.ts';
+import { keyOf } from '../../kube/object.ts';
+import type { Note } from '../model/answer.ts';
+import type { TimelineGroup } from '../model/groups.ts';
+import { describeNotice, isAbsent, type OperatorNotice } from '../model/operator-notice.ts';
+import { type Severity, severityMark, severityStyle } from '../model/severity.ts';
+import { UNICODE_GLYPHS } from '../../terminal/glyphs.ts';
+import { html, Html } from './html.ts';
+import { STYLE } from './style.ts';
+
+const REFRESH_SECONDS = 10;
+
+export interface Frame {
+  readonly title: string;
+  /** When the objects were read. */
+  readonly nowMs: number;
+  readonly notices?: readonly OperatorNotice[] | undefined;
+  /** A reload would clear what is being typed. */
+  readonly hasForm?: boolean;
+}
+
+export function document({ title, nowMs, notices = [], hasForm = false }: Frame, body: Html): string {
+  const time = formatTimestamp(nowMs);
+  return html`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+${hasForm ? undefined : html`<meta http-equiv="refresh" content="${REFRESH_SECONDS}">`}
+<title>${title}</title>
+<style>${new Html(STYLE)}</style>
+</head>
+<body>
+<header>
+  <h1><a href="?">Safekeepers</a></h1>
+  <a href="${link({ q: '' })}">Find a timeline</a>
+  <time datetime="${time}" title="Read at ${time}">${time.slice(11, 19)} UTC</time>
+</header>
+<main>
+${notices.map((notice) => html`<p class="notice ${isAbsent(notice) ? 'red' : 'dim'}">${describeNotice(notice, nowMs)}</p>`)}
+${body}
+</main>
+</body>
+</html>
+`.markup;
+}
+
+/** Links change only the query, so they work behind a proxy that adds a path. */
+export function link(query: Readonly<Record<string, string>>): string {
+  return `?${new URLSearchParams(query).toString()}`;
+}
+
+export function groupLink({ key, count, example }: TimelineGroup): string {
+  return link(count === 1 ? { timeline: keyOf(example) } : { group: key });
+}
+
+/** A shape as well as a colour. */
+export function mark(severity: Severity): Html {
+  return html`<b class="mark ${severityStyle(severity)}" aria-hidden="true">${severityMark(severity, UNICODE_GLYPHS)}</b>`;
+}
+
+export function note({ text, command, group }: Note): Html {
+  const more = group === undefined ? undefined : html` <a href="${groupLink(group)}">Details</a>`;
+  return html`<p>${text}${more}${command === undefined ? undefined : html` <code>${phrases(command.split(' '))}</code>`}</p>`;
+}
+
+/** A line breaks between them, and within one only if that is longer than the line. */
+export function phrases(texts: readonly string[]): Html[] {
+  return texts.map((text, index) => html`${index === 0 ? '' : ' '}<span class="phrase">${text}</span>`);
+}
+
+export function bar(fraction: number): Html {
+  const percent = Math.round(100 * Math.min(1, Math.max(0, fraction)));
+  return html`<progress max="100" value="${percent}"></progress>`;
+}

@@ -1,0 +1,138 @@
+import { createHash } from 'node:crypto';
+import { TIMELINE_RESOURCE } from '../../api/names.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import type { Clock } from '../../base/clock.ts';
+import { startDeadline } from '../../base/deadline.ts';
+import { describeError } from '../../base/failure.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
+import type { Page } from '../../observability/health-server.ts';
+import { getOrNothing } from '../objects/objects.ts';
+import { OperatorWatch } from '../reading/operator-watch.ts';
+import { readOverview } from '../reading/read-overview.ts';
+import { listPage } from './list-page.ts';
+import { pageContext, type PageData, TimelineIndex } from './page-data.ts';
+import { problemPage, statusPage } from './page.ts';
+import { STYLE } from './style.ts';
+import { timelinePage } from './timeline-page.ts';
+
+const CLUSTERS_MAX = 1_000;
+/** Time for which one read serves all pages, so that many readers do not burden the API server. */
+const FRESH_MS = 5_000;
+/** Single timelines that are read in that time. */
+const DETAILS_MAX = 20;
+const READ_TIMEOUT_MS = 30_000;
+
+/** Allows only the page's own style: no scripts, no frames, no external resources. */
+const HEADERS = {
+  'content-security-policy': `default-src 'none'; style-src 'sha256-${createHash('sha256').update(STYLE).digest('base64')}'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'`,
+  'cache-control': 'no-store',
+  'referrer-policy': 'no-referrer',
+  'x-content-type-options': 'nosniff',
+};
+
+/**
+ * Serves the status page of all clusters, or of those in one namespace. It only reads the custom resources, so a
+ * standby shows the same as the leader.
+ */
+export function statusPages(
+  client: KubeClient,
+  clock: Clock,
+  namespace: string | undefined,
+  signal: AbortSignal,
+): (query: URLSearchParams) => Promise<Page> {
+  const reader = new Reader(client, clock, namespace, signal);
+  return async (query) => {
+    try {
+      return await route(reader, query);
+    } catch (error) {
+      return page(503, problemPage(`The Kubernetes API cannot be read: ${describeError(error)}`, clock.wallTimeMs()));
+    }
+  };
+}
+
+async function route(reader: Reader, query: URLSearchParams): Promise<Page> {
+  const data = await reader.all();
+  const { overview, index, nowMs } = data;
+  const context = pageContext(nowMs);
+  const problem = (status: number, text: string) => page(status, problemPage(text, nowMs));
+  if (query.has('q') || query.has('group')) return page(200, listPage(data, query));
+  if (query.has('timeline')) {
+    // Only what was listed, which keeps readers within the operator's namespace.
+    const entry = index.get(query.get('timeline') ?? '');
+    const timeline = entry === undefined ? undefined : await reader.timeline(entry.key);
+    if (timeline === 'TooMany') return problem(429, 'Too many timelines were opened at once. This page tries again.');
+    if (timeline === undefined) return problem(404, 'There is no such SafekeeperTimeline.');
+    return page(200, timelinePage(timeline, overview, context));
+  }
+  const chosen = overview.clusters.find((cluster) => keyOf(cluster) === query.get('cluster'));
+  if (query.has('cluster') && chosen === undefined) return problem(404, 'There is no such SafekeeperCluster.');
+  return page(200, statusPage(overview, context, chosen));
+}
+
+/** Shares its reads, failed ones too, and keeps nothing while nobody looks. */
+class Reader {
+  private readonly client: KubeClient;
+  private readonly clock: Clock;
+  private readonly namespace: string | undefined;
+  private readonly signal: AbortSignal;
+  private readonly watch: OperatorWatch;
+  private readonly timelines = new Map<ObjectKey, Promise<SafekeeperTimeline | undefined>>();
+  private data: Promise<PageData> | undefined;
+
+  constructor(client: KubeClient, clock: Clock, namespace: string | undefined, signal: AbortSignal) {
+    this.client = client;
+    this.clock = clock;
+    this.namespace = namespace;
+    this.signal = signal;
+    this.watch = new OperatorWatch(client, clock, namespace);
+  }
+
+  all(): Promise<PageData> {
+    this.data ??= this.readAll().finally(() => void this.forgetLater());
+    return this.data;
+  }
+
+  async timeline(key: ObjectKey): Promise<SafekeeperTimeline | 'TooMany' | undefined> {
+    if (!this.timelines.has(key)) {
+      if (this.timelines.size >= DETAILS_MAX) return 'TooMany';
+      this.timelines.set(key, this.readTimeline(key));
+    }
+    return await this.timelines.get(key);
+  }
+
+  private async readAll(): Promise<PageData> {
+    using deadline = startDeadline(READ_TIMEOUT_MS, 'reading the custom resources', this.signal);
+    const index = new TimelineIndex();
+    const transform = (timeline: SafekeeperTimeline) => {
+      index.add(timeline);
+      return timeline;
+    };
+    const scope = { namespace: this.namespace, targets: { kinds: [], named: [] } };
+    // Reading may take two attempts with seconds between them, so the page shows the last result.
+    void this.watch.check().catch(() => undefined);
+    const overview = await readOverview(
+      this.client,
+      scope,
+      { limit: CLUSTERS_MAX, transform, commands: [] },
+      deadline.signal,
+    );
+    return { overview: { ...overview, notices: this.watch.notices }, index, nowMs: this.clock.wallTimeMs() };
+  }
+
+  private async readTimeline(key: ObjectKey): Promise<SafekeeperTimeline | undefined> {
+    using deadline = startDeadline(READ_TIMEOUT_MS, 'reading the timeline', this.signal);
+    const { namespace = '', name } = nameOf(key);
+    return await getOrNothing<SafekeeperTimeline>(this.client, TIMELINE_RESOURCE, { namespace, name }, deadline.signal);
+  }
+
+  private async forgetLater(): Promise<void> {
+    await this.clock.sleep(FRESH_MS, this.signal).catch(() => undefined);
+    this.data = undefined;
+    this.timelines.clear();
+  }
+}
+
+function page(status: number, text: string): Page {
+  return { status, contentType: 'text/html; charset=utf-8', headers: HEADERS, text };
+}

@@ -1,0 +1,69 @@
+import { type Pod, PODS } from '../../controllers/cluster/connection/core-objects.ts';
+import { podTrouble } from '../../controllers/cluster/discovery/pod-trouble.ts';
+import { isApiError } from '../../kube/api-error.ts';
+import type { KubeClient, Selection } from '../../kube/kube-client.ts';
+import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import type { OperatorNotice } from '../model/operator-notice.ts';
+
+const NAME_LABEL = 'app.kubernetes.io/name';
+/** The name depends on the Helm release, and earlier versions have no component. */
+const SELECTORS = ['app.kubernetes.io/component=safekeeper-operator', `${NAME_LABEL}=safekeeper-operator`];
+const DEFAULT_NAMESPACE = 'safekeeper-operator';
+
+interface Deployment extends KubeObject {
+  readonly status?: Pick<NonNullable<Pod['status']>, 'conditions'>;
+}
+
+const DEPLOYMENTS: ResourceType<Deployment> = {
+  group: 'apps',
+  version: 'v1',
+  plural: 'deployments',
+  kind: 'Deployment',
+  namespaced: true,
+};
+
+/** A notice for each installation of the operator of which no pod runs, as far as the user may list them. */
+export async function findStartProblems(client: KubeClient, signal: AbortSignal): Promise<OperatorNotice[]> {
+  const [pods, deployments] = await Promise.all([listOwn(client, PODS, signal), listOwn(client, DEPLOYMENTS, signal)]);
+  const notices = new Map<string, OperatorNotice>();
+  const note = (object: KubeObject, problem: string | undefined) => {
+    const { namespace = '', deletionTimestamp } = object.metadata;
+    if (problem === undefined || deletionTimestamp !== undefined) return;
+    notices.set(installationOf(object), { kind: 'NotStarting', namespace, problem });
+  };
+  for (const pod of pods) note(pod, podTrouble(pod));
+  // A quota or an admission policy refuses the pods, so there are none.
+  for (const each of deployments)
+    note(each, each.status?.conditions?.find(({ type }) => type === 'ReplicaFailure')?.message);
+  for (const pod of pods.filter(isRunning)) notices.delete(installationOf(pod));
+  return [...notices.values()];
+}
+
+function installationOf({ metadata }: KubeObject): string {
+  return `${metadata.namespace}/${metadata.labels?.[NAME_LABEL]}`;
+}
+
+function isRunning({ status }: Pod): boolean {
+  return status?.containerStatuses?.every(({ state }) => state?.running !== undefined) === true;
+}
+
+/** The first page for each selector, so an object may come twice. */
+async function listOwn<T extends KubeObject>(
+  client: KubeClient,
+  type: ResourceType<T>,
+  signal: AbortSignal,
+): Promise<T[]> {
+  const list = async (selection: Selection) => {
+    try {
+      return (await client.list(type, selection, undefined, signal)).items;
+    } catch (error) {
+      if (isApiError(error, 'Forbidden') || isApiError(error, 'NotFound')) return undefined;
+      throw error;
+    }
+  };
+  const lists = SELECTORS.map(
+    async (labelSelector) =>
+      (await list({ labelSelector })) ?? (await list({ labelSelector, namespace: DEFAULT_NAMESPACE })) ?? [],
+  );
+  return (await Promise.all(lists)).flat();
+}

@@ -1,0 +1,57 @@
+import { printable } from '../../base/printable.ts';
+import { type Line, padEnd, padStart, plain, shortenName, span } from '../../terminal/line.ts';
+import type { Answer } from '../model/answer.ts';
+import { type ClusterView, type Question, QUESTIONS, type SafekeeperView } from '../model/cluster.ts';
+import { severityMark, severityStyle } from '../model/severity.ts';
+import type { ViewContext } from '../model/view-context.ts';
+import { factsBehind, noteLines, wrapBehind } from '../model/wrap.ts';
+
+const INDENT = '  ';
+const GAP = '  ';
+/** A shorter URL would be useless. */
+const URL_WIDTH_MIN = 12;
+
+const LABELS: Readonly<Record<Question, string>> = {
+  commits: 'Can commit:',
+  maintenance: 'May stop one:',
+  work: 'Under way:',
+  todo: 'To do:',
+};
+const LABEL_WIDTH = LABELS.maintenance.length + 1;
+
+/** A cluster in full, with only the verdicts of its responses, and in one sentence: the longest form first. */
+export function clusterForms(view: ClusterView, context: ViewContext): Line[][] {
+  const { key, severity, message, answers, counts } = view;
+  const mark = span(`${severityMark(severity, context.glyphs)} `, severityStyle(severity));
+  const head = [[mark, plain('cluster '), span(key, 'bold')], ...wrapBehind(INDENT, message, 'plain', context)];
+  const safekeepers = safekeeperLines(view.safekeepers, context);
+  const verdicts = QUESTIONS.map((question) => `${LABELS[question]} ${answers[question].verdict}`);
+  const brief = factsBehind([plain(INDENT)], verdicts, GAP, severityStyle(severity), context);
+  const full = [
+    ...(counts === undefined ? [] : wrapBehind(INDENT, counts, 'dim', context)),
+    ...QUESTIONS.flatMap((question) => answerLines(LABELS[question], answers[question], context)),
+  ];
+  return [[...head, ...safekeepers, ...full], [...head, ...safekeepers, ...brief], [...head, ...brief], head];
+}
+
+function answerLines(label: string, { style, verdict, notes }: Answer, context: ViewContext): Line[] {
+  const lead = INDENT + padEnd(label, LABEL_WIDTH);
+  const hasCommands = notes.some(({ command }) => command !== undefined);
+  const sentences = [`${verdict}.`, ...(hasCommands ? [] : notes.map(({ text }) => text))];
+  return [
+    ...wrapBehind(lead, sentences.join(' '), style, context),
+    ...(hasCommands ? noteLines(INDENT + GAP, notes, 'plain', context) : []),
+  ];
+}
+
+function safekeeperLines(safekeepers: readonly SafekeeperView[], context: ViewContext): Line[] {
+  const widest = (field: keyof SafekeeperView) => Math.max(0, ...safekeepers.map((each) => String(each[field]).length));
+  const [idWidth, countWidth] = [widest('id'), widest('timelines')];
+  const free = context.width - INDENT.length - idWidth - countWidth - widest('state') - 3 * GAP.length;
+  const urlWidth = Math.min(widest('url'), Math.max(URL_WIDTH_MIN, free));
+  return safekeepers.map(({ id, url, timelines, state, style }) => {
+    const address = padEnd(shortenName(printable(url), urlWidth, context.glyphs.ellipsis), urlWidth);
+    const columns = [padStart(String(id), idWidth), address, padStart(timelines, countWidth)];
+    return [plain(INDENT + columns.join(GAP) + GAP), span(state, style)];
+  });
+}

@@ -1,0 +1,121 @@
+import { CLUSTER_RESOURCE } from '../../api/names.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { Failure } from '../../base/failure.ts';
+import { printableOutput } from '../../base/printable.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { oneOrAll } from '../../cli/process/errors.ts';
+import { type FoundObject, listObjects } from '../objects/objects.ts';
+import { listTimelines } from '../objects/selector.ts';
+import { formatObjects, type ObjectFormat, streamObjects } from './objects-output.ts';
+import { isAllRedundant } from '../model/overview.ts';
+import { lookUp, readOverview } from '../reading/read-overview.ts';
+import {
+  clusterKeyOf,
+  clustersFollow,
+  includesCluster,
+  includesTimeline,
+  type Scope,
+  selectionOf,
+  wants,
+} from '../model/scope.ts';
+import { severityOf } from '../model/severity.ts';
+
+export interface PrintOptions {
+  readonly format: ObjectFormat;
+  /** Number of objects, the worst first; undefined for all in the order of the API server. */
+  readonly limit: number | undefined;
+  /** Commands that a misspelled name may stand for. */
+  readonly commands: readonly string[];
+}
+
+type AnyObject = SafekeeperCluster | SafekeeperTimeline;
+
+/**
+ * Prints the requested objects like kubectl, without keeping all of them in memory. Returns whether everything is
+ * redundant. Throws a Failure for unknown names after printing the others.
+ */
+export async function printObjects(
+  client: KubeClient,
+  scope: Scope,
+  options: PrintOptions,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { found, missing } = await lookUp(client, scope, options.commands, signal);
+  const isAnythingLeft = found.length > 0 || missing.length === 0;
+  const areAllRedundant = isAnythingLeft && (await printFound(client, scope, found, options, signal));
+  if (missing.length > 0) throw oneOrAll(missing);
+  return areAllRedundant;
+}
+
+async function printFound(
+  client: KubeClient,
+  scope: Scope,
+  found: readonly FoundObject[],
+  { format, limit, commands }: PrintOptions,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (found.length > 0 && found.every(({ kind }) => kind === 'timeline')) {
+    const named = found.map(({ object }) => object);
+    await write(formatObjects(named, format, scope.targets.named.length === 1));
+    return named.every(isRedundant);
+  }
+  if (limit !== undefined) {
+    const overview = await readOverview(client, scope, { limit, transform: (timeline) => timeline, commands }, signal);
+    await write(formatObjects([...overview.clusters, ...overview.timelines], format, false));
+    return isAllRedundant(overview);
+  }
+  let areAllRedundant = true;
+  async function* judged(): AsyncGenerator<AnyObject> {
+    for await (const object of listed(client, scope, signal)) {
+      areAllRedundant &&= isRedundant(object);
+      yield object;
+    }
+  }
+  for await (const piece of streamObjects(judged(), format)) await write(piece);
+  return areAllRedundant;
+}
+
+function isRedundant(object: AnyObject): boolean {
+  return severityOf(object) === 'Redundant';
+}
+
+async function* listed(client: KubeClient, scope: Scope, signal: AbortSignal): AsyncGenerator<AnyObject> {
+  const clusterKeys = new Set<string>();
+  const isLast = clustersFollow(scope);
+  if (!isLast) yield* listedClusters(client, scope, clusterKeys, signal);
+  if (wants(scope, 'timeline')) {
+    const all = listTimelines(client, selectionOf(scope, 'timeline'), signal, onRestart);
+    for await (const timeline of all) {
+      if (!includesTimeline(scope, timeline)) continue;
+      if (isLast) clusterKeys.add(clusterKeyOf(timeline));
+      yield timeline;
+    }
+  }
+  if (isLast) yield* listedClusters(client, scope, clusterKeys, signal);
+}
+
+async function* listedClusters(
+  client: KubeClient,
+  scope: Scope,
+  clusterKeys: ReadonlySet<string>,
+  signal: AbortSignal,
+): AsyncGenerator<SafekeeperCluster> {
+  if (!wants(scope, 'cluster')) return;
+  const selection = selectionOf(scope, 'cluster');
+  const all = listObjects<SafekeeperCluster>(client, CLUSTER_RESOURCE, selection, signal, onRestart);
+  for await (const cluster of all) if (includesCluster(scope, cluster, clusterKeys)) yield cluster;
+}
+
+/** Printed objects cannot be taken back. */
+function onRestart(): never {
+  throw new Failure(
+    'Expired',
+    'the list expired before it was complete: narrow it down with a namespace or a selector',
+  );
+}
+
+/** Writes as fast as the reader reads. */
+async function write(text: string): Promise<void> {
+  if (!process.stdout.write(printableOutput(text)))
+    await new Promise((onDrain) => process.stdout.once('drain', onDrain));
+}
