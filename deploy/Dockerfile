@@ -7,6 +7,7 @@ RUN npm ci --ignore-scripts
 COPY tsconfig.json LICENSE ./
 COPY scripts ./scripts
 COPY src ./src
+COPY demo ./demo
 RUN npm run build
 # The bundle contains everything except packages with machine code. dist/ also has the SBOM and the third-party notices.
 RUN mkdir -p /app/node_modules

@@ -9,7 +9,7 @@ export default defineConfig({
     include: [
       'test/controllers/sockets/*.test.ts',
       'test/kube/api-server.test.ts',
-      'test/dev-cluster/*.test.ts',
+      'test/demo/api-server/*.test.ts',
       'test/{cli,status}/*-api.test.ts',
       'test/**/*.real.test.ts',
     ],

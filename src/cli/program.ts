@@ -25,7 +25,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   repair: async () => (await import('./verbs/repair.ts')).repairCommand(NAME),
   report: async () => (await import('./report/command.ts')).reportCommand(NAME),
   crds: async () => (await import('./crds.ts')).crdsCommand(),
-  demo: async () => (await import('./demo.ts')).demoCommand(),
+  demo: async () => (await import('../../demo/command.ts')).demoCommand(),
   completion: async () => (await import('./completion/command.ts')).completionCommand(NAME),
 };
 

@@ -3,7 +3,7 @@ import { pino } from 'pino';
 import { inject } from 'vitest';
 import { stringify } from 'yaml';
 import { systemClock } from '../../src/base/clock.ts';
-import { startDevCluster } from '../../src/cli/demo/dev-cluster/dev-cluster.ts';
+import { startDevCluster } from '../../demo/api-server/dev-cluster.ts';
 import { findEnvtest } from '../envtest/find.ts';
 import { type KubeApiserver, type KubeApiserverAddress, startKubeApiserver } from '../envtest/kube-apiserver.ts';
 import { installDefinitions } from './definitions.ts';

@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openApi } from '../api-server/api-server.ts';
-import { Api } from '../dev-cluster/api.ts';
+import { Api } from '../demo/api-server/api.ts';
 import { acceptedClusters, acceptedTimelines, refusedClusters, refusedTimelines } from './cases.ts';
 import { clusterObject, timelineObject } from './objects.ts';
 

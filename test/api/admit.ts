@@ -1,9 +1,9 @@
 import { customResourceDefinitions } from '../../src/api/crd.ts';
-import { type CompiledRules, compileRules } from '../../src/cli/demo/dev-cluster/schema/cel.ts';
-import { applyDefaults, prune } from '../../src/cli/demo/dev-cluster/schema/default-prune.ts';
-import { objectSchema } from '../../src/cli/demo/dev-cluster/schema/builder.ts';
-import type { Schema } from '../../src/cli/demo/dev-cluster/schema/structural.ts';
-import { validate } from '../../src/cli/demo/dev-cluster/schema/validate.ts';
+import { type CompiledRules, compileRules } from '../../demo/api-server/schema/cel.ts';
+import { applyDefaults, prune } from '../../demo/api-server/schema/default-prune.ts';
+import { objectSchema } from '../../demo/api-server/schema/builder.ts';
+import type { Schema } from '../../demo/api-server/schema/structural.ts';
+import { validate } from '../../demo/api-server/schema/validate.ts';
 
 /** After these problems kube-apiserver skips the rules, because they require objects of the right shape. */
 const SHAPE_REASONS: ReadonlySet<string> = new Set([

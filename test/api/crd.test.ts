@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { customResourceDefinitions } from '../../src/api/crd.ts';
-import { structuralErrors } from '../../src/cli/demo/dev-cluster/schema/structural.ts';
-import { validate } from '../../src/cli/demo/dev-cluster/schema/validate.ts';
+import { structuralErrors } from '../../demo/api-server/schema/structural.ts';
+import { validate } from '../../demo/api-server/schema/validate.ts';
 import { openApiSchema, rulesOf } from './admit.ts';
 import { type SchemaNode, schemaNodes } from './schema-nodes.ts';
 

@@ -1,4 +1,4 @@
-import type { Schema } from '../../src/cli/demo/dev-cluster/schema/structural.ts';
+import type { Schema } from '../../demo/api-server/schema/structural.ts';
 
 /** A node of a schema with its path, and whether it is required. */
 export interface SchemaNode {

@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { transform } from 'esbuild';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { DEMO_TIMELINES } from '../../src/cli/demo/timelines.ts';
+import { DEMO_TIMELINES } from '../../demo/timelines.ts';
 import { placeTimeline, startTestAgent, TENANT } from '../agent/test-agent.ts';
 import { commandLines } from '../support/command-lines.ts';
 import { npmEnvironment } from '../support/npm-environment.ts';

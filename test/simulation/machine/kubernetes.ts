@@ -1,10 +1,10 @@
 import { customResourceDefinitions } from '../../../src/api/crd.ts';
 import { formatTimestamp } from '../../../src/base/clock.ts';
-import { applyMergePatch } from '../../../src/cli/demo/dev-cluster/objects/merge-patch.ts';
-import { applyDefaults, prune } from '../../../src/cli/demo/dev-cluster/schema/default-prune.ts';
-import type { Schema } from '../../../src/cli/demo/dev-cluster/schema/structural.ts';
-import { validate } from '../../../src/cli/demo/dev-cluster/schema/validate.ts';
-import { parseLabelSelector } from '../../../src/cli/demo/dev-cluster/watching/selectors.ts';
+import { applyMergePatch } from '../../../demo/api-server/objects/merge-patch.ts';
+import { applyDefaults, prune } from '../../../demo/api-server/schema/default-prune.ts';
+import type { Schema } from '../../../demo/api-server/schema/structural.ts';
+import { validate } from '../../../demo/api-server/schema/validate.ts';
+import { parseLabelSelector } from '../../../demo/api-server/watching/selectors.ts';
 import type { KubeObject } from '../../../src/kube/object.ts';
 import { json, type Reply, type Request, type Response } from './network.ts';
 import type { Time } from './time.ts';
