@@ -68,7 +68,7 @@ model: node_modules/.installed
 simulate: node_modules/.installed
 	@node --max-semi-space-size=64 --import tsx test/simulation/simulate.ts
 
-## mutants: change src/domain in small ways, and list what test/domain does not notice (FILE=src/domain/fence.ts for one file; hours in all)
+## mutants: change src/domain in small ways, and list what test/domain does not notice (FILE=src/domain/recovery/fence.ts for one file; hours in all)
 mutants: test-tools
 	@test -d node_modules/@stryker-mutator/vitest-runner || npm install --no-save --no-audit --no-fund --loglevel=error \
 	  @stryker-mutator/core@9.6.1 @stryker-mutator/vitest-runner@9.6.1

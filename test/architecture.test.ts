@@ -3,8 +3,6 @@ import { builtinModules } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { describe, expect, test } from 'vitest';
 
-const EMBEDDED_API = 'cli/demo/dev-cluster';
-
 // The layers: which folders and packages each folder may import. docs/internals/architecture.md has the overview.
 // `src/cli` wires everything, so it may import anything.
 const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
@@ -44,15 +42,19 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
     packages: ['@kubernetes/client-node', 'lru-cache', 'openid-client', 'undici', 'yaml'],
   },
   controllers: {
-    folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'recovery', 'api', 'kube'],
-    packages: ['@peculiar/x509', 'reflect-metadata', 'lru-cache'],
+    folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'recovery', 'api', 'kube', 'protection'],
+    packages: ['lru-cache'],
   },
+  protection: {
+    folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'api', 'kube'],
+    packages: ['@peculiar/x509', 'reflect-metadata'],
+  },
+  terminal: { folders: ['base', 'transfer'], packages: ['picocolors', 'string-width'] },
+  status: { folders: ['base', 'observability', 'http', 'domain', 'api', 'kube', 'terminal'], packages: ['yaml'] },
   library: {
     folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'transfer'],
     packages: [],
   },
-  'dev-cluster': { folders: [EMBEDDED_API], packages: [] },
-  [EMBEDDED_API]: { folders: ['base', 'http', 'api'], packages: ['@marcbachmann/cel-js', 'fast-json-patch', 'yaml'] },
 };
 
 /** The rooms of the folders that have some: which rooms of the same folder each may import. */
@@ -66,28 +68,36 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     archive: ['stream', 'timelines', 'donor', 'recipient'],
   },
   kube: { access: [], watching: [], queue: ['watching'], leadership: [], reporting: ['watching'] },
-  'controllers/cluster': {
-    connection: [],
-    admission: [],
-    inventory: ['connection'],
-    discovery: ['connection', 'inventory'],
-    objects: ['connection', 'inventory'],
+  controllers: {
+    access: [],
+    recoveries: ['access'],
+    state: ['access', 'recoveries'],
+    timeline: ['access', 'recoveries', 'state'],
+    cluster: ['access', 'recoveries', 'state', 'timeline'],
   },
-  'controllers/protection': { pods: [], webhook: ['pods'], disruptions: ['pods'], findings: ['pods', 'disruptions'] },
+  'controllers/access': { connection: [], inventory: ['connection'], discovery: ['connection', 'inventory'] },
+  protection: {
+    pods: [],
+    webhook: ['pods'],
+    disruptions: ['pods'],
+    findings: ['pods', 'disruptions'],
+    check: ['pods', 'disruptions', 'findings'],
+  },
+  status: {
+    objects: [],
+    model: ['objects'],
+    reading: ['objects', 'model'],
+    text: ['objects', 'model', 'reading'],
+    page: ['objects', 'model', 'reading'],
+  },
   cli: {
-    terminal: [],
-    process: ['terminal'],
-    options: ['process', 'terminal'],
-    objects: ['process', 'terminal'],
-    completion: ['objects', 'options', 'process', 'terminal'],
-    status: ['completion', 'objects', 'options', 'process', 'terminal'],
-    'status-page': ['status', 'objects', 'terminal'],
-    verbs: ['status', 'completion', 'objects', 'options', 'process', 'terminal'],
-    report: ['status', 'objects', 'options', 'process'],
-    check: ['options', 'process', 'terminal'],
-    restore: ['options', 'process', 'terminal'],
-    inspect: ['options', 'process', 'terminal'],
-    demo: ['options', 'process', 'terminal'],
+    process: [],
+    options: ['process'],
+    completion: ['options', 'process'],
+    verbs: ['completion', 'options', 'process'],
+    report: ['options', 'process'],
+    restore: ['options', 'process'],
+    inspect: ['options', 'process'],
   },
 };
 
@@ -101,7 +111,7 @@ interface Import {
 }
 
 function layerOf(path: string): string {
-  return path.startsWith(EMBEDDED_API) ? EMBEDDED_API : (path.split(sep)[0] ?? '');
+  return path.split(sep)[0] ?? '';
 }
 
 function imports(): Import[] {
@@ -199,9 +209,11 @@ describe('architecture', () => {
     ).toEqual([]);
   });
 
-  test('no command but the demo uses the embedded Kubernetes API', () => {
-    const users = imports().filter(({ folder, specifier }) => folder === 'cli' && specifier.includes('dev-cluster/'));
-    expect(users.map(({ file }) => file)).toEqual(['cli/demo/stage.ts']);
+  test('no command but the demo loads its code', () => {
+    const users = imports().filter(({ specifier }) => specifier.includes('/demo/'));
+    expect(users.map(({ file, specifier }) => [file, specifier])).toEqual([
+      ['cli/program.ts', '../../demo/command.ts'],
+    ]);
   });
 
   test('no files import each other', () => {
@@ -213,10 +225,12 @@ describe('architecture', () => {
       ({ folder, specifier }) => folder === 'domain' && specifier.startsWith('node:') && specifier !== 'node:crypto',
     );
     expect(impure).toEqual([]);
-    const clocks = readdirSync(join(SRC, 'domain')).filter((file) =>
-      /Date\.now|performance\.now|new Date|setTimeout|Math\.random/.test(
-        readFileSync(join(SRC, 'domain', file), 'utf8'),
-      ),
+    const clocks = readdirSync(join(SRC, 'domain'), { recursive: true, encoding: 'utf8' }).filter(
+      (file) =>
+        file.endsWith('.ts') &&
+        /Date\.now|performance\.now|new Date|setTimeout|Math\.random/.test(
+          readFileSync(join(SRC, 'domain', file), 'utf8'),
+        ),
     );
     expect(clocks).toEqual([]);
   });

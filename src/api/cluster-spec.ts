@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { durationMsOf, parseDuration } from '../base/duration.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
-import type { Replacements } from '../domain/replacement.ts';
+import type { Replacements } from '../domain/members/replacement.ts';
 import { bounds } from './bounds.ts';
 import {
   authSchema,

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { ConditionType } from '../domain/reasons.ts';
+import type { ConditionType } from '../domain/conditions/reasons.ts';
 import { bounds } from './bounds.ts';
 import { choice, count, timestamp } from './fields.ts';
 import { listMap } from './lists.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { parseByteSize } from '../base/byte-size.ts';
 import { parseDuration } from '../base/duration.ts';
-import { FENCING_POLICIES, type RecoveryPolicy } from '../domain/recovery-policy.ts';
+import { FENCING_POLICIES, type RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { byteSize, choice, duration, PERCENT_FORM, text, whole } from './fields.ts';
 
 const RECOVERY_MODES = ['Automatic', 'Propose', 'Disabled'] as const satisfies ReadonlyArray<RecoveryPolicy['mode']>;

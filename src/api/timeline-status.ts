@@ -1,6 +1,6 @@
 import * as z from 'zod';
-import type { Fencing } from '../domain/recovery-intent.ts';
-import type { ReplicaStateKind } from '../domain/replica-state.ts';
+import type { Fencing } from '../domain/recovery/recovery-intent.ts';
+import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
 import { bounds } from './bounds.ts';
 import { conditionsSchema } from './condition.ts';
 import {

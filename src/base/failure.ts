@@ -73,3 +73,8 @@ export function badUsage(message: string, cause?: unknown): Failure {
 export function refused(message: string, cause?: unknown): Failure {
   return new Failure('Refused', message, { retry: 'never', cause });
 }
+
+/** Combines several errors into one with a line for each, and exit code 1. A single error stays as it is. */
+export function oneOrAll(errors: readonly unknown[]): unknown {
+  return errors.length === 1 ? errors[0] : new AggregateError(errors);
+}

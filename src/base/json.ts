@@ -44,3 +44,7 @@ function endOfString(text: string, start: number): number {
 function refused(problem: string): Failure {
   return new Failure('InvalidJson', `the JSON ${problem}`, { retry: 'never' });
 }
+
+export function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -12,7 +12,7 @@ import { acquirePidLock } from '../disk/pid-lock.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
 import type { SpaceEvidence } from '../domain/observation.ts';
-import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
+import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { INITIAL_TERM, type Term } from '../domain/term.ts';
 import { HttpClient } from '../http/client.ts';
 import { OwnRecovery } from '../recovery/own-recovery.ts';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { checkCommand } from './check/command.ts';
+import { checkCommand } from './check.ts';
 import { reportCommand } from './report/command.ts';
 import { addStatusOptions } from './status.ts';
 import { approveCommand } from './verbs/approve.ts';

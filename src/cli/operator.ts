@@ -5,7 +5,7 @@ import { CLUSTER_RESOURCE } from '../api/names.ts';
 import { systemClock } from '../base/clock.ts';
 import { badUsage, Failure } from '../base/failure.ts';
 import { createLogger, type Logger, type LogLevel } from '../base/log.ts';
-import { WebhookServer } from '../controllers/protection/webhook/server.ts';
+import { WebhookServer } from '../protection/webhook/server.ts';
 import { runControllers } from '../controllers/run-controllers.ts';
 import { HttpClient, type HttpClientOptions } from '../http/client.ts';
 import { isLinkLocal } from '../http/link-local.ts';

@@ -11,7 +11,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   operator: async () => (await import('./operator.ts')).operatorCommand(),
   agent: async () => (await import('./agent.ts')).agentCommand(),
   status: async () => (await import('./status.ts')).statusCommand(),
-  check: async () => (await import('./check/command.ts')).checkCommand(NAME),
+  check: async () => (await import('./check.ts')).checkCommand(NAME),
   restore: async () => (await import('./restore.ts')).restoreCommand(),
   inspect: async () => (await import('./inspect.ts')).inspectCommand(),
   snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),

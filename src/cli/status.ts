@@ -7,8 +7,7 @@ import { isSet } from '../base/text.ts';
 import type { AccessSource } from '../kube/access/kube-access.ts';
 import { KubeClient } from '../kube/kube-client.ts';
 import { NameArgument } from './completion/name-argument.ts';
-import { oneOrAll } from './process/errors.ts';
-import { badUsage } from '../base/failure.ts';
+import { badUsage, oneOrAll } from '../base/failure.ts';
 import { withExamples } from './process/help.ts';
 import {
   accessOf,

@@ -8,9 +8,9 @@ import {
   type ObservedTimeline,
   redundancyLevel,
 } from '../observability/operator-metrics.ts';
-import type { ClusterRegistry } from './cluster/registry.ts';
-import { type Assessment, assessor } from './table/assessment.ts';
-import { memoized } from './table/shared.ts';
+import type { ClusterRegistry } from './state/registry.ts';
+import { type Assessment, assessor } from './state/assessment.ts';
+import { memoized } from './state/shared.ts';
 
 // What the metrics show.
 

@@ -1,6 +1,5 @@
 import { Failure, type Retry } from '../base/failure.ts';
-import { parseJson } from '../base/json.ts';
-import { isRecord } from './is-record.ts';
+import { isRecord, parseJson } from '../base/json.ts';
 
 /**
  * An unsuccessful response of the API server. `reason` comes from its Status object (`NotFound`, `AlreadyExists`,

@@ -8,11 +8,11 @@ import type {
   ProcessStart,
   SpaceEvidence,
 } from '../domain/observation.ts';
-import { NO_HISTORY, type Plan } from '../domain/plan.ts';
-import { EMPTY_MEMORY, remember } from '../domain/recovery-memory.ts';
-import { planRecovery as planByRules } from '../domain/recovery-plan.ts';
-import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
-import type { ReplicaStateKind } from '../domain/replica-state.ts';
+import { NO_HISTORY, type Plan } from '../domain/recovery/plan.ts';
+import { EMPTY_MEMORY, remember } from '../domain/recovery/recovery-memory.ts';
+import { planRecovery as planByRules } from '../domain/recovery/recovery-plan.ts';
+import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
+import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
 import { toReplicaStatus } from '../recovery/replica-status.ts';
 import type { TimelineAnswer } from '../safekeeper/http-api/api.ts';
 

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { SharedReading } from '../base/shared-reading.ts';
 import type { MeasuredSpace, SpaceEvidence } from '../domain/observation.ts';
-import { spaceFor } from '../domain/recovery-rules.ts';
+import { spaceFor } from '../domain/recovery/recovery-rules.ts';
 
 /** Longest time of a reading. */
 const READING_MS_MAX = 10_000;

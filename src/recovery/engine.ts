@@ -1,5 +1,5 @@
 import type { SafekeeperId } from '../domain/ids.ts';
-import type { MissedMembership } from '../domain/membership-change.ts';
+import type { MissedMembership } from '../domain/members/membership-change.ts';
 import type {
   DiskEvidence,
   Evidence,
@@ -8,10 +8,10 @@ import type {
   ProcessStart,
   SpaceEvidence,
 } from '../domain/observation.ts';
-import type { Plan, PlanInput, Refill } from '../domain/plan.ts';
-import { type Confirmation, confirmIntent, type Recheck } from '../domain/recovery-confirm.ts';
-import type { RecoveryIntent } from '../domain/recovery-intent.ts';
-import { type Planned, planRecovery } from '../domain/recovery-plan.ts';
+import type { Plan, PlanInput, Refill } from '../domain/recovery/plan.ts';
+import { type Confirmation, confirmIntent, type Recheck } from '../domain/recovery/recovery-confirm.ts';
+import type { RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
+import { type Planned, planRecovery } from '../domain/recovery/recovery-plan.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { KnownDisks } from './known-disks.ts';
 import { type FenceTarget, letSettle, type RaisedFence, raiseFence } from './raise-fence.ts';

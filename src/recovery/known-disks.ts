@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { DiskEvidence, Observation, ReplicaStatus } from '../domain/observation.ts';
-import { statusOf } from '../domain/replica-state.ts';
+import { statusOf } from '../domain/replicas/replica-state.ts';
 
 /** How long the result of a check counts: files may be deleted or put back meanwhile. */
 export const DISK_RECHECK_MS = 10 * 60_000;

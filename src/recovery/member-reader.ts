@@ -1,8 +1,8 @@
 import type { Clock } from '../base/clock.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
-import type { MemberSources } from '../domain/members.ts';
+import type { MemberSources } from '../domain/members/members.ts';
 import type { Answer, Observation } from '../domain/observation.ts';
-import { resolveMembers } from '../domain/recovery-members.ts';
+import { resolveMembers } from '../domain/members/recovery-members.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
 import type { Peers } from './peers.ts';
 import { readInOrder, readReplicas, type ReplicaSource } from './read-replicas.ts';

@@ -1,11 +1,16 @@
 import { assert, assertNever } from '../base/assert.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
-import type { Members } from '../domain/members.ts';
+import type { Members } from '../domain/members/members.ts';
 import type { Observation } from '../domain/observation.ts';
-import type { BlockedReason, WaitReason } from '../domain/plan.ts';
-import { interruptedComputes, isQuorumLost, type RecoveryIntent, witnessesOf } from '../domain/recovery-intent.ts';
-import type { Planned } from '../domain/recovery-plan.ts';
-import type { Replica } from '../domain/replica-state.ts';
+import type { BlockedReason, WaitReason } from '../domain/recovery/plan.ts';
+import {
+  interruptedComputes,
+  isQuorumLost,
+  type RecoveryIntent,
+  witnessesOf,
+} from '../domain/recovery/recovery-intent.ts';
+import type { Planned } from '../domain/recovery/recovery-plan.ts';
+import type { Replica } from '../domain/replicas/replica-state.ts';
 import { describeUnheard, type Peers } from './peers.ts';
 import { explainRefusal } from './refusals.ts';
 

@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
-import { commitsWait } from '../domain/commits-wait.ts';
-import type { Fence } from '../domain/fence.ts';
+import { commitsWait } from '../domain/recovery/commits-wait.ts';
+import type { Fence } from '../domain/recovery/fence.ts';
 import type { LogEnd } from '../domain/log-position.ts';
 import type { Membership } from '../domain/membership.ts';
 import {
@@ -13,13 +13,13 @@ import {
   type ReplicaStatus,
   type SpaceEvidence,
 } from '../domain/observation.ts';
-import { isElsewhere } from '../domain/ownership.ts';
-import { NO_HISTORY, type PlanInput } from '../domain/plan.ts';
-import { donorTurn, membershipToSend, type RecoveryIntent } from '../domain/recovery-intent.ts';
-import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../domain/recovery-memory.ts';
-import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
-import { RECHECK_MS } from '../domain/recovery-rules.ts';
-import { judgeReplicas } from '../domain/replica-state.ts';
+import { isElsewhere } from '../domain/members/ownership.ts';
+import { NO_HISTORY, type PlanInput } from '../domain/recovery/plan.ts';
+import { donorTurn, membershipToSend, type RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
+import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../domain/recovery/recovery-memory.ts';
+import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
+import { RECHECK_MS } from '../domain/recovery/recovery-rules.ts';
+import { judgeReplicas } from '../domain/replicas/replica-state.ts';
 import { maxTerm, type Term } from '../domain/term.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
 import { RecoveryEngine } from './engine.ts';

@@ -1,8 +1,8 @@
 import type { Clock } from '../base/clock.ts';
-import { isConnected, isElectionUnderWay, isSettled } from '../domain/fence.ts';
+import { isConnected, isElectionUnderWay, isSettled } from '../domain/recovery/fence.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { Observation, ReplicaStatus } from '../domain/observation.ts';
-import type { RecoveryIntent } from '../domain/recovery-intent.ts';
+import type { RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import { readReplicas, type ReplicaSource } from './read-replicas.ts';
 

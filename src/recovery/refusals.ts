@@ -1,5 +1,5 @@
-import type { Plan } from '../domain/plan.ts';
-import type { Replica } from '../domain/replica-state.ts';
+import type { Plan } from '../domain/recovery/plan.ts';
+import type { Replica } from '../domain/replicas/replica-state.ts';
 
 /** Explains a refusal to the user of a command, who has no object to annotate or delete. */
 export function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: readonly Replica[]): string {

@@ -8,7 +8,7 @@ import { readSmallFile } from '../disk/durable.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import type { Membership } from '../domain/membership.ts';
 import type { Placement } from '../domain/observation.ts';
-import { hasDeparted } from '../domain/ownership.ts';
+import { hasDeparted } from '../domain/members/ownership.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';

@@ -1,6 +1,6 @@
 import type { DiskUsage, DiskUsageProbe } from '../disk/disk-usage.ts';
 import type { MeasuredSpace } from '../domain/observation.ts';
-import { spaceFor } from '../domain/recovery-rules.ts';
+import { spaceFor } from '../domain/recovery/recovery-rules.ts';
 
 /** Measured space, minus what running restores will still need. */
 export interface UnreservedSpace extends MeasuredSpace {

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts';
 import { assertNever } from '../base/assert.ts';
-import { archiveBehind, refuseArchive } from '../domain/archive-rules.ts';
-import { fenceTerm } from '../domain/fence.ts';
+import { archiveBehind, refuseArchive } from '../domain/replicas/archive-rules.ts';
+import { fenceTerm } from '../domain/recovery/fence.ts';
 import { maxTerm, type Term } from '../domain/term.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
 import type { ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';

@@ -4,7 +4,7 @@ import type { RateLimit } from '../base/rate-limit.ts';
 import type { DiskUsageProbe } from '../disk/disk-usage.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
-import type { RecoveryPolicy } from '../domain/recovery-policy.ts';
+import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import type { HttpClient } from '../http/client.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';

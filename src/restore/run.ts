@@ -1,7 +1,7 @@
 import { Semaphore } from '../base/concurrency.ts';
 import { startDeadline } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
-import type { Fence } from '../domain/fence.ts';
+import type { Fence } from '../domain/recovery/fence.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { INVALID_LSN } from '../domain/lsn.ts';
 import type { Term } from '../domain/term.ts';

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
-import { urgentDelayMs } from '../domain/recovery-policy.ts';
+import { urgentDelayMs } from '../domain/recovery/recovery-policy.ts';
 import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
 import { type ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';

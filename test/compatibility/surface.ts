@@ -6,7 +6,7 @@ import { customResourceDefinitions } from '../../src/api/crd.ts';
 import { annotations, labels } from '../../src/api/names.ts';
 import { kubectlProgram } from '../../src/cli/kubectl-program.ts';
 import { loadProgram } from '../../src/cli/program.ts';
-import { REASONS } from '../../src/domain/reasons.ts';
+import { REASONS } from '../../src/domain/conditions/reasons.ts';
 import { runHere } from '../cli/run-here.ts';
 import { metricsPage } from '../docs/metrics.ts';
 import { OWN_ID, startPeer, temporaryData, TIMELINES } from '../restore/harness.ts';

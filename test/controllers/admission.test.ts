@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Admission, type AdmissionSettings } from '../../src/controllers/cluster/admission/admission.ts';
+import { Admission, type AdmissionSettings } from '../../src/controllers/recoveries/admission/admission.ts';
 import type { ObjectKey } from '../../src/kube/object.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { FakeClock } from '../support/fake-clock.ts';

@@ -3,7 +3,7 @@ import { createLogger } from '../../src/base/log.ts';
 import {
   ClusterConnection,
   type ConnectionSettings,
-} from '../../src/controllers/cluster/connection/cluster-connection.ts';
+} from '../../src/controllers/access/connection/cluster-connection.ts';
 import { HttpClient } from '../../src/http/client.ts';
 import { KubeApiError } from '../../src/kube/api-error.ts';
 import type { KubeClient } from '../../src/kube/kube-client.ts';

@@ -1,7 +1,7 @@
 import type { OperatorLease, SafekeeperClusterStatus } from '../../src/api/cluster-status.ts';
 import type { SafekeeperCluster } from '../../src/api/resources.ts';
 import { createLogger } from '../../src/base/log.ts';
-import { ClusterRegistry } from '../../src/controllers/cluster/registry.ts';
+import { ClusterRegistry } from '../../src/controllers/state/registry.ts';
 import { ClusterReconciler, type ClusterReconcilerOptions } from '../../src/controllers/cluster/reconcile.ts';
 import { ClusterReporter } from '../../src/controllers/cluster/report.ts';
 import { HttpClient } from '../../src/http/client.ts';

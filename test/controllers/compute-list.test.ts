@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { computeList } from '../../src/controllers/timeline/replacement.ts';
-import type { Replica } from '../../src/domain/replica-state.ts';
+import type { Replica } from '../../src/domain/replicas/replica-state.ts';
 import { id, ids, statusOf } from '../domain/support.ts';
 
 /** The list for 1, 2 and 4, of which 4 has advertised nothing. Safekeeper n is at sk-n for its peers. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readCredentials } from '../../src/controllers/cluster/connection/credentials.ts';
+import { readCredentials } from '../../src/controllers/access/connection/credentials.ts';
 import { readFixture } from '../support/fixtures.ts';
 
 test('Secrets and ConfigMaps may be made of files that PowerShell wrote', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DISRUPTION_BUDGETS, type PodDisruptionBudget } from '../../src/controllers/protection/disruptions/budget.ts';
+import { DISRUPTION_BUDGETS, type PodDisruptionBudget } from '../../src/protection/disruptions/budget.ts';
 import { NAMESPACE } from '../simulation/machine/kubernetes.ts';
 import { onRequest } from '../simulation/machine/proxy.ts';
 import { isReady } from './conditions.ts';

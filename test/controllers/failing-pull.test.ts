@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { conclude } from '../../src/controllers/timeline/conclude.ts';
+import { conclude } from '../../src/controllers/recoveries/conclude.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { onRequest, type Proxy, type Reaction } from '../simulation/machine/proxy.ts';
 import { conditionOf, isReady, reasonsOf, stateOf } from './conditions.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { lastReads } from '../../src/controllers/timeline/ended.ts';
-import type { RecoveryTask } from '../../src/controllers/timeline/recovery-task.ts';
+import type { RecoveryTask } from '../../src/controllers/recoveries/recovery-task.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import type { Observation } from '../../src/domain/observation.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { EMPTY_INVENTORY, type Inventory, scanCluster } from '../../src/controllers/cluster/inventory/inventory.ts';
-import { TimelineNames } from '../../src/controllers/cluster/inventory/timeline-names.ts';
+import { EMPTY_INVENTORY, type Inventory, scanCluster } from '../../src/controllers/access/inventory/inventory.ts';
+import { TimelineNames } from '../../src/controllers/access/inventory/timeline-names.ts';
 import {
   formatTenantTimelineId,
   parseTenantId,

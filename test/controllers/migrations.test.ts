@@ -2,9 +2,9 @@ import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { Failure } from '../../src/base/failure.ts';
-import { Migrations } from '../../src/controllers/cluster/migrations.ts';
+import { Migrations } from '../../src/controllers/recoveries/migrations.ts';
 import { Executor } from '../../src/controllers/timeline/executor.ts';
-import { type Migration, MIGRATIONS_MAX } from '../../src/domain/migration.ts';
+import { type Migration, MIGRATIONS_MAX } from '../../src/domain/members/migration.ts';
 import type { ObjectKey } from '../../src/kube/object.ts';
 import { id, ids } from '../domain/support.ts';
 

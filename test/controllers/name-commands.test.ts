@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperTimeline } from '../../src/api/resources.ts';
 import { withCommand } from '../../src/controllers/timeline/name-commands.ts';
-import { blocked } from '../../src/domain/plan.ts';
-import { resolveMembers } from '../../src/domain/recovery-members.ts';
-import { judgeReplicas } from '../../src/domain/replica-state.ts';
+import { blocked } from '../../src/domain/recovery/plan.ts';
+import { resolveMembers } from '../../src/domain/members/recovery-members.ts';
+import { judgeReplicas } from '../../src/domain/replicas/replica-state.ts';
 import { ids, LOST, observe, present } from '../domain/support.ts';
 
 const TIMELINE = { metadata: { name: 'a', namespace: 'neon', uid: '1' } } as SafekeeperTimeline;

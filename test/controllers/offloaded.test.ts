@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { checkDisks, OFFLOADED_INTERVAL_MS } from '../../src/controllers/timeline/disk-checks.ts';
-import { Tracking } from '../../src/controllers/timeline/tracking.ts';
+import { Tracking } from '../../src/controllers/state/tracking.ts';
 import type { DiskEvidence } from '../../src/domain/observation.ts';
 import { id, ids, observe, present } from '../domain/support.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseClusterSpec } from '../../src/api/parse.ts';
-import { readCredentials } from '../../src/controllers/cluster/connection/credentials.ts';
+import { readCredentials } from '../../src/controllers/access/connection/credentials.ts';
 import type { KubeClient } from '../../src/kube/kube-client.ts';
 
 test('credentials come from the namespace of the cluster, whatever a reference says', async () => {

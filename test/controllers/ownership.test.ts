@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../src/base/failure.ts';
 import { createLogger } from '../../src/base/log.ts';
-import { Ownership } from '../../src/controllers/cluster/inventory/ownership.ts';
-import { TimelineNames } from '../../src/controllers/cluster/inventory/timeline-names.ts';
+import { Ownership } from '../../src/controllers/access/inventory/ownership.ts';
+import { TimelineNames } from '../../src/controllers/access/inventory/timeline-names.ts';
 import type { TenantTimelineId } from '../../src/domain/ids.ts';
 import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import type { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';

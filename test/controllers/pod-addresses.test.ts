@@ -1,7 +1,7 @@
 import type { LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { expect, test } from 'vitest';
-import { PodAddresses } from '../../src/controllers/cluster/connection/pod-addresses.ts';
+import { PodAddresses } from '../../src/controllers/access/connection/pod-addresses.ts';
 
 const pod = (ip: string) => ({ url: 'http://sk-1.neon.svc:7676', ip });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Place, PodDirectory } from '../../src/controllers/cluster/discovery/pod-directory.ts';
-import { listPods, type SafekeeperPod } from '../../src/controllers/cluster/discovery/pods.ts';
-import { formatSelector } from '../../src/controllers/cluster/discovery/selector.ts';
+import { type Place, PodDirectory } from '../../src/controllers/access/discovery/pod-directory.ts';
+import { listPods, type SafekeeperPod } from '../../src/controllers/access/discovery/pods.ts';
+import { formatSelector } from '../../src/api/pod-selection.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import type { KubeClient } from '../../src/kube/kube-client.ts';
 import { safekeeperId } from '../agent/test-agent.ts';

@@ -1,6 +1,6 @@
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { pull, type PullOrder } from '../../src/controllers/timeline/pull.ts';
+import { pull, type PullOrder } from '../../src/controllers/recoveries/pull.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 beforeEach(() => void vi.useFakeTimers());

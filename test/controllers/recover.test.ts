@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { recover, type RecoveryOrder } from '../../src/controllers/timeline/act.ts';
+import { recover, type RecoveryOrder } from '../../src/controllers/recoveries/run-recovery.ts';
 import { takeRecoveryResult } from '../../src/controllers/timeline/ended.ts';
-import type { RecoveryTask } from '../../src/controllers/timeline/recovery-task.ts';
-import type { Tracking } from '../../src/controllers/timeline/tracking.ts';
-import { EMPTY_MEMORY } from '../../src/domain/recovery-memory.ts';
+import type { RecoveryTask } from '../../src/controllers/recoveries/recovery-task.ts';
+import type { Tracking } from '../../src/controllers/state/tracking.ts';
+import { EMPTY_MEMORY } from '../../src/domain/recovery/recovery-memory.ts';
 import { KnownDisks } from '../../src/recovery/known-disks.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 

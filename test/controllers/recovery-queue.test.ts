@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { type Pair, ConcurrencyBudget } from '../../src/controllers/cluster/admission/concurrency-budget.ts';
-import { RecoveryQueue } from '../../src/controllers/cluster/admission/recovery-queue.ts';
+import { type Pair, ConcurrencyBudget } from '../../src/controllers/recoveries/admission/concurrency-budget.ts';
+import { RecoveryQueue } from '../../src/controllers/recoveries/admission/recovery-queue.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { randomInteger, seededRandom } from '../support/seeded-random.ts';
 

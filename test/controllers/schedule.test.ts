@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CheckSchedule } from '../../src/controllers/table/schedule.ts';
+import { CheckSchedule } from '../../src/controllers/state/schedule.ts';
 
 const HOUR_MS = 3_600_000;
 

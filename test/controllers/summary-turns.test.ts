@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ClusterSummary } from '../../src/controllers/cluster/summary.ts';
-import { TimelineTable } from '../../src/controllers/table/table.ts';
+import { TimelineTable } from '../../src/controllers/state/table.ts';
 
 const KEY = 'ns/c';
 

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { bounds } from '../../src/api/bounds.ts';
 import { clusterStatusSchema } from '../../src/api/cluster-status.ts';
 import { takeCensus } from '../../src/controllers/cluster/census.ts';
-import { packPositions, unpackPositions } from '../../src/controllers/table/packed-positions.ts';
-import { TimelineTable } from '../../src/controllers/table/table.ts';
-import { NO_STANDING } from '../../src/domain/timeline-facts.ts';
+import { packPositions, unpackPositions } from '../../src/controllers/state/packed-positions.ts';
+import { TimelineTable } from '../../src/controllers/state/table.ts';
+import { NO_STANDING } from '../../src/domain/replicas/timeline-facts.ts';
 import { id, ids } from '../domain/support.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { SafekeeperHandle } from '../../src/controllers/cluster/connection/safekeeper-handle.ts';
-import { Tracking } from '../../src/controllers/timeline/tracking.ts';
+import type { SafekeeperHandle } from '../../src/controllers/access/connection/safekeeper-handle.ts';
+import { Tracking } from '../../src/controllers/state/tracking.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { FakeClock } from '../support/fake-clock.ts';

@@ -4,7 +4,7 @@ import { Environment } from '@marcbachmann/cel-js';
 import { expect, test } from 'vitest';
 import { LuaFactory } from 'wasmoon';
 import { parse, parseAllDocuments } from 'yaml';
-import { conditionsOf, type Outcome } from '../../src/domain/conditions.ts';
+import { conditionsOf, type Outcome } from '../../src/domain/conditions/conditions.ts';
 
 const GITOPS = resolve(import.meta.dirname, '../../deploy/gitops');
 const KINDS = ['SafekeeperCluster', 'SafekeeperTimeline'];

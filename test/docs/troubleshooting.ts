@@ -1,5 +1,5 @@
-import { REASON_GUIDES } from '../../src/domain/reason-guide.ts';
-import { type Reason, REASONS } from '../../src/domain/reasons.ts';
+import { REASON_GUIDES } from '../../src/domain/conditions/reason-guide.ts';
+import { type Reason, REASONS } from '../../src/domain/conditions/reasons.ts';
 import { MADE } from './made.ts';
 
 export function troubleshootingPage(): string {

@@ -4,7 +4,7 @@ import {
   type ArchivedReplica,
   type ComparedDonor,
   refuseArchive,
-} from '../../src/domain/archive-rules.ts';
+} from '../../src/domain/replicas/archive-rules.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import { INVALID_LSN, lsn } from '../../src/domain/lsn.ts';
 import { generation } from '../../src/domain/membership.ts';

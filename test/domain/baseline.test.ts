@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { baselineOf } from '../../src/domain/baseline.ts';
+import { baselineOf } from '../../src/domain/replicas/baseline.ts';
 import { lsn } from '../../src/domain/lsn.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import type { Witness } from '../../src/domain/replica-state.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import type { Witness } from '../../src/domain/replicas/replica-state.ts';
 import { configuration, id, LOST, planInput, present, SILENT, type StatusValues, statusOf } from './support.ts';
 
 const baseline = { startLsn: lsn(1n), commitLsn: lsn(800n), generation: 0 };

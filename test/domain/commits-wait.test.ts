@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { lsn } from '../../src/domain/lsn.ts';
 import type { Answer } from '../../src/domain/observation.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import { retryDelayMs } from '../../src/domain/recovery-policy.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import { retryDelayMs } from '../../src/domain/recovery/recovery-policy.ts';
 import { LOST, NOW_MS, planInput, present, SILENT, type StatusValues } from './support.ts';
 
 const streaming = (values: StatusValues = {}) => present({ compute: 'Streaming', ...values });

@@ -7,11 +7,11 @@ import {
   pauseEventOf,
   redundancyOf,
   type ResourceProblem,
-} from '../../src/domain/conditions.ts';
+} from '../../src/domain/conditions/conditions.ts';
 import type { Answer } from '../../src/domain/observation.ts';
-import type { BlockedReason, Plan } from '../../src/domain/plan.ts';
-import { type Reason, REASONS } from '../../src/domain/reasons.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import type { BlockedReason, Plan } from '../../src/domain/recovery/plan.ts';
+import { type Reason, REASONS } from '../../src/domain/conditions/reasons.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import { LOST, planInput, present, SILENT } from './support.ts';
 
 const OK = present();

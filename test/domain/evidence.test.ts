@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { vetoOf } from '../../src/domain/actions.ts';
-import { withTombstones } from '../../src/domain/deletion.ts';
+import { vetoOf } from '../../src/domain/recovery/actions.ts';
+import { withTombstones } from '../../src/domain/members/deletion.ts';
 import { NO_EVIDENCE } from '../../src/domain/observation.ts';
-import { resolveMembers } from '../../src/domain/recovery-members.ts';
-import { judgeReplicas } from '../../src/domain/replica-state.ts';
+import { resolveMembers } from '../../src/domain/members/recovery-members.ts';
+import { judgeReplicas } from '../../src/domain/replicas/replica-state.ts';
 import { readReplicas } from '../../src/recovery/read-replicas.ts';
 import { DELETED, id, ids, LOST, observe, present } from './support.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Fence, fenceTerm, isElectionUnderWay, isSettled, servesFence } from '../../src/domain/fence.ts';
+import { type Fence, fenceTerm, isElectionUnderWay, isSettled, servesFence } from '../../src/domain/recovery/fence.ts';
 import type { ProcessStart } from '../../src/domain/observation.ts';
 import { term } from '../../src/domain/term.ts';
 import { FENCE_TERM, id, ids, PROCESS, type StatusValues, statusOf, WALL_MS } from './support.ts';

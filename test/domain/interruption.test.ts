@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Answer } from '../../src/domain/observation.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import { GRACE_MS, id, LOST, NOW_MS, planInput, present } from './support.ts';
 
 const plan = (...args: Parameters<typeof planInput>) => planRecovery(planInput(...args)).plan;

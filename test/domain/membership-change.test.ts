@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Membership } from '../../src/domain/membership.ts';
 import type { Answer } from '../../src/domain/observation.ts';
-import { confirmIntent } from '../../src/domain/recovery-confirm.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import { confirmIntent } from '../../src/domain/recovery/recovery-confirm.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import {
   configuration,
   DELETED,

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
-import { laggardsOf, leftBehind, type MigrationInput, planMigration } from '../../src/domain/migration.ts';
+import { laggardsOf, leftBehind, type MigrationInput, planMigration } from '../../src/domain/members/migration.ts';
 import type { Membership } from '../../src/domain/membership.ts';
 import { type Answer, NO_EVIDENCE } from '../../src/domain/observation.ts';
-import type { Members } from '../../src/domain/members.ts';
-import { judgeReplicas } from '../../src/domain/replica-state.ts';
+import type { Members } from '../../src/domain/members/members.ts';
+import { judgeReplicas } from '../../src/domain/replicas/replica-state.ts';
 import { configuration, id, ids, LOST, observe, present } from './support.ts';
 
 const REPLACEMENTS = new Map([[id(3), id(4)]]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { generation } from '../../src/domain/membership.ts';
 import type { OwnershipEvidence, Placement } from '../../src/domain/observation.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import { configuration, id, ids, inspected, LOST, NOW_MS, observe, planInput, present } from './support.ts';
 
 /** The plan for lost replica 3 when the storage controller gives this answer. */

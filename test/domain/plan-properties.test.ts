@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { conditionsOf, eventOf, type Outcome } from '../../src/domain/conditions.ts';
+import { conditionsOf, eventOf, type Outcome } from '../../src/domain/conditions/conditions.ts';
 import { compareLogEnds } from '../../src/domain/log-position.ts';
 import { witnessBound } from '../../src/domain/membership.ts';
-import type { Plan, PlanInput } from '../../src/domain/plan.ts';
-import { REASONS } from '../../src/domain/reasons.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import { isElectionUnderWay, servesFence } from '../../src/domain/fence.ts';
+import type { Plan, PlanInput } from '../../src/domain/recovery/plan.ts';
+import { REASONS } from '../../src/domain/conditions/reasons.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import { isElectionUnderWay, servesFence } from '../../src/domain/recovery/fence.ts';
 import { configuration, NOW_MS, observe, planInputs, present, PROCESS, seenSince, WALL_MS } from './support.ts';
 
 type Pull = Extract<Plan, { kind: 'Pull' }>;

@@ -4,7 +4,7 @@ import { parseSafekeeperId, parseTenantId, parseTimelineId } from '../../src/dom
 import { compareLogPositions, mostAdvanced } from '../../src/domain/log-position.ts';
 import { formatLsn, lsn, parseLsn } from '../../src/domain/lsn.ts';
 import { generation, quorumSize, witnessBound } from '../../src/domain/membership.ts';
-import { retryDelayMs } from '../../src/domain/recovery-policy.ts';
+import { retryDelayMs } from '../../src/domain/recovery/recovery-policy.ts';
 import { lastLogTerm, term, termAbove } from '../../src/domain/term.ts';
 import { lsns } from '../support/arbitraries.ts';
 import { configuration, id, ids, statuses, statusOf } from './support.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { NO_EVIDENCE, type Observation, type ProcessStart } from '../../src/domain/observation.ts';
-import { confirmIntent, verifyReplica } from '../../src/domain/recovery-confirm.ts';
-import type { RecoveryIntent } from '../../src/domain/recovery-intent.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import { confirmIntent, verifyReplica } from '../../src/domain/recovery/recovery-confirm.ts';
+import type { RecoveryIntent } from '../../src/domain/recovery/recovery-intent.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import {
   CORRUPT,
   configuration,

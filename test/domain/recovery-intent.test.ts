@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
-import { donorTurn, interruptedComputes, membershipToSend } from '../../src/domain/recovery-intent.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import type { Witness } from '../../src/domain/replica-state.ts';
+import { donorTurn, interruptedComputes, membershipToSend } from '../../src/domain/recovery/recovery-intent.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import type { Witness } from '../../src/domain/replicas/replica-state.ts';
 import { term } from '../../src/domain/term.ts';
 import {
   configuration,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
-import type { MemberSources } from '../../src/domain/members.ts';
-import { resolveMembers } from '../../src/domain/recovery-members.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import type { MemberSources } from '../../src/domain/members/members.ts';
+import { resolveMembers } from '../../src/domain/members/recovery-members.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import { configuration, ids, LOST, observe, planInput, present, statusOf } from './support.ts';
 
 function resolve(holders: Readonly<Record<number, readonly number[]>>, sources: Partial<MemberSources>) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EMPTY_MEMORY, remember, sameAnswerForMs, unmovedForMs } from '../../src/domain/recovery-memory.ts';
+import { EMPTY_MEMORY, remember, sameAnswerForMs, unmovedForMs } from '../../src/domain/recovery/recovery-memory.ts';
 import { configuration, id, LOST, observe, present, SILENT, UNCLEAR } from './support.ts';
 
 const lost = observe({ 1: LOST });

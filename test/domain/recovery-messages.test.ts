@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { Answer, RecordedReplica } from '../../src/domain/observation.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import { RECHECK_MS } from '../../src/domain/recovery-rules.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import { RECHECK_MS } from '../../src/domain/recovery/recovery-rules.ts';
 import {
   CORRUPT,
   configuration,

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Fence } from '../../src/domain/fence.ts';
+import type { Fence } from '../../src/domain/recovery/fence.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { Answer, OwnershipEvidence, ProcessStart } from '../../src/domain/observation.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import { term } from '../../src/domain/term.ts';
 import {
   CORRUPT,

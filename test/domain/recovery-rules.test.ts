@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Answer, SpaceEvidence } from '../../src/domain/observation.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import { RECHECK_MS } from '../../src/domain/recovery-rules.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import { RECHECK_MS } from '../../src/domain/recovery/recovery-rules.ts';
 import {
   configuration,
   id,

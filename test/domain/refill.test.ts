@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { Fence } from '../../src/domain/fence.ts';
+import type { Fence } from '../../src/domain/recovery/fence.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { ProcessStart } from '../../src/domain/observation.ts';
-import type { Plan } from '../../src/domain/plan.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import type { Plan } from '../../src/domain/recovery/plan.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import {
   configuration,
   GRACE_MS,

@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import { generation } from '../../src/domain/membership.ts';
 import type { Answer } from '../../src/domain/observation.ts';
-import type { Plan } from '../../src/domain/plan.ts';
-import { confirmIntent } from '../../src/domain/recovery-confirm.ts';
-import type { MemberSources } from '../../src/domain/members.ts';
-import { resolveMembers } from '../../src/domain/recovery-members.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import { silence } from '../../src/domain/recovery-rules.ts';
+import type { Plan } from '../../src/domain/recovery/plan.ts';
+import { confirmIntent } from '../../src/domain/recovery/recovery-confirm.ts';
+import type { MemberSources } from '../../src/domain/members/members.ts';
+import { resolveMembers } from '../../src/domain/members/recovery-members.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import { silence } from '../../src/domain/recovery/recovery-rules.ts';
 import {
   configuration,
   FENCE_TERM,

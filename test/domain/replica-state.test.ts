@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { NO_EVIDENCE, type Observation } from '../../src/domain/observation.ts';
-import { judgeReplicas, readTooEarly } from '../../src/domain/replica-state.ts';
+import { judgeReplicas, readTooEarly } from '../../src/domain/replicas/replica-state.ts';
 import {
   CORRUPT,
   configuration,

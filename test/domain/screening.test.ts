@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { compareSummary, hasStraggler } from '../../src/domain/screening.ts';
+import { compareSummary, hasStraggler } from '../../src/domain/replicas/screening.ts';
 
 const KNOWN = { generation: 1, term: 5n, lastLogTerm: 5n, flushLsn: 1_000n, commitLsn: 1_000n };
 const SUMMARY = { generation: 1, term: 5n, timelineStartLsn: 40n, flushLsn: 1_000n };

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TenantId, TimelineId } from '../../src/domain/ids.ts';
-import { type LostReplica, type StormInput, stormBrake } from '../../src/domain/storm-brake.ts';
+import { type LostReplica, type StormInput, stormBrake } from '../../src/domain/recovery/storm-brake.ts';
 import { id } from './support.ts';
 
 const replica = (safekeeper: number, timeline: number, sinceMs = 0): LostReplica => ({

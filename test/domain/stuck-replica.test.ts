@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { EMPTY_MEMORY, remember } from '../../src/domain/recovery-memory.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import { planStuck } from '../../src/domain/stuck-replica.ts';
+import { EMPTY_MEMORY, remember } from '../../src/domain/recovery/recovery-memory.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import { planStuck } from '../../src/domain/replicas/stuck-replica.ts';
 import { observe, planInput, present } from './support.ts';
 
 const SEGMENT = 1024 * 1024;

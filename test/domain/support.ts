@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import type { Fence } from '../../src/domain/fence.ts';
+import type { Fence } from '../../src/domain/recovery/fence.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { generation, type Membership, NO_MEMBERSHIP } from '../../src/domain/membership.ts';
@@ -16,9 +16,9 @@ import {
   type ReplicaStatus,
   type SpaceEvidence,
 } from '../../src/domain/observation.ts';
-import { type FailedAttempts, NO_HISTORY, type PlanInput } from '../../src/domain/plan.ts';
-import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../../src/domain/recovery-memory.ts';
-import type { RecoveryPolicy } from '../../src/domain/recovery-policy.ts';
+import { type FailedAttempts, NO_HISTORY, type PlanInput } from '../../src/domain/recovery/plan.ts';
+import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../../src/domain/recovery/recovery-memory.ts';
+import type { RecoveryPolicy } from '../../src/domain/recovery/recovery-policy.ts';
 import { term } from '../../src/domain/term.ts';
 
 export const GRACE_MS = 30_000;

@@ -1,17 +1,17 @@
-import { archiveBehind } from '../../src/domain/archive-rules.ts';
-import type { Fence } from '../../src/domain/fence.ts';
+import { archiveBehind } from '../../src/domain/replicas/archive-rules.ts';
+import type { Fence } from '../../src/domain/recovery/fence.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import type { LogEnd } from '../../src/domain/log-position.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { type Membership, NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { Answer, ProcessStart } from '../../src/domain/observation.ts';
-import type { PlanInput } from '../../src/domain/plan.ts';
-import { confirmIntent, verifyReplica } from '../../src/domain/recovery-confirm.ts';
-import { type RecoveryIntent, witnessesOf } from '../../src/domain/recovery-intent.ts';
-import type { Members, MemberSources } from '../../src/domain/members.ts';
-import { remember } from '../../src/domain/recovery-memory.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
-import { continues, type WrittenLog } from '../../src/domain/shared-history.ts';
+import type { PlanInput } from '../../src/domain/recovery/plan.ts';
+import { confirmIntent, verifyReplica } from '../../src/domain/recovery/recovery-confirm.ts';
+import { type RecoveryIntent, witnessesOf } from '../../src/domain/recovery/recovery-intent.ts';
+import type { Members, MemberSources } from '../../src/domain/members/members.ts';
+import { remember } from '../../src/domain/recovery/recovery-memory.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
+import { continues, type WrittenLog } from '../../src/domain/replicas/shared-history.ts';
 import {
   type StatusValues,
   configuration,

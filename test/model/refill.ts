@@ -1,9 +1,9 @@
-import type { Fence } from '../../src/domain/fence.ts';
+import type { Fence } from '../../src/domain/recovery/fence.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { ProcessStart } from '../../src/domain/observation.ts';
-import type { Refill } from '../../src/domain/plan.ts';
-import { planRecovery } from '../../src/domain/recovery-plan.ts';
+import type { Refill } from '../../src/domain/recovery/plan.ts';
+import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
 import { configuration, id, inspected, observe, planInput, present, PROCESS, seenSince } from '../domain/support.ts';
 import { type Emit, isUp } from './consensus.ts';
 import type { Member } from './layout.ts';

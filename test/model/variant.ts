@@ -1,5 +1,5 @@
-import type { RecoveryIntent } from '../../src/domain/recovery-intent.ts';
-import type { Witness } from '../../src/domain/replica-state.ts';
+import type { RecoveryIntent } from '../../src/domain/recovery/recovery-intent.ts';
+import type { Witness } from '../../src/domain/replicas/replica-state.ts';
 import type { StatusValues } from '../domain/support.ts';
 
 export type Bend = (intent: RecoveryIntent, witnesses: readonly Witness[]) => RecoveryIntent;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { isReady, isTerminating, type Pod } from '../../src/controllers/protection/pods/pod.ts';
+import { isReady, isTerminating, type Pod } from '../../src/protection/pods/pod.ts';
 import { placeTimeline, TENANT } from '../agent/test-agent.ts';
 import { follow, run } from './commands.ts';
 import { LAYOUTS } from './layouts.ts';

@@ -1,15 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { Repair } from '../../src/api/protection.ts';
-import { planBudget } from '../../src/controllers/protection/disruptions/budget-plan.ts';
-import { crashingIds, planRepair } from '../../src/controllers/protection/disruptions/repair-plan.ts';
-import { needsGuard, planRollout } from '../../src/controllers/protection/disruptions/rollout-plan.ts';
-import {
-  rolloutStateOf,
-  type RolloutState,
-  type Workload,
-} from '../../src/controllers/protection/disruptions/workloads.ts';
-import type { Pod } from '../../src/controllers/protection/pods/pod.ts';
-import { Verification } from '../../src/controllers/protection/verification.ts';
+import { planBudget } from '../../src/protection/disruptions/budget-plan.ts';
+import { crashingIds, planRepair } from '../../src/protection/disruptions/repair-plan.ts';
+import { needsGuard, planRollout } from '../../src/protection/disruptions/rollout-plan.ts';
+import { rolloutStateOf, type RolloutState, type Workload } from '../../src/protection/disruptions/workloads.ts';
+import type { Pod } from '../../src/protection/pods/pod.ts';
+import { Verification } from '../../src/protection/verification.ts';
 import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from './views.ts';
 
 const labels = { ...VERIFIED, ...GUARDED };

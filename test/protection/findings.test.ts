@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { groupSafekeepers, proposeSpec, selectorFor } from '../../src/cli/check/find-safekeepers.ts';
-import { permissionsFor } from '../../src/cli/check/installation.ts';
-import { type Evidence, runChecks } from '../../src/controllers/protection/findings/checks.ts';
-import { FINDING_REASONS } from '../../src/controllers/protection/findings/finding.ts';
+import { groupSafekeepers, proposeSpec, selectorFor } from '../../src/protection/check/find-safekeepers.ts';
+import { permissionsFor } from '../../src/protection/check/installation.ts';
+import { type Evidence, runChecks } from '../../src/protection/findings/checks.ts';
+import { FINDING_REASONS } from '../../src/protection/findings/finding.ts';
 import { pod, SELECTOR, threePods, viewOf } from './views.ts';
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');

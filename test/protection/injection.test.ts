@@ -1,12 +1,12 @@
 import jsonPatch, { type Operation } from 'fast-json-patch';
 import { expect, test } from 'vitest';
 import { parseRoster } from '../../src/api/roster.ts';
-import type { ClusterView } from '../../src/controllers/protection/pods/cluster-view.ts';
-import { identify, learnIdentities } from '../../src/controllers/protection/pods/identities.ts';
-import { declaredId } from '../../src/controllers/protection/pods/layout.ts';
-import type { Pod } from '../../src/controllers/protection/pods/pod.ts';
-import { quarantinesOf, updateRestores } from '../../src/controllers/protection/pods/restores.ts';
-import { admit } from '../../src/controllers/protection/webhook/admit.ts';
+import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';
+import { identify, learnIdentities } from '../../src/protection/pods/identities.ts';
+import { declaredId } from '../../src/protection/pods/layout.ts';
+import type { Pod } from '../../src/protection/pods/pod.ts';
+import { quarantinesOf, updateRestores } from '../../src/protection/pods/restores.ts';
+import { admit } from '../../src/protection/webhook/admit.ts';
 import { pod, threePods, VERIFIED, viewOf } from './views.ts';
 
 function create(view: ClusterView, { metadata, spec }: Pod) {

@@ -1,7 +1,7 @@
 import { clusterSpecSchema } from '../../src/api/cluster-spec.ts';
-import type { ClusterView } from '../../src/controllers/protection/pods/cluster-view.ts';
-import { learnIdentities } from '../../src/controllers/protection/pods/identities.ts';
-import type { Container, Pod } from '../../src/controllers/protection/pods/pod.ts';
+import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';
+import { learnIdentities } from '../../src/protection/pods/identities.ts';
+import type { Container, Pod } from '../../src/protection/pods/pod.ts';
 
 export const SELECTOR = { matchLabels: { app: 'sk' } };
 export const VERIFIED = { 'safekeeper.dev/verified': 'main' };

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { createLogger } from '../../src/base/log.ts';
-import { SECRETS } from '../../src/controllers/cluster/connection/core-objects.ts';
-import { ensureCertificate } from '../../src/controllers/protection/webhook/certificate.ts';
-import { admissionHandler } from '../../src/controllers/protection/webhook/handler.ts';
+import { SECRETS } from '../../src/kube/core-objects.ts';
+import { ensureCertificate } from '../../src/protection/webhook/certificate.ts';
+import { admissionHandler } from '../../src/protection/webhook/handler.ts';
 import { listen } from '../../src/http/server.ts';
 import { place, TestWorld } from '../controllers/sockets/test-operator.ts';
 import { pod } from './views.ts';

@@ -23,29 +23,29 @@ function stub(file: string, name: string, result: string): Edit {
 
 export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'The witness bound': {
-    edits: [stub('membership', 'witnessBound', '1'), stub('storm-brake', 'stormBrake', 'undefined')],
+    edits: [stub('membership', 'witnessBound', '1'), stub('recovery/storm-brake', 'stormBrake', 'undefined')],
     fails: 'a copy lacks commits',
     needs: ['wipeWhileOneLags', 'wipe'],
   },
   'The fence': {
-    edits: [stub('fence', 'fenceTerm', 'given[0]')],
+    edits: [stub('recovery/fence', 'fenceTerm', 'given[0]')],
     fails: 'a compute counts WAL that a copy lacks',
     needs: ['wipeAhead'],
   },
   'The most advanced donor': {
-    edits: [stub('recovery-intent', 'possibleDonors', '[...given[0]]')],
+    edits: [stub('recovery/recovery-intent', 'possibleDonors', '[...given[0]]')],
     fails: 'a copy lacks commits',
     needs: ['wipeWhileOneLags'],
   },
   'Old votes': {
-    edits: [stub('fence', 'fenceTerm', '0n')],
+    edits: [stub('recovery/fence', 'fenceTerm', '0n')],
     fails: 'a copy can vote twice',
     needs: ['wipeAfterVote'],
   },
   'The final read': {
     edits: [
       stub(
-        'recovery-confirm',
+        'recovery/recovery-confirm',
         'confirmIntent',
         `{ kind: 'Confirmed', floor: 0n, highestTerm: 0n, expected: given[0].planned, donor: { id: given[0].donor, status: given[0].planned } }`,
       ),
@@ -54,41 +54,41 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['wipeAhead', 'refuseWrites'],
   },
   'No witness without its WAL': {
-    edits: [['domain/replica-state.ts', "disk?.kind === 'Missing'", 'false']],
+    edits: [['domain/replicas/replica-state.ts', "disk?.kind === 'Missing'", 'false']],
     fails: 'a copy lacks WAL files',
     needs: ['damageWal', 'wipe'],
   },
   'Deleted means deleted': {
-    edits: [stub('deletion', 'deletersOf', '[]')],
+    edits: [stub('members/deletion', 'deletersOf', '[]')],
     fails: 'a deleted timeline returns',
     needs: ['beginDeletion', 'expireTombstones'],
   },
   'No resurrection': {
-    edits: [stub('ownership', 'askController', 'undefined')],
+    edits: [stub('members/ownership', 'askController', 'undefined')],
     fails: 'a deleted timeline returns',
     needs: ['beginDeletion', 'expireTombstones'],
     suits: ({ storageController, timelines }) => storageController && timelines > 1,
   },
   'Replaced safekeepers': {
-    edits: [stub('replacement', 'findReturned', 'undefined')],
+    edits: [stub('members/replacement', 'findReturned', 'undefined')],
     fails: '"Safe" while a replaced safekeeper runs',
     needs: ['replace', 'replacedReturns'],
     suits: ({ generations, safekeepers }) => generations === 'None' && safekeepers === 3,
   },
   'Hollow replicas': {
     edits: [
-      ['domain/replica-state.ts', 'hollow !== undefined', 'false'],
-      stub('baseline', 'judgeByCommits', 'given[1]'),
-      stub('baseline', 'judgeByBaseline', 'given[1]'),
+      ['domain/replicas/replica-state.ts', 'hollow !== undefined', 'false'],
+      stub('replicas/baseline', 'judgeByCommits', 'given[1]'),
+      stub('replicas/baseline', 'judgeByBaseline', 'given[1]'),
     ],
     fails: '"Safe" is untrue',
     needs: ['rollBack', 'compute'],
   },
   'Created again': {
     edits: [
-      stub('baseline', 'judgeByBaseline', 'given[1]'),
-      stub('baseline', 'judgeByCommits', 'given[1]'),
-      ['domain/replica-state.ts', 'before === undefined', 'true'],
+      stub('replicas/baseline', 'judgeByBaseline', 'given[1]'),
+      stub('replicas/baseline', 'judgeByCommits', 'given[1]'),
+      ['domain/replicas/replica-state.ts', 'before === undefined', 'true'],
     ],
     fails: '"Safe" is untrue',
     needs: ['rollBackAll', 'compute'],
@@ -97,7 +97,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   Generations: {
     edits: [
       stub(
-        'derived-members',
+        'members/derived-members',
         'withoutGeneration',
         `{ kind: 'Members', members: plainMembers(given[1].cluster ?? []) }`,
       ),
@@ -106,12 +106,12 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     needs: ['exchange'],
   },
   'The storm brake': {
-    edits: [stub('storm-brake', 'stormBrake', 'undefined')],
+    edits: [stub('recovery/storm-brake', 'stormBrake', 'undefined')],
     fails: 'a copy ignores the storm brake',
     needs: ['storm'],
   },
   'The grace period': {
-    edits: [stub('recovery-rules', 'grace', 'undefined')],
+    edits: [stub('recovery/recovery-rules', 'grace', 'undefined')],
     fails: 'a copy does not wait for the grace period',
     needs: ['wipe'],
   },

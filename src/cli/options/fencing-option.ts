@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { FENCING_POLICIES } from '../../domain/recovery-policy.ts';
+import { FENCING_POLICIES } from '../../domain/recovery/recovery-policy.ts';
 
 /** `--fencing <when>`, with the values of `spec.recovery.fencing`. */
 export function fencingOption(): Option {

@@ -1,7 +1,6 @@
 import { CsvError, parse as parseCsv } from 'csv-parse/sync';
-import { parseJson } from '../../base/json.ts';
+import { isRecord, parseJson } from '../../base/json.ts';
 import { parseTypedTimeline, type TenantTimelineId, TYPED_ID_PATTERN as ID } from '../../domain/ids.ts';
-import { isRecord } from '../../kube/is-record.ts';
 import { badUsage } from '../../base/failure.ts';
 
 export const LINE_FORM = '<tenant id>/<timeline id>, of 32 hex digits each';

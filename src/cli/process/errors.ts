@@ -13,11 +13,6 @@ export function exitCodeOf(error: unknown): number {
   return reason === 'Refused' ? EXIT.refused : EXIT.failed;
 }
 
-/** Combines several errors into one with a line for each, and exit code 1. A single error stays as it is. */
-export function oneOrAll(errors: readonly unknown[]): unknown {
-  return errors.length === 1 ? errors[0] : new AggregateError(errors);
-}
-
 /** One line about an error. With `isDebug` also where it happened, and its causes. */
 export function errorText(error: unknown, isDebug: boolean): string {
   const first = firstError(error);

@@ -1,7 +1,7 @@
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { describeError } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { type ContainerStatus, type Pod, PODS } from '../../controllers/cluster/connection/core-objects.ts';
+import { type ContainerStatus, type Pod, PODS } from '../../kube/core-objects.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { LEASES } from '../../kube/leadership/lease-record.ts';

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { limits } from '../../base/limits.ts';
 import type { LogLevel } from '../../base/log.ts';
 import { parseSafekeeperId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
-import type { RecoveryPolicy } from '../../domain/recovery-policy.ts';
+import type { RecoveryPolicy } from '../../domain/recovery/recovery-policy.ts';
 import type { RemoteStorageLocation } from '../../remote-storage/location.ts';
 import { addOutgoingOptions, type OutgoingFlags } from '../options/agent-credentials.ts';
 import { byteSizeOption } from '../options/byte-size-option.ts';

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { MIGRATIONS_MAX } from '../../domain/migration.ts';
+import { MIGRATIONS_MAX } from '../../domain/members/migration.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
 import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
 import { badUsage, refused } from '../../base/failure.ts';

@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
 import { Command } from 'commander';
 import { badUsage, Failure, refused } from '../../base/failure.ts';
-import type { ContainerStatus } from '../../controllers/cluster/connection/core-objects.ts';
-import { findRestore } from '../../controllers/protection/pods/layout.ts';
-import { type Container, type Pod, PODS } from '../../controllers/protection/pods/pod.ts';
+import type { ContainerStatus } from '../../kube/core-objects.ts';
+import { findRestore } from '../../protection/pods/layout.ts';
+import { type Container, type Pod, PODS } from '../../protection/pods/pod.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
 import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';

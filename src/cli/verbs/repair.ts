@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
-import { findRestore, isPersistent } from '../../controllers/protection/pods/layout.ts';
-import { isReady, isTerminating, PODS, workloadOf } from '../../controllers/protection/pods/pod.ts';
+import { findRestore, isPersistent } from '../../protection/pods/layout.ts';
+import { isReady, isTerminating, PODS, workloadOf } from '../../protection/pods/pod.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { quorumSize } from '../../domain/membership.ts';
 import { listObjects } from '../../status/objects/objects.ts';

@@ -1,9 +1,9 @@
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { Failure, refused } from '../../base/failure.ts';
-import { formatSelector } from '../../controllers/cluster/discovery/selector.ts';
-import { identify, layoutOf } from '../../controllers/protection/pods/identities.ts';
-import type { Layout } from '../../controllers/protection/pods/layout.ts';
-import { type Pod, PODS } from '../../controllers/protection/pods/pod.ts';
+import { formatSelector } from '../../api/pod-selection.ts';
+import { identify, layoutOf } from '../../protection/pods/identities.ts';
+import type { Layout } from '../../protection/pods/layout.ts';
+import { type Pod, PODS } from '../../protection/pods/pod.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { listObjects } from '../../status/objects/objects.ts';
 import type { Session } from './session.ts';

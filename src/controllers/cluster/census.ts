@@ -1,11 +1,11 @@
 import { bounds } from '../../api/bounds.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Reason } from '../../domain/reasons.ts';
-import { type Assessment, assessor } from '../table/assessment.ts';
-import type { TimelineRecord } from '../table/record.ts';
-import type { TimelineTable } from '../table/table.ts';
-import type { Maintenance } from './maintenance.ts';
+import type { Reason } from '../../domain/conditions/reasons.ts';
+import { type Assessment, assessor } from '../state/assessment.ts';
+import type { TimelineRecord } from '../state/record.ts';
+import type { TimelineTable } from '../state/table.ts';
+import type { Maintenance } from '../../api/maintenance.ts';
 
 export type TimelineCounts = NonNullable<SafekeeperClusterStatus['timelines']>;
 

@@ -1,12 +1,12 @@
 import type { OperatorLease } from '../../api/cluster-status.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { type Reason, REASONS } from '../../domain/reasons.ts';
+import { type Reason, REASONS } from '../../domain/conditions/reasons.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
-import { semanticEqual } from '../../kube/reporting/semantic-equal.ts';
-import { cut } from '../text.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
+import { cut } from '../../api/bounds.ts';
 import type { Census } from './census.ts';
-import type { ClusterRuntime } from './cluster-runtime.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
 /** Reasons by which the operator reports problems of its own installation in a cluster's conditions. */
 export const NOTICE_REASONS = [

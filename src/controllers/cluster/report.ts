@@ -2,12 +2,12 @@ import type { OperatorLease, SafekeeperClusterStatus } from '../../api/cluster-s
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
-import type { Reason } from '../../domain/reasons.ts';
+import type { Reason } from '../../domain/conditions/reasons.ts';
 import { claimConditions, findCondition } from '../../kube/reporting/conditions.ts';
 import type { EventRecorder } from '../../kube/reporting/events.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { StatusWriter } from '../../kube/reporting/status-writer.ts';
-import { hasProtectionChanged, type ProtectionReconciler } from '../protection/reconcile.ts';
+import { hasProtectionChanged, type ProtectionReconciler } from '../../protection/reconcile.ts';
 import { NOTICE_REASONS, Notices, type NoticesOptions } from './notices.ts';
 import { clusterEvents, needsClusterStatusUpdate } from './status.ts';
 

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
-import type { TimelineRecord } from '../table/record.ts';
-import type { Invalidated } from '../table/table.ts';
+import type { TimelineRecord } from '../state/record.ts';
+import type { Invalidated } from '../state/table.ts';
 import { wantsObject } from '../timeline/objects.ts';
-import type { ClusterRuntime } from './cluster-runtime.ts';
-import { scanCluster } from './inventory/inventory.ts';
-import { isGoneForGood, movesOf } from './replacements.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { scanCluster } from '../access/inventory/inventory.ts';
+import { isGoneForGood, movesOf } from '../state/replacements.ts';
 
 /** What reconciles of timelines depend on, beside their replicas. */
 export interface Circumstances {

@@ -1,7 +1,7 @@
 import { toSafekeeperId } from '../../api/fields.ts';
-import type { ScannedCluster } from '../protection/verification.ts';
-import { badReplicas, findRepairs } from '../table/repairs.ts';
-import type { ClusterEntry } from './registry.ts';
+import type { ScannedCluster } from '../../protection/verification.ts';
+import { badReplicas, findRepairs } from '../state/repairs.ts';
+import type { ClusterEntry } from '../state/registry.ts';
 
 /** What the protection controller may know of a cluster. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {

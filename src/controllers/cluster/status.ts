@@ -10,7 +10,7 @@ import {
   SEVERAL_CAUSES,
   stateOf,
   type Verdict,
-} from '../../domain/conditions.ts';
+} from '../../domain/conditions/conditions.ts';
 import {
   AVAILABILITY_UNKNOWN,
   AVAILABLE,
@@ -18,17 +18,17 @@ import {
   QUORUM_PRESENT,
   QUORUM_UNKNOWN,
   UNAVAILABLE,
-} from '../../domain/quorum-conditions.ts';
-import type { Condition, ConditionType, Reason } from '../../domain/reasons.ts';
+} from '../../domain/conditions/quorum-conditions.ts';
+import type { Condition, ConditionType, Reason } from '../../domain/conditions/reasons.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
-import { semanticEqual } from '../../kube/reporting/semantic-equal.ts';
-import { POSITIONS_AGE_MS_MAX } from '../table/stored-facts.ts';
-import { cut } from '../text.ts';
-import { timelineKey } from '../timeline-keys.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
+import { POSITIONS_AGE_MS_MAX } from '../state/stored-facts.ts';
+import { cut } from '../../api/bounds.ts';
+import { timelineKey } from '../state/timeline-keys.ts';
 import { type Census, takeCensus } from './census.ts';
-import type { ClusterRuntime } from './cluster-runtime.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { NOTICE_REASONS, noticesOf } from './notices.ts';
-import { countReplacements } from './replacements.ts';
+import { countReplacements } from '../state/replacements.ts';
 import { describeUnavailable, ID_ZERO, internalError, judgeCluster, needsYou } from './verdict.ts';
 
 /** The status of a scanned cluster. */

@@ -4,7 +4,7 @@ import type { ObjectKey } from '../../kube/object.ts';
 import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Store } from '../../kube/watching/store.ts';
-import type { ClusterRegistry } from './registry.ts';
+import type { ClusterRegistry } from '../state/registry.ts';
 import type { ClusterReporter } from './report.ts';
 import { buildClusterStatus } from './status.ts';
 

@@ -1,12 +1,12 @@
 import { nameAll } from '../../base/text.ts';
-import type { Verdict } from '../../domain/conditions.ts';
-import type { Reason } from '../../domain/reasons.ts';
-import { areTooManyAway } from '../../domain/storm-brake.ts';
-import type { Assessment } from '../table/assessment.ts';
+import type { Verdict } from '../../domain/conditions/conditions.ts';
+import type { Reason } from '../../domain/conditions/reasons.ts';
+import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
+import type { Assessment } from '../state/assessment.ts';
 import type { Census, TimelineCounts } from './census.ts';
-import type { ClusterRuntime } from './cluster-runtime.ts';
-import { describeCredentialRemedy, describeIdRemedy } from './connection/remedies.ts';
-import type { SafekeeperView } from './inventory/inventory.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
+import type { SafekeeperView } from '../access/inventory/inventory.ts';
 
 /** What the status of a scanned cluster says first. */
 export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Census): Verdict {

@@ -1,8 +1,8 @@
 import { isMadeByInventory } from '../../api/names.ts';
-import type { Outcome } from '../../domain/conditions.ts';
-import type { Plan } from '../../domain/plan.ts';
-import type { Planned } from '../../domain/recovery-plan.ts';
-import type { Replica } from '../../domain/replica-state.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
+import type { Plan } from '../../domain/recovery/plan.ts';
+import type { Planned } from '../../domain/recovery/recovery-plan.ts';
+import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { isOurs } from './objects.ts';
 import type { Subject } from './steps.ts';
 

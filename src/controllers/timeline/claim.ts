@@ -1,7 +1,7 @@
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { type RecoveryIntent, witnessesOf } from '../../domain/recovery-intent.ts';
-import type { Planned } from '../../domain/recovery-plan.ts';
-import type { Candidate, Slot } from '../cluster/admission/admission.ts';
+import { type RecoveryIntent, witnessesOf } from '../../domain/recovery/recovery-intent.ts';
+import type { Planned } from '../../domain/recovery/recovery-plan.ts';
+import type { Candidate, Slot } from '../recoveries/admission/admission.ts';
 import type { Observed } from './steps.ts';
 
 /** A timeline's claim to a slot for a recovery, during one reconcile. Disposing it returns what was not handed over. */

@@ -1,11 +1,10 @@
-import { bounds } from '../../api/bounds.ts';
+import { bounds, cut } from '../../api/bounds.ts';
 import { annotations } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
-import type { Decisions, Plan } from '../../domain/plan.ts';
-import type { Proposal } from '../../domain/recovery-intent.ts';
-import type { Replica } from '../../domain/replica-state.ts';
-import { cut } from '../text.ts';
+import type { Decisions, Plan } from '../../domain/recovery/plan.ts';
+import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
+import type { Replica } from '../../domain/replicas/replica-state.ts';
 import type { Subject } from './steps.ts';
 
 type Handled = Pick<

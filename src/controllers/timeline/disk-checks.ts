@@ -1,4 +1,4 @@
-import { isConnected } from '../../domain/fence.ts';
+import { isConnected } from '../../domain/recovery/fence.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { answersOf, type Observation, type Reading } from '../../domain/observation.ts';
 import { DISK_RECHECK_MS } from '../../recovery/known-disks.ts';

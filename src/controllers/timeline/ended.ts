@@ -3,9 +3,9 @@ import { assertNever } from '../../base/assert.ts';
 import { type Clock, formatTimestamp } from '../../base/clock.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { Observation } from '../../domain/observation.ts';
-import { retryDelayMs } from '../../domain/recovery-policy.ts';
-import { UNLOADABLE_RETRY_MS } from '../table/losses.ts';
-import type { RecoveryTask } from './recovery-task.ts';
+import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
+import { UNLOADABLE_RETRY_MS } from '../state/losses.ts';
+import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { recoveryEntry, recoveryRecord } from './status.ts';
 import type { Subject } from './steps.ts';
 

@@ -1,18 +1,18 @@
 import { describeError, Failure } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
-import type { Action } from '../../domain/actions.ts';
-import type { Outcome } from '../../domain/conditions.ts';
+import type { Action } from '../../domain/recovery/actions.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../../domain/ids.ts';
-import type { Migration } from '../../domain/migration.ts';
-import { witnessesOf } from '../../domain/recovery-intent.ts';
-import type { Planned } from '../../domain/recovery-plan.ts';
-import { ATTEMPTS_BEFORE_STALLED } from '../../domain/recovery-policy.ts';
-import { spaceFor } from '../../domain/recovery-rules.ts';
+import type { Migration } from '../../domain/members/migration.ts';
+import { witnessesOf } from '../../domain/recovery/recovery-intent.ts';
+import type { Planned } from '../../domain/recovery/recovery-plan.ts';
+import { ATTEMPTS_BEFORE_STALLED } from '../../domain/recovery/recovery-policy.ts';
+import { spaceFor } from '../../domain/recovery/recovery-rules.ts';
 import type { ObjectKey } from '../../kube/object.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
-import type { Migrations } from '../cluster/migrations.ts';
-import { BLOCKED_RECHECK_MS } from './pace.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import type { Migrations } from '../recoveries/migrations.ts';
+import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Observed, Subject, WantedMigration } from './steps.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import type { Outcome } from '../../domain/conditions.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
-import { isWitness, type Replica } from '../../domain/replica-state.ts';
+import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
 
 /** Adds the command for a remedy that changes the timeline's object, which plans do not know. */
 export function withCommand(

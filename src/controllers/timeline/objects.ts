@@ -11,14 +11,14 @@ import {
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
-import type { ConditionType, Reason } from '../../domain/reasons.ts';
+import type { ConditionType, Reason } from '../../domain/conditions/reasons.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Reflector } from '../../kube/watching/reflector.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import type { TimelineRecord, TimelineVerdict } from '../table/record.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import type { TimelineRecord, TimelineVerdict } from '../state/record.ts';
 import type { Judged, Subject } from './steps.ts';
 
 export interface ObjectsOptions {

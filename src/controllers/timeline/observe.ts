@@ -1,21 +1,21 @@
-import { withTombstones } from '../../domain/deletion.ts';
+import { withTombstones } from '../../domain/members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { answersOf, hasAnswered, type Observation } from '../../domain/observation.ts';
-import { resolveMembers } from '../../domain/recovery-members.ts';
-import { answeredSince, EMPTY_MEMORY, isStillMissing, remember } from '../../domain/recovery-memory.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import { readProcess } from '../cluster/connection/safekeeper-handle.ts';
-import { isNamedNowhere } from '../cluster/inventory/ownership.ts';
-import { movesOf } from '../cluster/replacements.ts';
-import { type Loss, withCorrectedDate, reportedLoss } from '../table/losses.ts';
-import type { Check } from '../table/schedule.ts';
+import { resolveMembers } from '../../domain/members/recovery-members.ts';
+import { answeredSince, EMPTY_MEMORY, isStillMissing, remember } from '../../domain/recovery/recovery-memory.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { readProcess } from '../access/connection/safekeeper-handle.ts';
+import { isNamedNowhere } from '../access/inventory/ownership.ts';
+import { movesOf } from '../state/replacements.ts';
+import { type Loss, withCorrectedDate, reportedLoss } from '../state/losses.ts';
+import type { Check } from '../state/schedule.ts';
 import { isReconcileRequested } from './decisions.ts';
 import { checkDisks } from './disk-checks.ts';
 import { lastReads } from './ended.ts';
 import { memberSources } from './plan.ts';
-import type { RecoveryTask } from './recovery-task.ts';
-import { readAll } from './replica-reads.ts';
+import type { RecoveryTask } from '../recoveries/recovery-task.ts';
+import { readAll } from '../recoveries/replica-reads.ts';
 import type { Observed, Subject } from './steps.ts';
 
 /** The first step of a reconcile: reads the replicas, and their disks where that is due. `ended` is a recovery that has just ended. */

@@ -1,14 +1,14 @@
 import { annotations } from '../../api/names.ts';
-import type { Outcome } from '../../domain/conditions.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { blocked, type Plan } from '../../domain/plan.ts';
-import type { Replica } from '../../domain/replica-state.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import { describeCredentialRemedy, describeIdRemedy } from '../cluster/connection/remedies.ts';
+import { blocked, type Plan } from '../../domain/recovery/plan.ts';
+import type { Replica } from '../../domain/replicas/replica-state.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
 import { beingDeleted, outcomeIfNeverComplete } from './absent.ts';
 import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
-import type { RecoveryTask } from './recovery-task.ts';
+import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import type { Acted, Subject } from './steps.ts';
 
 const INSPECT_AGAIN_MS = 5_000;

@@ -1,11 +1,11 @@
-import { type Moves, planActions } from '../../domain/actions.ts';
-import type { MemberSources } from '../../domain/members.ts';
+import { type Moves, planActions } from '../../domain/recovery/actions.ts';
+import type { MemberSources } from '../../domain/members/members.ts';
 import { NO_EVIDENCE } from '../../domain/observation.ts';
-import { NO_HISTORY, type PlanInput } from '../../domain/plan.ts';
-import { donorTurn } from '../../domain/recovery-intent.ts';
-import { type Planned, planRecovery } from '../../domain/recovery-plan.ts';
-import { historyOf } from '../../domain/timeline-facts.ts';
-import { movesOf } from '../cluster/replacements.ts';
+import { NO_HISTORY, type PlanInput } from '../../domain/recovery/plan.ts';
+import { donorTurn } from '../../domain/recovery/recovery-intent.ts';
+import { type Planned, planRecovery } from '../../domain/recovery/recovery-plan.ts';
+import { historyOf } from '../../domain/replicas/timeline-facts.ts';
+import { movesOf } from '../state/replacements.ts';
 import { pendingDecisions } from './decisions.ts';
 import { mayBeUnreachable } from './migration.ts';
 import { begunMoves } from './replacement.ts';

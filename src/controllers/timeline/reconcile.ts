@@ -1,13 +1,13 @@
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ReconcileResult } from '../../kube/queue/controller.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import { splitTimelineKey } from '../timeline-keys.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { splitTimelineKey } from '../state/timeline-keys.ts';
 import { describeUnexpected, isUnexpected } from '../unexpected.ts';
 import { takeRecoveryResult } from './ended.ts';
 import { Executor, type ExecutorOptions } from './executor.ts';
 import { judge } from './judge.ts';
 import { observe } from './observe.ts';
-import { nextReconcileMs } from './pace.ts';
+import { nextReconcileMs } from './requeue.ts';
 import { plan } from './plan.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import { byPrecedence } from './siblings.ts';

@@ -1,14 +1,14 @@
 import type { ReplacementEntry } from '../../api/timeline-status.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
-import type { Members } from '../../domain/members.ts';
-import { setKey } from '../../domain/recovery-members.ts';
-import type { Planned } from '../../domain/recovery-plan.ts';
-import type { Replacements } from '../../domain/replacement.ts';
-import type { Replica } from '../../domain/replica-state.ts';
-import type { Standing } from '../../domain/timeline-facts.ts';
-import type { SafekeeperHandle } from '../cluster/connection/safekeeper-handle.ts';
-import { movesOf } from '../cluster/replacements.ts';
-import type { TimelineRecord } from '../table/record.ts';
+import type { Members } from '../../domain/members/members.ts';
+import { setKey } from '../../domain/members/recovery-members.ts';
+import type { Planned } from '../../domain/recovery/recovery-plan.ts';
+import type { Replacements } from '../../domain/members/replacement.ts';
+import type { Replica } from '../../domain/replicas/replica-state.ts';
+import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import { movesOf } from '../state/replacements.ts';
+import type { TimelineRecord } from '../state/record.ts';
 import type { Subject } from './steps.ts';
 
 type Replaced = Pick<Standing, 'replaced' | 'hasMoved' | 'computeHasList'>;

@@ -7,7 +7,7 @@ import { type ComparedMember, compareSegment, keeps, sharedSegments } from '../.
 import { digestOfZeros } from '../../recovery/disk-evidence.ts';
 import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
 import { parseSegmentFileName, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
-import { residentMembers } from './copy-check.ts';
+import { residentMembers } from '../recoveries/copy-check.ts';
 import type { Subject } from './steps.ts';
 
 type Damage = Extract<DiskEvidence, { kind: 'Missing' }>;

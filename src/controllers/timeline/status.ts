@@ -1,4 +1,4 @@
-import { bounds } from '../../api/bounds.ts';
+import { bounds, cut } from '../../api/bounds.ts';
 import { CONDITION_TYPES } from '../../api/condition.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type {
@@ -18,21 +18,20 @@ import {
   redundancyWithoutReplicas,
   SEVERAL_CAUSES,
   stateOf,
-} from '../../domain/conditions.ts';
+} from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
-import type { Plan } from '../../domain/plan.ts';
-import type { Proposal } from '../../domain/recovery-intent.ts';
-import type { Replica } from '../../domain/replica-state.ts';
+import type { Plan } from '../../domain/recovery/plan.ts';
+import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
+import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
-import { factEntries, replicaEntry } from '../table/stored-facts.ts';
-import { cut } from '../text.ts';
+import { factEntries, replicaEntry } from '../state/stored-facts.ts';
 import { handledDecisions } from './decisions.ts';
-import { fenceEntry } from './fence-entry.ts';
-import type { RecoveryTask } from './recovery-task.ts';
+import { fenceEntry } from '../state/fence-entry.ts';
+import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { replacementEntry } from './replacement.ts';
 import type { Judged, Subject } from './steps.ts';
-import type { FailedRecovery } from './tracking.ts';
+import type { FailedRecovery } from '../state/tracking.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
 export function buildStatus(

@@ -2,19 +2,19 @@ import type { RecoverySettings } from '../../api/recovery.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { TimelineSpec } from '../../api/timeline-spec.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
-import type { Action, Veto } from '../../domain/actions.ts';
-import type { Outcome } from '../../domain/conditions.ts';
+import type { Action, Veto } from '../../domain/recovery/actions.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Migration } from '../../domain/migration.ts';
+import type { Migration } from '../../domain/members/migration.ts';
 import type { Observation } from '../../domain/observation.ts';
-import type { PlanInput } from '../../domain/plan.ts';
-import type { Planned } from '../../domain/recovery-plan.ts';
+import type { PlanInput } from '../../domain/recovery/plan.ts';
+import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import type { ObjectKey } from '../../kube/object.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import type { Migrations } from '../cluster/migrations.ts';
-import type { TimelineVerdict } from '../table/record.ts';
-import type { Observer } from './replica-reads.ts';
-import type { Tracking } from './tracking.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import type { Migrations } from '../recoveries/migrations.ts';
+import type { TimelineRecord, TimelineVerdict } from '../state/record.ts';
+import type { Observer } from '../recoveries/replica-reads.ts';
+import type { Tracking } from '../state/tracking.ts';
 
 // What the steps of a reconcile hand to each other.
 
@@ -22,6 +22,7 @@ import type { Tracking } from './tracking.ts';
 export interface Subject extends Observer {
   readonly key: ObjectKey;
   readonly cluster: ClusterRuntime;
+  readonly record: TimelineRecord;
   readonly tracking: Tracking;
   /** It gives settings and people's decisions, and shows the result. */
   readonly object: SafekeeperTimeline | undefined;

@@ -6,9 +6,9 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ObjectKey } from '../../kube/object.ts';
-import type { ClusterRuntime } from '../cluster/cluster-runtime.ts';
-import type { TimelineRecord } from '../table/record.ts';
-import { splitTimelineKey, timelineIdOf } from '../timeline-keys.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import type { TimelineRecord } from '../state/record.ts';
+import { splitTimelineKey, timelineIdOf } from '../state/timeline-keys.ts';
 import { withOldDecisions } from './decisions.ts';
 import type { Subject } from './steps.ts';
 

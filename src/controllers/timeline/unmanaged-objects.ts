@@ -2,12 +2,12 @@ import { CLUSTER_NAMES, isMadeByInventory, labels } from '../../api/names.ts';
 import { parseTimelineSpec } from '../../api/parse.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { didYouMean, nearNames } from '../../base/near-names.ts';
-import type { Outcome, ResourceProblem } from '../../domain/conditions.ts';
+import type { Outcome, ResourceProblem } from '../../domain/conditions/conditions.ts';
 import type { ObjectKey } from '../../kube/object.ts';
-import type { ClusterRegistry } from '../cluster/registry.ts';
+import type { ClusterRegistry } from '../state/registry.ts';
 import { judgeDeletion } from '../deletion.ts';
-import { clusterKeyOf, timelineIdOf, timelineKeyOf, type TimelineStore } from '../timeline-keys.ts';
-import { BLOCKED_RECHECK_MS } from './pace.ts';
+import { clusterKeyOf, timelineIdOf, timelineKeyOf, type TimelineStore } from '../state/timeline-keys.ts';
+import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Reporter, ReporterOptions } from './report.ts';
 import { byPrecedence } from './siblings.ts';
 

@@ -5,10 +5,9 @@ import type { KubeConfig, User } from '@kubernetes/client-node';
 import type { Clock } from '../../base/clock.ts';
 import { startDeadline, untilAborted } from '../../base/deadline.ts';
 import { errorCode, Failure } from '../../base/failure.ts';
-import { parseJson } from '../../base/json.ts';
+import { isRecord, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { isSet } from '../../base/text.ts';
-import { isRecord } from '../is-record.ts';
 
 type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
 

@@ -4,7 +4,7 @@ import { delimiter, dirname } from 'node:path';
 import { type Cluster, KubeConfig } from '@kubernetes/client-node';
 import { Failure, whyUnusable } from '../../base/failure.ts';
 import { didYouMean, nearNames } from '../../base/near-names.ts';
-import { isRecord } from '../is-record.ts';
+import { isRecord } from '../../base/json.ts';
 import { readKubeconfig, UNNAMED } from './kubeconfig-text.ts';
 import { completeUser, type KubeUser } from './kubeconfig-user.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { loadYaml } from '@kubernetes/client-node';
 import { decodeText } from '../../base/text.ts';
-import { isRecord } from '../is-record.ts';
+import { isRecord } from '../../base/json.ts';
 
 type Fields = Record<string, unknown>;
 

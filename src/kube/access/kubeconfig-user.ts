@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import type { User } from '@kubernetes/client-node';
 import { isSet } from '../../base/text.ts';
 import { type PluginConfig, withPlugin } from './credential-plugin.ts';
-import { isRecord } from '../is-record.ts';
+import { isRecord } from '../../base/json.ts';
 import { withOidcLogin } from './oidc-login.ts';
 import { withTokenFile } from './token-file.ts';
 

@@ -4,14 +4,13 @@ import { dumpYaml, type KubeConfig, loadYaml, type User } from '@kubernetes/clie
 import * as oidc from 'openid-client';
 import type { Clock } from '../../base/clock.ts';
 import { Failure } from '../../base/failure.ts';
-import { requireBoundedJson } from '../../base/json.ts';
+import { isRecord, requireBoundedJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { randomName } from '../../base/random-name.ts';
 import { rememberSecret } from '../../base/secrets.ts';
 import { decodeText, isSet } from '../../base/text.ts';
 import { HttpClient } from '../../http/client.ts';
 import { environmentProxy } from '../../http/environment-proxy.ts';
-import { isRecord } from '../is-record.ts';
 
 type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
 

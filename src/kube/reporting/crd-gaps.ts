@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
 import { KubeApiError } from '../api-error.ts';
-import { isRecord } from '../is-record.ts';
+import { isRecord } from '../../base/json.ts';
 import type { ResourceType } from '../object.ts';
 
 /** After this time everything is written again, because the CRD may have been updated. */

@@ -3,7 +3,7 @@ import type { KubeClient } from '../kube-client.ts';
 import { isApiError } from '../api-error.ts';
 import type { KubeObject, ObjectMeta, ResourceType } from '../object.ts';
 import type { Reflector } from '../watching/reflector.ts';
-import { semanticEqual } from './semantic-equal.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
 
 export type WithStatus<Status> = KubeObject & { readonly status?: Status };
 

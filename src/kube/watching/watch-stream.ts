@@ -1,6 +1,5 @@
 import { Failure } from '../../base/failure.ts';
-import { parseJson } from '../../base/json.ts';
-import { isRecord } from '../is-record.ts';
+import { isRecord, parseJson } from '../../base/json.ts';
 import type { KubeObject } from '../object.ts';
 
 /** A line of a watch (Kubernetes API concepts, "Efficient detection of changes"). */

@@ -1,6 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
-import { leadingReason } from '../../domain/conditions.ts';
+import { leadingReason } from '../../domain/conditions/conditions.ts';
 import { quorumSize } from '../../domain/membership.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Style } from '../../terminal/line.ts';

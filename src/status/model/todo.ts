@@ -1,7 +1,7 @@
 import { labels } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { REASON_GUIDES } from '../../domain/reason-guide.ts';
-import type { Reason } from '../../domain/reasons.ts';
+import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
+import type { Reason } from '../../domain/conditions/reasons.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { adviceOf, commandFor, isPausedItself } from './advice.ts';
 import { isUnavailable } from './severity.ts';

@@ -1,6 +1,6 @@
 import { formatTimestamp } from '../../base/clock.ts';
 import { durationMsOf } from '../../base/duration.ts';
-import type { WaitReason } from '../../domain/plan.ts';
+import type { WaitReason } from '../../domain/recovery/plan.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
 import { progressOf } from './rates.ts';

@@ -1,5 +1,5 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import { REASON_GUIDES } from '../../domain/reason-guide.ts';
+import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import { keyOf } from '../../kube/object.ts';
 import { adviceOf } from '../model/advice.ts';
 import {

@@ -1,14 +1,13 @@
 import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { untilAborted } from '../../base/deadline.ts';
-import { describeError } from '../../base/failure.ts';
+import { describeError, oneOrAll } from '../../base/failure.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { AccessSource } from '../../kube/access/kube-access.ts';
 import type { Selection } from '../../kube/kube-client.ts';
 import { Reflector } from '../../kube/watching/reflector.ts';
 import type { Runtime } from '../../kube/runtime.ts';
 import type { Change } from '../../kube/watching/store.ts';
-import { oneOrAll } from '../../cli/process/errors.ts';
 import { explained } from '../objects/objects.ts';
 import type { TargetKind } from '../objects/targets.ts';
 import { ObservedKubeClient } from './observed-client.ts';

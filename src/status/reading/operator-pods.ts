@@ -1,5 +1,5 @@
-import { type Pod, PODS } from '../../controllers/cluster/connection/core-objects.ts';
-import { podTrouble } from '../../controllers/cluster/discovery/pod-trouble.ts';
+import { type Pod, PODS } from '../../kube/core-objects.ts';
+import { podTrouble } from '../../kube/pod-trouble.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient, Selection } from '../../kube/kube-client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';

@@ -1,8 +1,7 @@
 import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
-import type { Failure } from '../../base/failure.ts';
+import { type Failure, oneOrAll } from '../../base/failure.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import { oneOrAll } from '../../cli/process/errors.ts';
 import { findObjects, type FoundObject, listObjects, notFound } from '../objects/objects.ts';
 import { listTimelines } from '../objects/selector.ts';
 import { type Overview, overviewOf, WorstTimelines } from '../model/overview.ts';

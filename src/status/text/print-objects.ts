@@ -1,9 +1,8 @@
 import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
-import { Failure } from '../../base/failure.ts';
+import { Failure, oneOrAll } from '../../base/failure.ts';
 import { printableOutput } from '../../base/printable.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import { oneOrAll } from '../../cli/process/errors.ts';
 import { type FoundObject, listObjects } from '../objects/objects.ts';
 import { listTimelines } from '../objects/selector.ts';
 import { formatObjects, type ObjectFormat, streamObjects } from './objects-output.ts';

@@ -1,6 +1,6 @@
 import { Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { fenceTerm } from '../../domain/fence.ts';
+import { fenceTerm } from '../../domain/recovery/fence.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn, type Lsn, lsn, maxLsn, minLsn } from '../../domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../domain/membership.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
 import { createLogger } from '../../../src/base/log.ts';
-import { CONFIG_MAPS, SECRETS } from '../../../src/controllers/cluster/connection/core-objects.ts';
+import { CONFIG_MAPS, SECRETS } from '../../../src/kube/core-objects.ts';
 import { HttpClient } from '../../../src/http/client.ts';
 import type { CredentialSource } from '../../../src/http/reloaded.ts';
 import { openServerTls } from '../../../src/http/tls.ts';

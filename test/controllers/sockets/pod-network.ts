@@ -1,4 +1,4 @@
-import { type Pod, PODS } from '../../../src/controllers/cluster/connection/core-objects.ts';
+import { type Pod, PODS } from '../../../src/kube/core-objects.ts';
 import {
   type DownloadRequest,
   HttpClient,

@@ -1,9 +1,6 @@
 import { expect, test } from 'vitest';
-import { listNamedPods } from '../../../src/controllers/cluster/connection/named-pods.ts';
-import {
-  DISRUPTION_BUDGETS,
-  type PodDisruptionBudget,
-} from '../../../src/controllers/protection/disruptions/budget.ts';
+import { listNamedPods } from '../../../src/controllers/access/connection/named-pods.ts';
+import { DISRUPTION_BUDGETS, type PodDisruptionBudget } from '../../../src/protection/disruptions/budget.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isReady, stateOf } from '../conditions.ts';
 import { createPod, LABELS, PodNetwork } from './pod-network.ts';

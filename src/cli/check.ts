@@ -1,0 +1,129 @@
+import { Command } from 'commander';
+import { stringify } from 'yaml';
+import { CLUSTER_RESOURCE } from '../api/names.ts';
+import type { SafekeeperCluster } from '../api/resources.ts';
+import { Failure } from '../base/failure.ts';
+import { printable } from '../base/printable.ts';
+import { unlessMissing } from '../protection/api-calls.ts';
+import { hasEnded, PODS } from '../protection/pods/pod.ts';
+import { KubeClient } from '../kube/kube-client.ts';
+import type { KubeObject } from '../kube/object.ts';
+import {
+  accessOf,
+  addNamespaceOptions,
+  connectionArguments,
+  interactiveRuntime,
+  type NamespaceFlags,
+  namespaceOf,
+} from './options/kube-options.ts';
+import { EXIT } from './process/errors.ts';
+import { withExamples } from './process/help.ts';
+import { print } from './process/output.ts';
+import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
+import { knowsUnicode } from '../terminal/output.ts';
+import { type Checked, checkNamespace, type Scope } from '../protection/check/check-namespace.ts';
+import { groupSafekeepers } from '../protection/check/find-safekeepers.ts';
+import { findInstallation, listAll } from '../protection/check/installation.ts';
+import { patchCommands } from '../protection/check/patches.ts';
+
+interface CheckFlags extends NamespaceFlags {
+  readonly allNamespaces?: boolean;
+  readonly patch?: boolean;
+}
+
+/** `check`: findings go to standard error, and what has to be applied to standard output. It changes nothing. */
+export function checkCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('check').description(
+      'say whether a lost disk would be healed, and print the manifests that are missing',
+    ),
+  )
+    .option('-A, --all-namespaces', 'all namespaces')
+    .option('--patch', 'print commands that add the restore container to the workloads, for use without the webhook')
+    .action(async (_flags: CheckFlags, self: Command) => {
+      process.exitCode = await check(self.optsWithGlobals<CheckFlags>());
+    });
+  return withExamples(
+    command,
+    [
+      [`${program} check -A`, 'find safekeepers and what endangers them, also before anything is installed'],
+      [`${program} check -n neon | kubectl apply -f -`, 'protect them'],
+    ],
+    'Exit codes: 0 protected, or patches printed; 1 there are findings, or no safekeepers; 2 bad usage.',
+  );
+}
+
+async function check(flags: CheckFlags): Promise<number> {
+  const access = accessOf(flags);
+  const only = flags.allNamespaces === true ? undefined : await namespaceOf(flags, access);
+  await using client = new KubeClient(access, interactiveRuntime());
+  const scopes = await findScopes(client, only, new AbortController().signal);
+  if (scopes.length === 0) {
+    const where = only === undefined ? 'any namespace' : `namespace ${only}: name another with -n, or all with -A`;
+    throw new Failure('NoPods', `there are no safekeeper pods and no SafekeeperCluster in ${where}`);
+  }
+  const output = new Set<string>();
+  let isProtected = true;
+  for (const scope of scopes) {
+    for (const checked of await checkNamespace(scope)) {
+      print(process.stderr, formatFindings(checked));
+      isProtected &&= checked.findings.length === 0;
+      const documents = checked.manifests.map((each) => `---\n${stringify(each, { version: '1.1', lineWidth: 0 })}`);
+      for (const text of flags.patch === true ? await patchesOf(scope, checked, flags) : documents) output.add(text);
+    }
+  }
+  print(process.stdout, [...output].join(''));
+  return isProtected || flags.patch === true ? EXIT.done : EXIT.failed;
+}
+
+async function findScopes(client: KubeClient, only: string | undefined, signal: AbortSignal): Promise<Scope[]> {
+  const allPods = byNamespace((await listAll(client, PODS, only, signal)).filter((pod) => !hasEnded(pod)));
+  const allClusters = byNamespace(
+    (await unlessMissing(listAll<SafekeeperCluster>(client, CLUSTER_RESOURCE, only, signal))) ?? [],
+  );
+  const scopes: Scope[] = [];
+  for (const namespace of new Set([...allClusters.keys(), ...allPods.keys()])) {
+    const [pods, clusters] = [allPods.get(namespace) ?? [], allClusters.get(namespace) ?? []];
+    if (clusters.length + groupSafekeepers(pods).length === 0) continue;
+    scopes.push({
+      client,
+      namespace,
+      pods,
+      clusters,
+      signal,
+      installation: await findInstallation(client, namespace, signal),
+    });
+  }
+  return scopes;
+}
+
+function byNamespace<T extends KubeObject>(objects: readonly T[]): Map<string, T[]> {
+  const groups = new Map(objects.map(({ metadata }): [string, T[]] => [metadata.namespace ?? '', []]));
+  for (const object of objects) groups.get(object.metadata.namespace ?? '')?.push(object);
+  return groups;
+}
+
+async function patchesOf({ client, installation: { image }, signal }: Scope, { view }: Checked, flags: CheckFlags) {
+  if (image === undefined)
+    throw new Failure(
+      'NoOperator',
+      "--patch takes the image from the operator's Deployment, which was not found: install it first",
+    );
+  if (view?.spec.source.kind !== 'pods')
+    throw new Failure(
+      'NoCluster',
+      '--patch needs a SafekeeperCluster with spec.discovery: without --patch this command prints one',
+    );
+  const commands = await patchCommands(client, view, image, `kubectl${connectionArguments(flags)}`, signal);
+  return commands.map((command) => `${command}\n`);
+}
+
+function formatFindings({ title, findings }: Checked): string {
+  const glyphs = knowsUnicode(process.env) ? UNICODE_GLYPHS : ASCII_GLYPHS;
+  const lines = findings.map(
+    ({ reason, message, fix }) =>
+      `${reason === 'Undetermined' ? glyphs.unseen : glyphs.needsYou} ${reason}: ${message} ${glyphs.todo} ${fix}`,
+  );
+  const body = lines.length > 0 ? lines : [`${glyphs.done} Protected: a lost disk would be healed.`];
+  return [title, ...body].map((line) => `${printable(line)}\n`).join('');
+}

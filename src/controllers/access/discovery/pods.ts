@@ -1,0 +1,53 @@
+import { bounds } from '../../../api/bounds.ts';
+import type { PodDiscovery } from '../../../api/discovery.ts';
+import type { KubeClient } from '../../../kube/kube-client.ts';
+import { type Pod, PODS } from '../../../kube/core-objects.ts';
+import { podTrouble } from '../../../kube/pod-trouble.ts';
+import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
+
+/** A pod of a safekeeper, ready or not. */
+export interface SafekeeperPod {
+  readonly name: string;
+  readonly uid: string;
+  /** Undefined while it has no address. */
+  readonly url: string | undefined;
+  /** Why its safekeeper does not run, if that is known. */
+  readonly trouble?: string | undefined;
+  readonly ip?: string | undefined;
+}
+
+export type PodList =
+  | { readonly kind: 'Pods'; readonly pods: readonly SafekeeperPod[] }
+  | { readonly kind: 'TooMany'; readonly message: string };
+
+/** The running pods that the selector matches, sorted by name. */
+export async function listPods(
+  client: Pick<KubeClient, 'list'>,
+  namespace: string,
+  settings: PodDiscovery,
+  signal: AbortSignal,
+): Promise<PodList> {
+  const selection = { namespace, labelSelector: formatSelector(settings.selector) };
+  const { items, metadata } = await client.list(PODS, selection, undefined, signal);
+  const running = items.filter(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed');
+  if (running.length > bounds.safekeeperCountMax || (metadata.continue ?? '') !== '') {
+    const message = `spec.discovery.pods.selector selects more than ${bounds.safekeeperCountMax} pods: narrow it down to safekeepers`;
+    return { kind: 'TooMany', message };
+  }
+  const newestFirst = [...running].sort((a, b) => (createdAt(a) < createdAt(b) ? 1 : -1));
+  const pods = new Map<string, SafekeeperPod>();
+  for (const pod of newestFirst) {
+    const url = urlOf(pod, namespace, settings);
+    // A terminating pod may have the same address as its successor.
+    const key = url ?? pod.metadata.uid ?? pod.metadata.name;
+    const { name, uid = '' } = pod.metadata;
+    const ip = pod.status?.podIP;
+    if (!pods.has(key)) pods.set(key, { name, uid, url, ip, trouble: podTrouble(pod) });
+  }
+  return { kind: 'Pods', pods: [...pods.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };
+}
+
+/** RFC 3339 times in UTC sort as text. */
+function createdAt({ metadata }: Pod): string {
+  return metadata.creationTimestamp ?? '';
+}

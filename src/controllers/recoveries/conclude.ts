@@ -1,0 +1,193 @@
+import { assertNever } from '../../base/assert.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import { type Lsn, lsn, maxLsn } from '../../domain/lsn.ts';
+import { hasAnswered, type Observation, type RecordedReplica } from '../../domain/observation.ts';
+import type { Reason } from '../../domain/conditions/reasons.ts';
+import { type Confirmation, verifyReplica } from '../../domain/recovery/recovery-confirm.ts';
+import type { RecoveryIntent } from '../../domain/recovery/recovery-intent.ts';
+import { statusOf } from '../../domain/replicas/replica-state.ts';
+import type { WalPlacement } from '../../safekeeper/http-api/debug-dump.ts';
+import type { PullResult } from '../../safekeeper/http-api/pull-result.ts';
+import { explainLength } from '../../safekeeper/wal/wal-segment.ts';
+import { type Observer, readLast } from './replica-reads.ts';
+
+/** Result of a recovery. */
+export type RecoveryResult =
+  | {
+      readonly kind: 'Recovered';
+      readonly fromLsn: Lsn;
+      readonly toLsn: Lsn;
+      /** Valid reads of the final read, and of the recipient after the pull. */
+      readonly reads: Observation;
+    }
+  /** The plan was no longer valid when everything was read again. Nothing was pulled; plan again. */
+  | {
+      readonly kind: 'Discarded';
+      readonly message: string;
+      /** The API server did not confirm the objects. That says nothing about safekeepers, so it is no failed attempt. */
+      readonly isByApiServer?: true;
+    }
+  /** It did not get its turn in time. Nothing was pulled and nothing is wrong; plan again. */
+  | { readonly kind: 'Overtaken'; readonly message: string }
+  /** The recipient has a directory that it could not load. */
+  | { readonly kind: 'NotLoaded'; readonly message: string }
+  | {
+      readonly kind: 'Failed';
+      readonly reason: Reason;
+      readonly message: string;
+      /** What the restored replica should have had, if it has less. */
+      readonly promised?: RecordedReplica;
+    };
+
+export type Confirmed = Extract<Confirmation, { kind: 'Confirmed' }>;
+
+/** The recipient's response to the pull. */
+export interface Copied {
+  readonly kind: 'Copied';
+  readonly reads: Observation;
+  readonly confirmed: Confirmed;
+  readonly pulled: PullResult;
+}
+
+/** How long a recipient may be unreachable after its pull, and how often it is asked in that time. */
+const SILENCE_MS_MAX = 30_000;
+const ASK_AGAIN_MS = 1_000;
+
+type Verifier = Observer & { readonly intent: RecoveryIntent };
+
+/** Interprets the recipient's response, and checks the restored replica. */
+export async function conclude(
+  order: Verifier,
+  { reads, confirmed, pulled }: Copied,
+  onVerify: () => void,
+  signal: AbortSignal,
+): Promise<RecoveryResult> {
+  switch (pulled.kind) {
+    case 'Pulled':
+    case 'AlreadyExists':
+      onVerify();
+      return await verify(order, confirmed, reads, signal);
+    case 'CreationInProgress':
+      return discarded('the recipient is creating the timeline itself');
+    case 'ExistsOnDisk':
+      return { kind: 'NotLoaded', message: pulled.message };
+    case 'Deleted':
+      return { kind: 'Failed', reason: 'TimelineDeleted', message: pulled.message };
+    case 'NotMember':
+    case 'DonorHigherGeneration':
+      return { kind: 'Failed', reason: 'GenerationConflict', message: pulled.message };
+    case 'DonorStreamBroke':
+      return await explainBrokenStream(order, confirmed, pulled.message, signal);
+    case 'TooFewAnswers':
+    case 'Failed':
+      return { kind: 'Failed', reason: 'RecoveryFailed', message: pulled.message };
+    default:
+      return assertNever(pulled);
+  }
+}
+
+/**
+ * A safekeeper ends its snapshot without a word when the next segment does not exist yet, because the WAL ends exactly on
+ * a segment boundary, when there are too many segments, or when it cannot copy its uploaded partial segment for the
+ * recipient.
+ */
+async function explainBrokenStream(
+  order: Verifier,
+  { donor }: Confirmed,
+  message: string,
+  signal: AbortSignal,
+): Promise<RecoveryResult> {
+  const { flushLsn, horizonLsn, walSegmentSize } = donor.status;
+  if (flushLsn % BigInt(walSegmentSize) === 0n) {
+    return {
+      kind: 'Failed',
+      reason: 'DonorAtSegmentBoundary',
+      message: `safekeeper ${donor.id} cannot send its copy while its WAL ends exactly on a segment boundary (${message}). Write one more record (for example a checkpoint) on the compute`,
+    };
+  }
+  const positions = { flushLsn, walSegmentSize, remoteConsistentLsn: horizonLsn, backupLsn: horizonLsn };
+  const length = explainLength(positions);
+  if (length !== undefined) {
+    const way = 'stop the recipient and run "safekeeper-operator restore --missing" on its disk';
+    return {
+      kind: 'Failed',
+      reason: 'RecoveryFailed',
+      message: `safekeeper ${donor.id} cannot send its copy: ${length}; ${way} (${message})`,
+    };
+  }
+  const placement = await order.cluster.safekeepers
+    .get(donor.id)
+    ?.client.walPlacement(order.timeline, signal)
+    .catch(() => undefined);
+  signal.throwIfAborted();
+  const hint = placement === undefined ? '' : explainUploadedPartial(order.timeline, placement);
+  return { kind: 'Failed', reason: 'RecoveryFailed', message: `${message}${hint}` };
+}
+
+function explainUploadedPartial(
+  { tenantId, timelineId }: TenantTimelineId,
+  { uploadedPartial, isOffloaded }: WalPlacement,
+): string {
+  if (uploadedPartial === undefined) return '';
+  const cause = `; if this happens again, ${uploadedPartial} is gone from remote storage, which the donor copies for the recipient`;
+  return isOffloaded
+    ? `${cause}: the timeline is offloaded, so bring that object back`
+    : `${cause}: have the donor upload it again, while its WAL is still on its disk, with POST /v1/tenant/${tenantId}/timeline/${timelineId}/backup_partial_reset`;
+}
+
+async function verify(
+  order: Verifier,
+  confirmed: Confirmed,
+  before: Observation,
+  signal: AbortSignal,
+): Promise<RecoveryResult> {
+  const { recipient } = order.intent;
+  const { reads: after, silence } = await readWhenReachable(order, recipient, signal);
+  const replica = statusOf(after, recipient);
+  const { generation } = order.intent.members.membership;
+  const promised: RecordedReplica = { generation, term: confirmed.floor, ...confirmed.expected };
+  if (replica === undefined) {
+    const message =
+      silence === undefined
+        ? `safekeeper ${recipient} does not show the replica after the pull`
+        : `safekeeper ${recipient} has taken the copy, but is now unreachable: ${silence}`;
+    return { kind: 'Failed', reason: 'RecoveryFailed', message, promised };
+  }
+  const isAsPlanned = verifyReplica(confirmed, replica, undefined) === undefined;
+  const { id: donor } = confirmed.donor;
+  const donorNow = isAsPlanned ? undefined : statusOf(await readLast(order, donor, [], signal), donor);
+  const problem = verifyReplica(confirmed, replica, donorNow);
+  if (problem !== undefined) {
+    const { lastLogTerm, flushLsn, membership } = replica;
+    // A log that ends in an older term may be longer, so only logs of the same term are compared.
+    const lacking = maxLsn(promised.flushLsn, lsn(flushLsn + 1n));
+    return {
+      kind: 'Failed',
+      reason: 'RecoveryFailed',
+      message: `the restored replica failed verification: ${problem}`,
+      promised: { ...promised, generation: membership.generation, lastLogTerm, flushLsn: lacking },
+    };
+  }
+  const reads = new Map([...before, ...after]);
+  return { kind: 'Recovered', fromLsn: replica.horizonLsn, toLsn: replica.flushLsn, reads };
+}
+
+/** A recipient that restarts, or whose network fails for a moment, has the copy all the same. */
+async function readWhenReachable(
+  order: Verifier,
+  recipient: SafekeeperId,
+  signal: AbortSignal,
+): Promise<{ readonly reads: Observation; readonly silence: string | undefined }> {
+  const deadlineMs = order.clock.monotonicMs() + SILENCE_MS_MAX;
+  for (;;) {
+    const reads = await readLast(order, recipient, [], signal);
+    const answer = reads.get(recipient)?.answer;
+    if (answer === undefined || hasAnswered(answer)) return { reads, silence: undefined };
+    if (order.clock.monotonicMs() >= deadlineMs) return { reads, silence: answer.problem };
+    await order.clock.sleep(ASK_AGAIN_MS, signal);
+  }
+}
+
+export function discarded(message: string): Extract<RecoveryResult, { kind: 'Discarded' }> {
+  return { kind: 'Discarded', message };
+}

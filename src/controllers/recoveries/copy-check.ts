@@ -1,0 +1,127 @@
+import { limits } from '../../base/limits.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { DiskEvidence, Observation, ReplicaStatus } from '../../domain/observation.ts';
+import { statusOf } from '../../domain/replicas/replica-state.ts';
+import {
+  type ComparedMember,
+  compareSegment,
+  type Comparison,
+  keeps,
+  sharedSegments,
+} from '../../recovery/compare-wal.ts';
+import { readDisk } from '../../recovery/disk-evidence.ts';
+import type { KnownDisks } from '../../recovery/known-disks.ts';
+import { checkMemberRecords } from '../../recovery/member-records.ts';
+import type { Copied, RecoveryResult } from './conclude.ts';
+import type { Observer } from './replica-reads.ts';
+
+// A safekeeper's pull checks no byte, so the operator compares the witnesses before it and reads the copy back.
+
+export type Failed = Extract<RecoveryResult, { kind: 'Failed' }>;
+
+interface Compared extends Observer {
+  readonly intent: { readonly recipient: SafekeeperId };
+  readonly tracking: { readonly disks: KnownDisks };
+  readonly comparisons: readonly Comparison[];
+}
+
+/** Those of `ids` that have their WAL on disk. A digest would make the others download it. */
+export async function residentMembers(
+  { cluster, timeline, clock }: Observer,
+  ids: readonly SafekeeperId[],
+  observation: Observation,
+  disks: ReadonlyMap<SafekeeperId, DiskEvidence>,
+  signal: AbortSignal,
+): Promise<ComparedMember[]> {
+  const find = async (id: SafekeeperId): Promise<ComparedMember[]> => {
+    const [status, client] = [statusOf(observation, id), cluster.safekeepers.get(id)?.client];
+    if (status === undefined || client === undefined || status.flushLsn <= status.timelineStartLsn) return [];
+    const isResident =
+      disks.get(id)?.kind === 'Complete' || (await client.walPlacement(timeline, signal))?.isOffloaded === false;
+    const checkRecords: ComparedMember['checkRecords'] = (range, signal) =>
+      checkMemberRecords({ client, status }, timeline, range, clock, signal);
+    return isResident ? [{ id, status, client, checkRecords }] : [];
+  };
+  return (await Promise.all(ids.map(find))).flat();
+}
+
+/** Compares all committed WAL that a copy would hold. */
+export async function compareWitnesses(
+  { timeline }: Observer,
+  witnesses: readonly ComparedMember[],
+  signal: AbortSignal,
+): Promise<Comparison[]> {
+  const segments = sharedSegments(witnesses);
+  const comparisons: Comparison[] = [];
+  // No safekeeper sends more.
+  for (const segment of segments.slice(-limits.snapshotSegmentCountMax)) {
+    comparisons.push(await compareSegment(timeline, witnesses, segment, signal));
+  }
+  return comparisons;
+}
+
+/** A segment in which the safekeeper's bytes are wrong, or may be. */
+export function suspectSegment(comparisons: readonly Comparison[], id: SafekeeperId): string | undefined {
+  return comparisons.find(({ suspects }) => suspects.includes(id))?.segment.name;
+}
+
+/** A pull takes everything from one donor. Only `restore` can take each record from a witness that has it intact. */
+export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
+  const segment = suspectSegment(comparisons, donor);
+  if (segment === undefined) return undefined;
+  const message = `the witnesses differ in segment ${segment}, and that of the donor, safekeeper ${donor}, may be damaged: run "kubectl safekeepers repair ${intent.recipient}", or "restore --missing" on that disk`;
+  return { kind: 'Failed', reason: 'RecoveryFailed', message };
+}
+
+/** Marks a new replica as damaged if it is not what its donor had. Without a response that is left to the scrub. */
+export async function refuseCopy(
+  order: Compared,
+  { confirmed }: Copied,
+  reads: Observation,
+  signal: AbortSignal,
+): Promise<Failed | undefined> {
+  const { recipient } = order.intent;
+  const status = statusOf(reads, recipient);
+  if (status === undefined) return undefined;
+  const damage = await readBack(order, { recipient, status, donor: confirmed.donor.id }, signal).catch(() => undefined);
+  signal.throwIfAborted();
+  if (damage === undefined) {
+    markSuspect(order);
+    return undefined;
+  }
+  order.tracking.disks.suspect(recipient, damage);
+  return {
+    kind: 'Failed',
+    reason: 'RecoveryFailed',
+    message: `safekeeper ${recipient} returns other WAL than its donor`,
+  };
+}
+
+/** A sound copy makes one witness dispensable, so one with wrong bytes can be reported now. */
+function markSuspect({ comparisons, tracking }: Compared): void {
+  const [first] = comparisons.flatMap(({ suspects, segment }) => suspects.map((id) => ({ id, name: segment.name })));
+  if (first !== undefined) tracking.disks.suspect(first.id, { kind: 'Missing', segments: [first.name], differs: true });
+}
+
+async function readBack(
+  { cluster, timeline, comparisons }: Compared,
+  copy: { readonly recipient: SafekeeperId; readonly status: ReplicaStatus; readonly donor: SafekeeperId },
+  signal: AbortSignal,
+): Promise<DiskEvidence | undefined> {
+  const client = cluster.safekeepers.get(copy.recipient)?.client;
+  if (client === undefined) return undefined;
+  // Offloaded WAL is copied within remote storage, and a safekeeper does not report when that fails.
+  if (comparisons.every(({ digests }) => !digests.has(copy.donor))) {
+    const evidence = await readDisk(client, timeline, signal, true);
+    return evidence.kind === 'Missing' ? evidence : undefined;
+  }
+  for (const { segment, digests } of comparisons) {
+    const expected = digests.get(copy.donor);
+    if (expected === undefined || !keeps(copy.status, segment.from)) continue;
+    const digest = await client.walDigest(timeline, segment, limits.walReadTimeoutMs, signal);
+    if (digest.kind === 'Unreadable') return { kind: 'Missing', segments: [segment.name] };
+    if (digest.kind === 'Read' && digest.sha256 !== expected)
+      return { kind: 'Missing', segments: [segment.name], differs: true };
+  }
+  return undefined;
+}

@@ -1,0 +1,269 @@
+import { LRUCache } from 'lru-cache';
+import type { Clock } from '../../base/clock.ts';
+import { type Deadline, startDeadline } from '../../base/deadline.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
+import { type Migration, MIGRATIONS_MAX } from '../../domain/members/migration.ts';
+import { setKey } from '../../domain/members/recovery-members.ts';
+import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
+import type { ObjectKey } from '../../kube/object.ts';
+import type { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
+
+/** Its database refuses transactions that meet. A repeat soon afterwards succeeds. */
+const COLLISION = 'could not serialize access';
+const COLLISION_DELAY_MS = 1_000;
+/** How long all requests wait after one that got no response, for example because the storage controller restarts. */
+const SILENCE_DELAY_MS = 2_000;
+const CONFIRMED_MAX = 100_000;
+const PRESENCE_INTERVAL_MS = 500;
+/** Requests have deadlines of their own, and there are two at most. */
+const REQUEST_MS_MAX = 15 * 60_000;
+
+export interface MigrationsOptions {
+  readonly client: Pick<StorageControllerClient, 'migrate' | 'abortMigration'>;
+  /** Requests a reconcile of a timeline whose migration has ended, or whose turn has come. */
+  readonly enqueue: (timeline: ObjectKey) => void;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'sleep'>;
+  readonly log: Logger;
+  /** Ends all requests. The storage controller keeps what it has done, and the next request continues there. */
+  readonly closed: AbortSignal;
+}
+
+/** Failed requests for one timeline since the last success. */
+export interface FailedMigration extends Pick<Migration, 'kind'> {
+  readonly count: number;
+  /** Monotonic time in ms. */
+  readonly againMs: number;
+  readonly problem: string;
+}
+
+/** The storage controller is unreachable. */
+export interface Outage {
+  /** Monotonic time in ms. */
+  readonly sinceMs: number;
+  readonly problem: string;
+}
+
+/**
+ * Lets the storage controller change the safekeepers of timelines, a few at once. Each request follows a fresh look at
+ * the timeline, so that nothing is repeated that somebody has changed since.
+ */
+export class Migrations {
+  private readonly options: MigrationsOptions;
+  private readonly running = new Set<ObjectKey>();
+  /** Timelines that wait for their turn, in order: those whose members are being changed, and the others. */
+  private readonly begun = new Set<ObjectKey>();
+  private readonly waiting = new Set<ObjectKey>();
+  private readonly failures = new Map<ObjectKey, FailedMigration>();
+  /** Why requests were not sent when it was their turn. */
+  private readonly objections = new Map<ObjectKey, string>();
+  /** The last target that was confirmed, also of timelines that are no longer looked after. */
+  private readonly confirmed = new LRUCache<ObjectKey, string>({
+    // `max` would allocate all entries at once.
+    maxSize: CONFIRMED_MAX,
+    sizeCalculation: () => 1,
+  });
+  private outage: Outage | undefined;
+  private isPausing = false;
+
+  constructor(options: MigrationsOptions) {
+    this.options = options;
+  }
+
+  get isBusy(): boolean {
+    return this.running.size > 0;
+  }
+
+  isRunning(key: ObjectKey): boolean {
+    return this.running.has(key);
+  }
+
+  /** Whether the timeline waits for its turn. */
+  isWaiting(key: ObjectKey): boolean {
+    return this.begun.has(key) || this.waiting.has(key);
+  }
+
+  get waitingCount(): number {
+    return this.begun.size + this.waiting.size;
+  }
+
+  /** Failures of the same kind of request. */
+  failure(key: ObjectKey, kind: Migration['kind']): FailedMigration | undefined {
+    const failure = this.failures.get(key);
+    return failure?.kind === kind ? failure : undefined;
+  }
+
+  /** Set from the first request without a response until the next response. */
+  get controllerOutage(): Outage | undefined {
+    return this.outage;
+  }
+
+  objection(key: ObjectKey): string | undefined {
+    return this.objections.get(key);
+  }
+
+  /** What keeps a timeline from being migrated. */
+  problem(key: ObjectKey): string | undefined {
+    return this.outage?.problem ?? this.objections.get(key) ?? this.failures.get(key)?.problem;
+  }
+
+  /** Whether the storage controller has confirmed these members, and so has told computes. */
+  isConfirmed(key: ObjectKey, members: readonly SafekeeperId[]): boolean {
+    return this.confirmed.get(key) === setKey([members]);
+  }
+
+  /**
+   * Whether a request may start now. Otherwise the timeline is enqueued when its turn comes. Changes that have begun go
+   * first, because their commits need both majorities.
+   */
+  mayStart(key: ObjectKey, hasBegun: boolean): boolean {
+    if (this.running.has(key)) return false;
+    const queue = hasBegun ? this.begun : this.waiting;
+    (hasBegun ? this.waiting : this.begun).delete(key);
+    queue.add(key);
+    return this.next().includes(key);
+  }
+
+  /** Removes a timeline from the queue that cannot use its turn now. */
+  pass(key: ObjectKey): void {
+    if (this.begun.delete(key) || this.waiting.delete(key)) this.announce();
+  }
+
+  /** Leaves the turn to others, because the request must not be sent now. The next reconcile decides again. */
+  postpone(key: ObjectKey, objection: string): void {
+    this.objections.set(key, objection);
+    this.pass(key);
+  }
+
+  /**
+   * Sends one request, beside the reconciles. It ends when `areReachable` turns false: the storage controller then goes no
+   * further, and continues with the next request.
+   */
+  start(
+    key: ObjectKey,
+    timeline: TenantTimelineId,
+    migration: Migration,
+    areReachable: (signal: AbortSignal) => Promise<boolean> = () => Promise.resolve(true),
+  ): void {
+    if (this.running.has(key)) return;
+    this.begun.delete(key);
+    this.waiting.delete(key);
+    this.running.add(key);
+    this.objections.delete(key);
+    // The same members may have been confirmed before, and have changed since.
+    this.confirmed.delete(key);
+    void this.run(key, timeline, migration, areReachable).finally(() => {
+      this.running.delete(key);
+      if (this.options.closed.aborted) return;
+      this.options.enqueue(key);
+      this.announce();
+    });
+  }
+
+  /** Takes back what a timeline waits for that needs no migration now, or is no longer looked after. */
+  withdraw(key: ObjectKey): void {
+    this.failures.delete(key);
+    this.objections.delete(key);
+    this.pass(key);
+  }
+
+  /** The timelines whose turn it is. */
+  private next(): ObjectKey[] {
+    if (this.isPausing) return [];
+    const free = Math.max(0, MIGRATIONS_MAX - this.running.size);
+    const next: ObjectKey[] = [];
+    for (const queue of [this.begun, this.waiting]) {
+      for (const key of queue) {
+        if (next.length >= free) return next;
+        next.push(key);
+      }
+    }
+    return next;
+  }
+
+  private announce(): void {
+    for (const key of this.next()) this.options.enqueue(key);
+  }
+
+  private async run(
+    key: ObjectKey,
+    timeline: TenantTimelineId,
+    { kind, target }: Migration,
+    areReachable: (signal: AbortSignal) => Promise<boolean>,
+  ): Promise<void> {
+    const { client, clock, log, closed } = this.options;
+    using request = startDeadline(REQUEST_MS_MAX, 'the migration', closed);
+    const fields = { timeline: formatTenantTimelineId(timeline), safekeepers: target.join(), kind };
+    const startedMs = clock.monotonicMs();
+    void this.watch(areReachable, request);
+    try {
+      if (kind === 'Abort') await client.abortMigration(timeline, request.signal);
+      else await this.migrate(timeline, target, request.signal);
+      this.markReachable();
+      this.failures.delete(key);
+      this.confirmed.set(key, setKey([target]));
+      log.info({ ...fields, tookMs: Math.round(clock.monotonicMs() - startedMs) }, 'Migration ended');
+    } catch (error) {
+      if (closed.aborted) return;
+      const problem = describeError(error);
+      if (error instanceof Failure && error.reason === 'Unreachable' && !request.signal.aborted) {
+        log.info({ ...fields, error: problem }, 'The storage controller is unreachable');
+        this.pause(problem);
+        return;
+      }
+      if (!request.signal.aborted) this.markReachable();
+      const count = (this.failure(key, kind)?.count ?? 0) + (problem.includes(COLLISION) ? 0 : 1);
+      const delayMs = problem.includes(COLLISION) ? COLLISION_DELAY_MS : retryDelayMs(count);
+      this.failures.set(key, { kind, count, againMs: clock.monotonicMs() + delayMs, problem });
+      log.info({ ...fields, error: problem, count }, 'Migration has to be repeated');
+    } finally {
+      request.cancel(new Failure('Stopped', 'the request has ended'));
+    }
+  }
+
+  /** An outage of the storage controller is no failed attempt of the timelines that meet it. */
+  private pause(problem: string): void {
+    if (this.isPausing) return;
+    const { clock, closed } = this.options;
+    this.outage = { sinceMs: this.outage?.sinceMs ?? clock.monotonicMs(), problem };
+    this.isPausing = true;
+    const goOn = () => {
+      this.isPausing = false;
+      // Nobody will ask, so nobody would learn that it is back.
+      if (this.waitingCount + this.running.size === 0) this.outage = undefined;
+      this.announce();
+    };
+    clock.sleep(SILENCE_DELAY_MS, closed).then(goOn, () => undefined);
+  }
+
+  private markReachable(): void {
+    this.outage = undefined;
+    this.isPausing = false;
+  }
+
+  /** Cancels the request when a safekeeper that has to give the timeline up goes away. */
+  private async watch(areReachable: (signal: AbortSignal) => Promise<boolean>, request: Deadline): Promise<void> {
+    try {
+      while (await areReachable(request.signal)) await this.options.clock.sleep(PRESENCE_INTERVAL_MS, request.signal);
+      request.cancel(new Failure('Unreachable', 'an outgoing member is unreachable'));
+    } catch {
+      // The request has ended.
+    }
+  }
+
+  /** The storage controller takes the same safekeepers in another order for another migration. */
+  private async migrate(
+    timeline: TenantTimelineId,
+    target: readonly SafekeeperId[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { client } = this.options;
+    const first = await client.migrate(timeline, target, signal);
+    if (first === 'Done') return;
+    const isOurs = setKey([first.underWay]) === setKey([target]);
+    if (isOurs && (await client.migrate(timeline, first.underWay, signal)) === 'Done') return;
+    const others = first.underWay.join(', ');
+    throw new Failure('StorageControllerRefused', `another migration is under way, to safekeepers ${others}`);
+  }
+}

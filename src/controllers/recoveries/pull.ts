@@ -1,0 +1,72 @@
+import { abortLater, startDeadline } from '../../base/deadline.ts';
+import { describeError } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
+import { membershipToSend, type RecoveryIntent } from '../../domain/recovery/recovery-intent.ts';
+import type { PullResult } from '../../safekeeper/http-api/pull-result.ts';
+import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import { watchPull } from './pull-progress.ts';
+import type { Observer } from './replica-reads.ts';
+
+export interface PullOrder extends Observer {
+  readonly intent: RecoveryIntent;
+  readonly pullTimeoutMs: number;
+  readonly stallTimeoutMs: number;
+  readonly log: Logger;
+}
+
+/**
+ * How long a pull may continue when its recovery is cancelled. A safekeeper that loses the request while it installs the
+ * copy holds the timeline as "being created" until it is restarted. Small timelines arrive within this time.
+ */
+const PULL_END_MS = 3_000;
+const DISOWN_TRIES = 3;
+
+/** Pulls from the chosen donor only. It has its own deadline, because safekeepers have none. */
+export async function pull(
+  order: PullOrder,
+  recipient: SafekeeperHandle,
+  donor: SafekeeperHandle,
+  onBytes: (bytes: number) => void,
+  signal: AbortSignal,
+): Promise<PullResult> {
+  signal.throwIfAborted();
+  using end = abortLater(signal, PULL_END_MS);
+  using stall = startDeadline(order.stallTimeoutMs, 'a pull without progress on the recipient', end.signal);
+  const watching = new AbortController();
+  const watch = watchPull(order, recipient.client, { onAlive: () => stall.extend(), onBytes }, watching.signal);
+  try {
+    const membership = membershipToSend(order.intent);
+    const pulled = await recipient.client.pullTimeline(
+      { timeline: order.timeline, hosts: [donor.peerUrl], ...(membership === undefined ? {} : { membership }) },
+      order.pullTimeoutMs,
+      stall.signal,
+    );
+    if (pulled.kind === 'Pulled') await clearInheritedUploads(order, recipient, stall.signal);
+    return pulled;
+  } finally {
+    watching.abort();
+    await watch;
+  }
+}
+
+/** At once, because the recipient may upload its own partial segment at any time, and then deletes the others. */
+async function clearInheritedUploads(
+  { timeline, log }: { readonly timeline: TenantTimelineId; readonly log: Logger },
+  recipient: { readonly id: SafekeeperId } & Pick<SafekeeperHandle, 'client'>,
+  signal: AbortSignal,
+): Promise<void> {
+  const fields = { timeline: formatTenantTimelineId(timeline), safekeeper: recipient.id };
+  for (let tries = 1; tries <= DISOWN_TRIES; tries++) {
+    try {
+      const names = await recipient.client.clearInheritedUploads(timeline, recipient.id, signal);
+      if (names.length > 0)
+        log.info({ ...fields, names }, 'Cleared the upload records that the new replica inherited from its donor');
+      return;
+    } catch (error) {
+      signal.throwIfAborted();
+      const message = "Cannot clear an inherited upload record: the new replica may delete its donor's partial segment";
+      if (tries === DISOWN_TRIES) log.warn({ ...fields, error: describeError(error) }, message);
+    }
+  }
+}

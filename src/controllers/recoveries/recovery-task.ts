@@ -1,0 +1,67 @@
+import { setMaxListeners } from 'node:events';
+import { describeError } from '../../base/failure.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { RecoveryIntent } from '../../domain/recovery/recovery-intent.ts';
+import type { Slot } from './admission/admission.ts';
+import { recover, type RecoveryOrder, type RecoveryPhase, type RecoveryProgress } from './run-recovery.ts';
+import type { RecoveryResult } from './conclude.ts';
+
+/** Input of {@link recover}, without what the task adds. */
+export type TaskOrder = Omit<RecoveryOrder, 'takeTurn'>;
+
+/** A planned or running recovery. It runs beside the controller's workers, because a pull may take very long. */
+export class RecoveryTask implements RecoveryProgress {
+  /** Identifies the recovery in the log. */
+  readonly id: string;
+  readonly intent: RecoveryIntent;
+  /** Wall time. */
+  readonly startedAtMs: number;
+  /** Number of attempts for this loss, this one included. */
+  readonly attempt: number;
+  phase: RecoveryPhase = 'Pulling';
+  chosenDonor: SafekeeperId | undefined;
+  bytesDone: number | undefined;
+  /** Undefined while it is running. */
+  result: RecoveryResult | { readonly kind: 'Cancelled'; readonly message: string } | undefined;
+  private readonly order: TaskOrder;
+  private readonly slot: Slot;
+  private readonly controller = new AbortController();
+
+  constructor(order: TaskOrder, id: string, attempt: number, slot: Slot) {
+    this.order = order;
+    this.id = id;
+    this.attempt = attempt;
+    this.slot = slot;
+    this.intent = order.intent;
+    this.startedAtMs = order.clock.wallTimeMs();
+  }
+
+  get donor(): SafekeeperId {
+    return this.chosenDonor ?? this.intent.donor;
+  }
+
+  /** Safekeepers that must keep their addresses: all members until the final read, then donor and recipient. */
+  get reliesOn(): readonly SafekeeperId[] {
+    return this.chosenDonor === undefined ? this.intent.members.all : [this.intent.recipient, this.chosenDonor];
+  }
+
+  /** Resolves at its end, whatever the result, and returns the slot. */
+  async run(signal: AbortSignal): Promise<void> {
+    using slot = this.slot;
+    const onAbort = () => this.controller.abort(signal.reason);
+    // All recoveries share the signal, and each removes its listener.
+    setMaxListeners(0, signal);
+    signal.addEventListener('abort', onAbort, { once: true });
+    const order = { ...this.order, takeTurn: (signal: AbortSignal) => slot.takeTurn(signal) };
+    this.result = await recover(order, this, this.controller.signal).catch((error: unknown) => ({
+      kind: 'Cancelled',
+      message: describeError(error),
+    }));
+    signal.removeEventListener('abort', onAbort);
+  }
+
+  /** Also stops the pull on the recipient. The result follows. */
+  cancel(reason: Error): void {
+    this.controller.abort(reason);
+  }
+}

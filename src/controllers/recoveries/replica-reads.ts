@@ -1,0 +1,92 @@
+import type { Clock } from '../../base/clock.ts';
+import { describeError } from '../../base/failure.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import { type Answer, hasAnswered, type Observation } from '../../domain/observation.ts';
+import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import { readInOrder, readReplicas, type ReplicaSource } from '../../recovery/read-replicas.ts';
+import { toReplicaStatus } from '../../recovery/replica-status.ts';
+import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import type { Inventory } from '../access/inventory/inventory.ts';
+
+/** Input of every read of a timeline. */
+export interface Observer {
+  readonly cluster: {
+    readonly safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>;
+    readonly inventory: Inventory;
+    readonly pods: readonly unknown[];
+  };
+  readonly record: { readonly standing: Standing };
+  readonly timeline: TenantTimelineId;
+  readonly clock: Clock;
+}
+
+/**
+ * Reads all replicas at once. Safekeepers that let the last scan time out are skipped, because waiting for them would occupy
+ * all workers. The scan that finds them back has their timelines read.
+ */
+export async function readAll(
+  observer: Observer,
+  ids: readonly SafekeeperId[],
+  signal: AbortSignal,
+): Promise<Observation> {
+  const readUnlessUnreachable = async (id: SafekeeperId, signal: AbortSignal): Promise<Answer> => {
+    const state = observer.cluster.inventory.views.get(id)?.state;
+    if (state?.kind === 'Unreachable' && state.hasTimedOut) return { kind: 'Unreachable', problem: state.problem };
+    const answer = await ask(observer, id, signal);
+    const problem = hasAnswered(answer) ? await identityProblem(observer, id, signal) : undefined;
+    return problem === undefined ? answer : { kind: 'Unknown', problem };
+  };
+  return await readReplicas({ ...sourceOf(observer), ask: readUnlessUnreachable }, ids, signal);
+}
+
+/** Since the last scan a pod may have got the address of another, whose positions would then be recorded for the wrong one. */
+async function identityProblem(
+  { cluster }: Observer,
+  id: SafekeeperId,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const safekeeper = cluster.safekeepers.get(id);
+  if (safekeeper === undefined || cluster.pods.length === 0) return undefined;
+  try {
+    const node = await safekeeper.identity.get(signal);
+    return node.id === id ? undefined : `${safekeeper.url} responds with id ${node.id}`;
+  } catch (error) {
+    signal.throwIfAborted();
+    return describeError(error);
+  }
+}
+
+/** Reads the `others`, and then `last`, each with its id. */
+export async function readLast(
+  observer: Observer,
+  last: SafekeeperId,
+  others: readonly SafekeeperId[],
+  signal: AbortSignal,
+): Promise<Observation> {
+  return await readInOrder(sourceOf(observer), last, others, signal);
+}
+
+/** Access to the replicas of this timeline. */
+export function sourceOf(observer: Observer): ReplicaSource & { readonly clock: Clock } {
+  return {
+    clock: observer.clock,
+    ask: (id, signal) => ask(observer, id, signal),
+    identify: async (id, signal) => {
+      const safekeeper = observer.cluster.safekeepers.get(id);
+      if (safekeeper === undefined) return undefined;
+      const node = await safekeeper.identity.get(signal);
+      return { id: node.id, url: safekeeper.url };
+    },
+  };
+}
+
+async function ask({ cluster, timeline }: Observer, id: SafekeeperId, signal: AbortSignal): Promise<Answer> {
+  const safekeeper = cluster.safekeepers.get(id);
+  if (safekeeper === undefined)
+    return { kind: 'Unreachable', problem: 'it is not among the safekeepers of the cluster' };
+  const state = cluster.inventory.views.get(id)?.state;
+  if (state?.kind === 'IdConflict') return { kind: 'Unknown', problem: state.problem };
+  const answer = await safekeeper.client.timelineStatus(timeline, signal);
+  signal.throwIfAborted();
+  return answer.kind === 'Status' ? { kind: 'Status', status: toReplicaStatus(answer.status) } : answer;
+}

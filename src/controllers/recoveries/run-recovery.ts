@@ -1,0 +1,278 @@
+import { startDeadline } from '../../base/deadline.ts';
+import { describeError } from '../../base/failure.ts';
+import { withTombstones } from '../../domain/members/deletion.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { MemberSources } from '../../domain/members/members.ts';
+import type { Observation, Reading, RecordedReplica } from '../../domain/observation.ts';
+import type { Recheck } from '../../domain/recovery/recovery-confirm.ts';
+import type { RecoveryMemory } from '../../domain/recovery/recovery-memory.ts';
+import { statusOf } from '../../domain/replicas/replica-state.ts';
+import type { Comparison } from '../../recovery/compare-wal.ts';
+import type { KnownDisks } from '../../recovery/known-disks.ts';
+import type { RecoveryEngine } from '../../recovery/engine.ts';
+import { PULL_TIMEOUT_MS, type Slot, type Turn, TURN_TIMEOUT_MS } from './admission/admission.ts';
+import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import { conclude, type Confirmed, type Copied, discarded, type RecoveryResult } from './conclude.ts';
+import {
+  compareWitnesses,
+  type Failed,
+  refuseCopy,
+  refuseDonor,
+  residentMembers,
+  suspectSegment,
+} from './copy-check.ts';
+import { pull, type PullOrder } from './pull.ts';
+import { type Observer, readLast } from './replica-reads.ts';
+
+/** Input of one recovery, fixed when it starts. */
+export interface RecoveryOrder extends Observer, PullOrder {
+  readonly engine: RecoveryEngine;
+  readonly tracking: { readonly memory: RecoveryMemory; readonly disks: KnownDisks };
+  /** What the plan was based on. */
+  readonly observation: Observation;
+  readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
+  readonly sources: MemberSources;
+  /** Why the current objects on the API server no longer allow this recovery; undefined when they do. */
+  readonly objection: (signal: AbortSignal) => Promise<string | undefined>;
+  /** Whether no other operator can be leading, by our own clock. */
+  readonly isLeading: () => boolean;
+  readonly takeTurn: Slot['takeTurn'];
+  /** Told when a connected compute has to be elected anew. */
+  readonly onElection: () => void;
+}
+
+export type RecoveryPhase = 'Pulling' | 'Verifying';
+
+/** Receives the progress of a recovery. */
+export interface RecoveryProgress {
+  phase: RecoveryPhase;
+  /** The donor chosen by the final read, which may differ from the planned one. */
+  chosenDonor: SafekeeperId | undefined;
+  /** Bytes that have arrived at the recipient, if it reports them. */
+  bytesDone: number | undefined;
+}
+
+/** Age up to which the API server's permission counts when the final read begins. */
+const CURRENT_MS = 1_000;
+/** Age at which the recipient is read again. */
+const RECIPIENT_AGE_MAX_MS = 20;
+/** Copies within one attempt, when the donor's term changes during the copy. */
+const COPIES_MAX = 3;
+
+const OVERTAKEN = { kind: 'Overtaken', message: 'it timed out waiting for a free copy slot' } as const;
+const ELECTION = { kind: 'Overtaken', message: 'a compute is being elected' } as const;
+
+const NOT_LEADING = discarded('this process is no longer the leader');
+
+type Discarded = ReturnType<typeof discarded>;
+type ComparedOrder = RecoveryOrder & { readonly comparisons: readonly Comparison[] };
+type NotCopied = Discarded | Failed | typeof OVERTAKEN | typeof ELECTION;
+
+/**
+ * Carries out one intent: compares the witnesses, raises the fence, waits for computes to settle, reads everything again, pulls and verifies.
+ * It needs its turn only for the final read and the pull, because the limits are for pulls. It can be repeated: after a
+ * crash the next reconcile plans again, and the fence is still valid. Throws only the signal's reason.
+ */
+export async function recover(
+  order: RecoveryOrder,
+  progress: RecoveryProgress,
+  signal: AbortSignal,
+): Promise<RecoveryResult> {
+  const objection = cachedPermission(order.objection, order.clock);
+  try {
+    const { intent, observation, tracking } = order;
+    const witnesses = await residentMembers(
+      order,
+      intent.witnesses,
+      observation,
+      tracking.disks.valid(observation),
+      signal,
+    );
+    const comparisons = await compareWitnesses(order, witnesses, signal);
+    const donor = [intent.donor, ...intent.witnesses].find((id) => suspectSegment(comparisons, id) === undefined);
+    const compared = { ...order, objection, comparisons, intent: { ...intent, donor: donor ?? intent.donor } };
+    const refusal = refuseDonor(compared, compared.intent.donor);
+    if (refusal !== undefined) return refusal;
+    for (let copies = 1; ; copies++) {
+      const copied = await copy(compared, progress, signal);
+      if (copied.kind !== 'Copied') return copied;
+      if (copies < COPIES_MAX && (await hasDonorTermChanged(order, copied, signal))) continue;
+      const result = await conclude(order, copied, () => (progress.phase = 'Verifying'), signal);
+      return result.kind === 'Recovered'
+        ? ((await refuseCopy(compared, copied, result.reads, signal)) ?? result)
+        : result;
+    }
+  } catch (error) {
+    signal.throwIfAborted();
+    return { kind: 'Failed', reason: 'RecoveryFailed', message: describeError(error) };
+  }
+}
+
+async function copy(
+  order: ComparedOrder,
+  progress: RecoveryProgress,
+  signal: AbortSignal,
+): Promise<Copied | NotCopied> {
+  const { intent, engine, tracking } = order;
+  const lostSinceMs = tracking.memory.since.get(intent.recipient)?.sinceMs;
+  const why = await order.objection(signal);
+  if (why !== undefined) return { ...discarded(why), isByApiServer: true };
+  const raised = await engine.fence(intent, signal);
+  if (raised.kind === 'Election') return ELECTION;
+  if (raised.interrupts) order.onElection();
+
+  using turn = await withTimeout(TURN_TIMEOUT_MS, order.takeTurn, signal);
+  if (turn === undefined) return OVERTAKEN;
+  return await confirmAndPull(order, { turn, lostSinceMs, raisedAtMs: raised.atMs }, progress, signal);
+}
+
+/**
+ * A snapshot breaks when its donor's term changes, for example because a compute was elected late. The copy began too
+ * early, but did not fail.
+ */
+async function hasDonorTermChanged(
+  order: RecoveryOrder,
+  { pulled, confirmed }: Copied,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (pulled.kind !== 'DonorStreamBroke') return false;
+  const { id, status } = confirmed.donor;
+  const now = statusOf(await readLast(order, id, [], signal), id);
+  return now !== undefined && now.term !== status.term;
+}
+
+/** Reuses a permission for a moment. It is requested before the turn comes, so that it does not delay others. */
+function cachedPermission(
+  objection: RecoveryOrder['objection'],
+  clock: RecoveryOrder['clock'],
+): RecoveryOrder['objection'] {
+  let allowedSinceMs = Number.NEGATIVE_INFINITY;
+  return async (signal) => {
+    const nowMs = clock.monotonicMs();
+    if (nowMs - allowedSinceMs <= CURRENT_MS) return undefined;
+    const answer = await objection(signal).catch(describeError);
+    signal.throwIfAborted();
+    if (answer === undefined) allowedSinceMs = nowMs;
+    return answer;
+  };
+}
+
+/** Undefined when it does not settle in time. */
+async function withTimeout<Value>(
+  timeoutMs: number,
+  wait: (signal: AbortSignal) => Promise<Value>,
+  signal: AbortSignal,
+): Promise<Value | undefined> {
+  using deadline = startDeadline(timeoutMs, 'waiting for a free copy slot', signal);
+  try {
+    return await wait(deadline.signal);
+  } catch {
+    signal.throwIfAborted();
+    return undefined;
+  }
+}
+
+interface Ready {
+  readonly turn: Turn;
+  /** Since when the recipient had been lost when the fence was raised. */
+  readonly lostSinceMs: number | undefined;
+  readonly raisedAtMs: number;
+}
+
+/** The final read and the pull, without anything in between. */
+async function confirmAndPull(
+  order: ComparedOrder,
+  ready: Ready,
+  progress: RecoveryProgress,
+  signal: AbortSignal,
+): Promise<Copied | NotCopied> {
+  const { intent, cluster, clock } = order;
+  const recipient = cluster.safekeepers.get(intent.recipient);
+  if (recipient === undefined) return discarded(`safekeeper ${intent.recipient} left the cluster`);
+  // Checked first, because the API server may be slow, and nothing may come between the reads and the pull.
+  const why = await order.objection(signal);
+  if (why !== undefined) return { ...discarded(why), isByApiServer: true };
+  const { all, former } = intent.members;
+  const reads = await askFormer(order, former ?? [], ready.raisedAtMs, signal);
+  const others = all.filter((id) => id !== intent.recipient);
+  let finalRead = await takeFinalRead(order, recipient, others, { reads }, signal);
+  let confirmed = confirm(order, ready, finalRead);
+  if (confirmed.kind === 'Discarded') return confirmed;
+  const { id } = confirmed.donor;
+  const refusal = refuseDonor(order, id);
+  if (refusal !== undefined) return refusal;
+  const donor = cluster.safekeepers.get(id);
+  if (donor === undefined) return discarded(`safekeeper ${id} left the cluster`);
+  progress.chosenDonor = id;
+  using pulling = await withTimeout(PULL_TIMEOUT_MS, (signal) => ready.turn.startPull(id, signal), signal);
+  if (pulling === undefined) return OVERTAKEN;
+  if (clock.monotonicMs() - finalRead.atMs > RECIPIENT_AGE_MAX_MS) {
+    finalRead = await takeFinalRead(order, recipient, [], finalRead, signal);
+    confirmed = confirm(order, ready, finalRead);
+    if (confirmed.kind === 'Discarded') return confirmed;
+  }
+  // A process that was frozen after the reads does not know what another operator has restored meanwhile.
+  if (!order.isLeading()) return NOT_LEADING;
+  const pulled = await pull(order, recipient, donor, (bytes) => (progress.bytesDone = bytes), signal);
+  if (pulled.kind === 'Pulled') pulling.succeed();
+  return { kind: 'Copied', reads: finalRead.reads, confirmed, pulled };
+}
+
+interface FinalRead extends Pick<Recheck, 'reads' | 'process'> {
+  readonly atMs: number;
+}
+
+/** Reads the other members, unless `before` has them, and last the recipient with its process. */
+async function takeFinalRead(
+  order: RecoveryOrder,
+  recipient: SafekeeperHandle,
+  others: readonly SafekeeperId[],
+  before: Pick<FinalRead, 'reads'>,
+  signal: AbortSignal,
+): Promise<FinalRead> {
+  const reads = await readLast(order, recipient.id, others, signal);
+  const process = await recipient.process.getNew(signal);
+  return { reads: new Map([...before.reads, ...reads]), process, atMs: order.clock.monotonicMs() };
+}
+
+/**
+ * Asks replaced safekeepers whether they run, once for all timelines that are about to be copied: on a node that has
+ * vanished each request takes its whole time.
+ */
+async function askFormer(
+  { cluster, clock }: RecoveryOrder,
+  former: readonly SafekeeperId[],
+  raisedAtMs: number,
+  signal: AbortSignal,
+): Promise<Observation> {
+  const ask = async (id: SafekeeperId): Promise<Reading> => {
+    const presence = cluster.safekeepers.get(id)?.presence;
+    if (presence === undefined) {
+      const atMs = clock.monotonicMs();
+      const problem = 'it is not among the safekeepers of the cluster';
+      return { id, startedMs: atMs, finishedMs: atMs, answer: { kind: 'Unreachable', problem } };
+    }
+    const shared = await presence.get(signal);
+    return { id, ...(shared.startedMs >= raisedAtMs ? shared : await presence.getNew(signal)) };
+  };
+  const readings = await Promise.all(former.map(ask));
+  return new Map(readings.map((reading) => [reading.id, reading]));
+}
+
+function confirm(
+  order: RecoveryOrder,
+  { lostSinceMs, raisedAtMs }: Ready,
+  finalRead: FinalRead,
+): Confirmed | Discarded {
+  const { intent, tracking } = order;
+  if (tracking.memory.since.get(intent.recipient)?.sinceMs !== lostSinceMs) {
+    return discarded(`safekeeper ${intent.recipient} has changed its response`);
+  }
+  const confirmation = order.engine.confirm(intent, {
+    ...order,
+    ...finalRead,
+    reads: withTombstones(finalRead.reads, order.record.standing),
+    raisedAtMs,
+  });
+  return confirmation.kind === 'Discarded' ? discarded(confirmation.message) : confirmation;
+}

@@ -1,0 +1,80 @@
+import type { SafekeeperId } from '../../domain/ids.ts';
+import { areMajority, quorumSize } from '../../domain/membership.ts';
+import type { Condition, ConditionType, Reason } from '../../domain/conditions/reasons.ts';
+import { type Redundancy, redundancyLevel } from '../../observability/operator-metrics.ts';
+import type { Inventory } from '../access/inventory/inventory.ts';
+import type { TimelineRecord, TimelineVerdict } from './record.ts';
+import { memoized } from './shared.ts';
+
+/** What a timeline means for its cluster's counts, budget and metrics. */
+export interface Assessment {
+  /** `Uncounted`: it is being deleted, or an object has a wrong id. */
+  readonly state: 'Redundant' | 'Degraded' | 'Unread' | 'Uncounted';
+  /** Reasons of Ready, and of Reconciling and Stalled when they are True. */
+  readonly ready: Reason;
+  readonly reconciling: Reason | undefined;
+  readonly stalled: Reason | undefined;
+  readonly redundancy: Redundancy;
+  readonly isUnavailable: boolean;
+  readonly commitsWait: boolean;
+  /** Whether it has no replica to spare, or may have none. */
+  readonly holdsMaintenance: boolean;
+}
+
+const UNREAD: Assessment = {
+  state: 'Unread',
+  ready: 'Observing',
+  reconciling: 'Observing',
+  stalled: undefined,
+  redundancy: 'unknown',
+  isUnavailable: false,
+  commitsWait: false,
+  holdsMaintenance: true,
+};
+
+/**
+ * Assesses records by their verdicts and the last scan. So a safekeeper that is away counts at once, without a read of its
+ * timelines. Equal results are one object.
+ */
+export function assessor(inventory: Inventory): (record: TimelineRecord) => Assessment {
+  const current = memoized((verdict: TimelineVerdict) => assess(verdict, inventory));
+  // Bad news holds until it is disproved, good news does not.
+  const voided = memoized((verdict: TimelineVerdict) => {
+    const last = current(verdict);
+    return last.state === 'Redundant' ? UNREAD : { ...last, holdsMaintenance: !verdict.isObsolete };
+  });
+  return ({ verdict, isStale }) => (verdict === undefined ? UNREAD : isStale ? voided(verdict) : current(verdict));
+}
+
+function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
+  const { conditions, sets, memberCount, isObsolete } = verdict;
+  const find = (type: ConditionType, status?: Condition['status']) =>
+    conditions.find((condition) => condition.type === type && condition.status === (status ?? condition.status));
+  const stateOf = (id: SafekeeperId) => views.get(id)?.state.kind ?? 'Unreachable';
+  const reachableCount = verdict.witnesses.filter((id) => stateOf(id) === 'Reachable').length;
+  const isAway = find('Ready', 'True') !== undefined && reachableCount < verdict.witnesses.length;
+  const { status, reason } = isAway ? AWAY : (find('Ready') ?? AWAY);
+  // A stuck replica is there, but no commit reaches it.
+  const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
+  const isCounted = reason !== 'TimelineNotFound' && !(isObsolete && status === 'Unknown');
+  const isJudged = !isObsolete && sets.length > 0 && status !== 'Unknown';
+  const isLostEverywhere = reason === 'MembersUnknown' && verdict.having.length + verdict.unanswered.length === 0;
+  const serving = verdict.serving.filter((id) => stateOf(id) !== 'Unreachable');
+  return {
+    state: isCounted ? STATES[status] : 'Uncounted',
+    ready: reason,
+    reconciling: isAway ? 'WaitingForWitnesses' : find('Reconciling', 'True')?.reason,
+    stalled: find('Stalled', 'True')?.reason,
+    redundancy: isJudged
+      ? redundancyLevel(`${presentCount}/${memberCount}`, find('QuorumIntact', 'False') !== undefined)
+      : isLostEverywhere
+        ? 'below'
+        : 'unknown',
+    isUnavailable: isLostEverywhere || (isJudged && !areMajority(serving, sets)),
+    commitsWait: find('Available')?.reason === 'CommitsWaiting',
+    holdsMaintenance: !isObsolete && presentCount < memberCount && presentCount <= quorumSize(memberCount),
+  };
+}
+
+const AWAY = { status: 'False', reason: 'ReplicaUnreachable' } as const;
+const STATES = { True: 'Redundant', False: 'Degraded', Unknown: 'Unread' } as const;

@@ -1,0 +1,194 @@
+import { hash } from 'node:crypto';
+import { bounds } from '../../api/bounds.ts';
+import { FINGERPRINT_LENGTH, type RecordGroup } from '../../api/cluster-records.ts';
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import { formatLsn } from '../../domain/lsn.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { setKey } from '../../domain/members/recovery-members.ts';
+import { NO_POSITIONS, NO_STANDING, type Positions, type Standing } from '../../domain/replicas/timeline-facts.ts';
+import { lossEntry, type Losses, NO_LOSSES, parseLosses } from './losses.ts';
+import { packPositions, unpackPositions } from './packed-positions.ts';
+import type { Facts, TimelineRecord } from './record.ts';
+import { idEntries, parseBaseline, parseIds } from './stored-facts.ts';
+
+type Grouped = Pick<Facts, 'standing' | 'losses'>;
+
+/** Healthy timelines whose members a restarted operator can derive are stored only up to this number. */
+const DERIVABLE_COUNT_MAX = 1_000;
+
+export interface WrittenLedger extends Pick<SafekeeperClusterStatus, 'records' | 'baselines'> {
+  /** Timelines whose facts cannot be derived, and did not fit. */
+  readonly unstoredCount: number;
+}
+
+/** The facts of timelines without an object, in their cluster's status. */
+export class Ledger {
+  /** Timelines that a former operator has named, as `tenant/timeline`. */
+  readonly names: readonly string[];
+  /** Safekeepers that had timelines for a former operator, until all have sent their lists. */
+  holders: readonly SafekeeperId[];
+  /** By fingerprint, until a list shows which timeline it is. */
+  private readonly unclaimed = new Map<string, Grouped>();
+  private readonly positions = new Map<string, Positions>();
+
+  constructor({ records, baselines = [], missing, safekeepers = [] }: SafekeeperClusterStatus, clock: Clock) {
+    const { groups = [], positions = [] } = records ?? {};
+    for (const group of groups) {
+      const facts = { standing: parseStanding(group), losses: parseLosses(group.lost ?? [], clock) };
+      for (let at = 0; at < group.timelines.length; at += FINGERPRINT_LENGTH)
+        this.unclaimed.set(group.timelines.slice(at, at + FINGERPRINT_LENGTH), facts);
+    }
+    // All that earlier versions stored. It may name timelines that were deleted long ago.
+    for (const [key = '', start, committed] of baselines.map((entry) => entry.split(' '))) {
+      this.positions.set(key, { ...NO_POSITIONS, baseline: parseBaseline(start, committed) });
+    }
+    const lines = positions.map((entry) => entry.split(' '));
+    for (const [key = '', ...packed] of lines) this.positions.set(key, unpackPositions(packed.join(' ')));
+    this.names = [...lines.map(([key = '']) => key), ...(missing?.names ?? [])];
+    this.holders = parseIds([
+      ...safekeepers.flatMap(({ id, timelines = 0 }) => (timelines > 0 && records === undefined ? [id] : [])),
+      ...groups.flatMap(({ members = [], holders = [], isConfigured }) =>
+        isConfigured === true ? [] : [...members, ...holders],
+      ),
+    ]);
+  }
+
+  /** Hands over what was stored of a timeline. */
+  claim(key: string): Partial<Facts> {
+    const print = this.unclaimed.size === 0 ? '' : fingerprint(key);
+    const [grouped, positions] = [this.unclaimed.get(print), this.positions.get(key)];
+    this.unclaimed.delete(print);
+    this.positions.delete(key);
+    return { ...grouped, ...(positions === undefined ? {} : { positions }) };
+  }
+
+  /** Call it when every safekeeper has sent its list. */
+  dropUnclaimed(): void {
+    this.unclaimed.clear();
+    this.holders = [];
+  }
+
+  /** Timelines in trouble come first. `cluster` are the ids of all safekeepers. */
+  write(records: Iterable<TimelineRecord>, cluster: readonly SafekeeperId[]): WrittenLedger {
+    const [troubled, needed, derivable] = [[], [], []] as [TimelineRecord[], TimelineRecord[], TimelineRecord[]];
+    const standings = new Map<Standing, TimelineRecord[]>();
+    for (const record of records) {
+      const { standing, losses, object } = record;
+      const kind =
+        standings.get(standing) ??
+        (isTroubled(standing) ? troubled : isDerivable(standing, cluster) ? derivable : needed);
+      standings.set(standing, kind);
+      if (object?.isStored !== true && (record.wasSeen || standing.replaced.length > 0))
+        (losses.size > 0 && kind === derivable ? needed : kind).push(record);
+    }
+    const groups = new Groups();
+    for (const { members, membersWhenWhole, holders, isConfigured } of standings.keys()) {
+      const standing = { members, membersWhenWhole, holders };
+      if (!isConfigured && holders.length > 0)
+        groups.add({ standing: { ...NO_STANDING, ...standing }, losses: NO_LOSSES });
+    }
+    const hasOthers = this.holders.some(
+      (id) => ![...standings.keys()].some(({ members, holders }) => members.includes(id) || holders.includes(id)),
+    );
+    if (hasOthers) groups.add({ standing: { ...NO_STANDING, holders: this.holders }, losses: NO_LOSSES });
+    const store = (record: TimelineRecord) => !groups.isFull && groups.add(record, fingerprint(record.name.key));
+    const first = [...troubled, ...needed];
+    const unstoredCount = first.filter((record) => !store(record)).length;
+    for (const [print, facts] of this.unclaimed) groups.add(facts, print);
+    const rest = derivable.slice(0, DERIVABLE_COUNT_MAX).filter(store);
+    const sample = [...first, ...rest]
+      .filter(({ standing }) => standing.deletedOn.length === 0)
+      .slice(0, bounds.baselineCountMax)
+      .sort((a, b) => (a.name.key < b.name.key ? -1 : 1));
+    const unclaimed = this.holders.length > 0 ? this.positions : [];
+    const baselines = [...sample.map(({ name, positions }) => [name.key, positions] as const), ...unclaimed]
+      .flatMap(([key, { baseline }]) =>
+        baseline === undefined ? [] : [`${key} ${formatLsn(baseline.startLsn)} ${formatLsn(baseline.commitLsn)}`],
+      )
+      .slice(0, bounds.baselineCountMax);
+    return {
+      records: {
+        groups: groups.entries(),
+        positions: sample.map(({ name, positions }) => `${name.key} ${packPositions(positions)}`),
+      },
+      baselines: baselines.length === 0 ? undefined : baselines,
+      unstoredCount,
+    };
+  }
+}
+
+/** Timelines by their facts, within the bounds of the status. */
+class Groups {
+  private readonly byFacts = new Map<string, string[]>();
+  private readonly keys = new Map<Standing, string>();
+  private count = 0;
+
+  get isFull(): boolean {
+    return this.count >= bounds.recordCountMax;
+  }
+
+  /** Returns whether it fits. */
+  add({ standing, losses }: Grouped, print?: string): boolean {
+    const key =
+      (losses.size === 0 ? this.keys.get(standing) : undefined) ?? JSON.stringify(groupEntry(standing, losses));
+    if (losses.size === 0) this.keys.set(standing, key);
+    const prints = this.byFacts.get(key) ?? (this.byFacts.size < bounds.recordGroupCountMax ? [] : undefined);
+    if (prints === undefined || this.isFull) return false;
+    this.byFacts.set(key, prints);
+    if (print === undefined) return true;
+    prints.push(print);
+    this.count++;
+    return true;
+  }
+
+  /** In the same order for every operator. */
+  entries(): RecordGroup[] {
+    const sorted = [...this.byFacts].sort(([a], [b]) => (a < b ? -1 : 1));
+    return sorted.map(([facts, prints]) => ({
+      ...(JSON.parse(facts) as RecordGroup),
+      timelines: prints.sort().join(''),
+    }));
+  }
+}
+
+function isTroubled({ deletedOn, hollow, damaged }: Standing): boolean {
+  return deletedOn.length + hollow.length + damaged.length > 0;
+}
+
+function isDerivable(
+  { isConfigured, members, membersWhenWhole, replaced, computeHasList }: Standing,
+  cluster: readonly SafekeeperId[],
+): boolean {
+  if (isConfigured) return replaced.length === 0 || computeHasList;
+  const isWholeCluster = cluster.length === USUAL_MEMBER_COUNT && setKey([members]) === setKey([cluster]);
+  return replaced.length === 0 && (members.length + membersWhenWhole.length === 0 || isWholeCluster);
+}
+
+/** 48 bits: a timeline is taken for one of 20,000 others once in 14 billion. */
+function fingerprint(key: string): string {
+  return hash('sha256', key, 'base64url').slice(0, FINGERPRINT_LENGTH);
+}
+
+const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
+const FLAGS = ['isConfigured', 'hasMoved', 'computeHasList'] as const;
+
+function groupEntry(standing: Standing, losses: Losses): Omit<RecordGroup, 'timelines'> {
+  return {
+    ...Object.fromEntries(LISTS.map((name) => [name, idEntries(standing[name])])),
+    ...Object.fromEntries(FLAGS.map((name) => [name, standing[name] || undefined])),
+    lost:
+      losses.size === 0
+        ? undefined
+        : [...losses].map(([id, loss]) => lossEntry(id, loss)).sort((a, b) => a.safekeeperId - b.safekeeperId),
+  };
+}
+
+function parseStanding(group: RecordGroup): Standing {
+  return {
+    ...NO_STANDING,
+    ...Object.fromEntries(LISTS.map((name) => [name, parseIds(group[name])])),
+    ...Object.fromEntries(FLAGS.map((name) => [name, group[name] ?? false])),
+  };
+}

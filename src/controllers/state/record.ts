@@ -1,0 +1,140 @@
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import { areMajority } from '../../domain/membership.ts';
+import type { Condition } from '../../domain/conditions/reasons.ts';
+import { NO_POSITIONS, NO_STANDING, type Positions, type Standing } from '../../domain/replicas/timeline-facts.ts';
+import type { TimelineName } from '../access/inventory/timeline-names.ts';
+import { type Losses, NO_LOSSES } from './losses.ts';
+import { packPositions, unpackPositions } from './packed-positions.ts';
+import { shared } from './shared.ts';
+
+/** What is stored of a timeline: in its object, or in its cluster's status. */
+export interface Facts {
+  readonly standing: Standing;
+  readonly positions: Positions;
+  readonly losses: Losses;
+}
+
+type Ids = readonly SafekeeperId[];
+
+/** The result of a timeline's last reconcile, without texts and positions. */
+export interface TimelineVerdict {
+  readonly conditions: readonly Omit<Condition, 'message'>[];
+  /** Empty while the members are not known. */
+  readonly sets: readonly Ids[];
+  /** Of unknown members: all that may be one, at least three, and an odd number. */
+  readonly memberCount: number;
+  /** Members with their own history, and those that may serve a compute. */
+  readonly witnesses: Ids;
+  readonly serving: Ids;
+  /** Safekeepers that have shown a replica, and those that gave no usable response. Lists have to agree with that. */
+  readonly having: Ids;
+  readonly unanswered: Ids;
+  /** Whether it was deleted or never existed, so that it needs no safekeeper. */
+  readonly isObsolete: boolean;
+  /** Whether there is more to say than its cluster says, which reports unreachable safekeepers. */
+  readonly isRemarkable: boolean;
+  /** Whether it has to be read again before its next periodic check. */
+  readonly needsAttention: boolean;
+  /** The member that takes no WAL, and the one whose restart would repair its replica. */
+  readonly stuck?: SafekeeperId | undefined;
+  readonly repair?: SafekeeperId | undefined;
+  /** Whether the timeline's settings let the operator restart that one. */
+  readonly allowsRestart?: boolean;
+  readonly isTermAhead: boolean;
+  /** Why the storage controller has not changed its members yet. */
+  readonly migrationProblem: string | undefined;
+}
+
+/** All that is known of one timeline, whether it has an object or not. */
+export class TimelineRecord {
+  readonly name: TimelineName;
+  /** Whether a former operator has seen it, even if nothing else of it was stored. */
+  readonly isInherited: boolean;
+  /** The object that shows it. `isStored`: the object's status has the facts. */
+  object: { readonly uid: string | undefined; readonly name: string; readonly isStored: boolean } | undefined;
+  private currentStanding = NO_STANDING;
+  private currentLosses = NO_LOSSES;
+  private packed = '-';
+  private lastVerdict: TimelineVerdict | undefined;
+  private lastReadAtMs = Number.NEGATIVE_INFINITY;
+  private voidedAtMs: number | undefined;
+
+  constructor(name: TimelineName, isInherited: boolean) {
+    this.name = name;
+    this.isInherited = isInherited;
+  }
+
+  get standing(): Standing {
+    return this.currentStanding;
+  }
+
+  get positions(): Positions {
+    return unpackPositions(this.packed);
+  }
+
+  get losses(): Losses {
+    return this.currentLosses;
+  }
+
+  get verdict(): TimelineVerdict | undefined {
+    return this.lastVerdict;
+  }
+
+  /** Monotonic time in ms at which the reads for the verdict began. */
+  get readAtMs(): number {
+    return this.lastReadAtMs;
+  }
+
+  /** Whether there is no verdict, or something has happened since that it does not know of. */
+  get isStale(): boolean {
+    return this.lastVerdict === undefined || this.voidedAtMs !== undefined;
+  }
+
+  /** Whether a safekeeper is known to have had it, even one that was replaced since. An object alone may have a wrong id. */
+  get wasSeen(): boolean {
+    const { holders, membersWhenWhole, deletedOn } = this.currentStanding;
+    return this.isInherited || holders.length + membersWhenWhole.length + deletedOn.length > 0;
+  }
+
+  /** Whether the timeline has, or had, anything to do with the safekeeper. */
+  involves(id: SafekeeperId): boolean {
+    const { members, holders, replaced } = this.currentStanding;
+    return members.length === 0 || members.includes(id) || holders.includes(id) || replaced.includes(id);
+  }
+
+  learn({ standing, positions, losses }: Partial<Facts>): void {
+    if (standing !== undefined) this.currentStanding = shared(standing);
+    if (positions !== undefined) this.packed = packPositions(positions);
+    if (losses !== undefined) this.currentLosses = losses.size === 0 ? NO_LOSSES : losses;
+  }
+
+  /** The timeline was reported to be deleted on these safekeepers, which lack it. */
+  learnDeletion(ids: readonly SafekeeperId[]): void {
+    this.learn({ standing: { ...this.standing, deletedOn: sortedIds([...this.standing.deletedOn, ...ids]) } });
+  }
+
+  judge(verdict: TimelineVerdict, readAtMs: number): void {
+    this.lastVerdict = shared(verdict);
+    this.lastReadAtMs = readAtMs;
+    if (readAtMs >= (this.voidedAtMs ?? readAtMs)) this.voidedAtMs = undefined;
+  }
+
+  /** The facts stay. */
+  invalidateVerdict(nowMs: number): void {
+    this.voidedAtMs = nowMs;
+  }
+
+  /**
+   * A person has deleted the object of a timeline in trouble, to accept what there is now. A deletion is taken back only
+   * while a majority has the timeline. The members stay.
+   */
+  accept(): void {
+    const verdict = this.lastVerdict;
+    const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
+    if (isAlive) this.learn({ standing: { ...this.standing, deletedOn: [] } });
+    // Beside a sound majority a hollow replica is repaired, not accepted.
+    const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
+    if (hasNoQuorum === true && this.standing.hollow.length > 0)
+      this.learn({ standing: { ...this.standing, hollow: [] }, positions: NO_POSITIONS });
+  }
+}

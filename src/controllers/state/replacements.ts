@@ -1,0 +1,57 @@
+import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import type { Replacements } from '../../domain/members/replacement.ts';
+import { assessor } from './assessment.ts';
+import type { TimelineRecord } from './record.ts';
+import type { TimelineTable } from './table.ts';
+import type { SafekeeperView } from '../access/inventory/inventory.ts';
+
+/** Whether a safekeeper is meant to be unreachable, because it was replaced. */
+export function isGoneForGood({ replace }: Pick<ClusterSpec, 'replace'>, { id, state }: SafekeeperView): boolean {
+  return replace.has(id) && state.kind === 'Unreachable';
+}
+
+/**
+ * Who takes the places of whom in timelines with a membership configuration. A safekeeper that is drained to one that is
+ * gone for good goes on to the successor of that one.
+ */
+export function movesOf({ replace, drain }: Pick<ClusterSpec, 'replace' | 'drain'>): Replacements {
+  if (drain.size === 0) return replace;
+  const moves = new Map([...[...drain].map(([id, to]) => [id, replace.get(to) ?? to] as const), ...replace]);
+  // No safekeeper takes its own place.
+  return new Map([...moves].filter(([id, by]) => id !== by));
+}
+
+/**
+ * How far `spec.replace` and `spec.drain` have come; undefined when they name nobody. Timelines that have not begun to move
+ * count, too: otherwise nothing would seem to be left right after the spec has changed.
+ */
+export function countReplacements(
+  spec: Pick<ClusterSpec, 'replace' | 'drain'>,
+  table: TimelineTable,
+): SafekeeperClusterStatus['replacements'] {
+  const moves = movesOf(spec);
+  if (moves.size === 0) return undefined;
+  const assess = assessor(table.inventory);
+  const records = [...table.values()].filter(({ verdict }) => verdict?.isObsolete !== true);
+  return [...moves].map(([id, by]) => {
+    const view = table.inventory.views.get(id);
+    // The storage controller deletes what a safekeeper did not give up, and with it WAL in remote storage.
+    const hasLeft = ({ standing, name }: TimelineRecord) =>
+      standing.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
+    const moving = records.filter(({ standing }) => standing.replaced.includes(id));
+    const others = records.filter(
+      ({ standing: { replaced, members, holders } }) =>
+        !replaced.includes(id) && (members.length > 0 ? members : holders).includes(id),
+    );
+    return {
+      safekeeper: Number(id),
+      by: Number(by),
+      timelines: moving.length + others.length,
+      copied: moving.filter((record) => hasLeft(record) && assess(record).state === 'Redundant').length,
+      waiting: moving.filter(({ standing }) => !standing.computeHasList).length,
+      // Always that of the same timeline, so that the status stays the same.
+      problem: moving.flatMap(({ verdict }) => verdict?.migrationProblem ?? []).sort()[0],
+    };
+  });
+}

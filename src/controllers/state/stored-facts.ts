@@ -1,0 +1,120 @@
+import { bounds } from '../../api/bounds.ts';
+import { parseTimelineStatus } from '../../api/parse.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import type { ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Baseline } from '../../domain/replicas/baseline.ts';
+import { parseSafekeeperId, type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import { formatLsn, parseLsn } from '../../domain/lsn.ts';
+import { type Generation, generation } from '../../domain/membership.ts';
+import type { Replica } from '../../domain/replicas/replica-state.ts';
+import { parseTerm } from '../../domain/term.ts';
+import type { KnownPosition, Standing } from '../../domain/replicas/timeline-facts.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import { lossEntry, parseLosses } from './losses.ts';
+import type { Facts } from './record.ts';
+
+// The facts in a timeline's status.
+
+/** Undefined when the status has none. */
+export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undefined {
+  const parsed = parseTimelineStatus(object);
+  if (!parsed.ok || parsed.value.replicas === undefined) return undefined;
+  const { replicas, members, membersWhenWhole, holders, deletedOn, replacement, baseline, conditions } = parsed.value;
+  const ready = findCondition(conditions, 'Ready');
+  const idsOf = (fits: (entry: ReplicaEntry) => boolean) =>
+    replicas.filter(fits).map(({ safekeeperId }) => safekeeperId);
+  const whole = (ready?.status === 'True' ? members : membersWhenWhole) ?? [];
+  const standing: Standing = {
+    members: parseIds(members),
+    membersWhenWhole: parseIds(whole),
+    holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
+    isConfigured: replicas.some((entry) => (entry.generation ?? '0') !== '0'),
+    deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
+    hollow: parseIds(idsOf(({ state, wasHollow }) => state === 'Hollow' || wasHollow === true)),
+    damaged: parseIds(idsOf(({ state, wasDamaged }) => state === 'Damaged' || wasDamaged === true)),
+    replaced: parseIds(replacement?.safekeepers),
+    hasMoved: replacement?.hasMoved ?? false,
+    computeHasList: replacement?.computeHasList ?? false,
+  };
+  const positions = {
+    baseline: parseBaseline(baseline?.startLsn, baseline?.commitLsn, baseline?.generation),
+    replicas: new Map(
+      replicas.flatMap((entry) => parseIds([entry.safekeeperId]).map((id) => [id, parsePosition(entry)] as const)),
+    ),
+  };
+  const lost = replicas.filter(({ state, lostSince }) => lostSince !== undefined || state === 'Corrupt');
+  return { standing, positions, losses: parseLosses(lost, clock) };
+}
+
+/** The fields that {@link factsOf} reads, but for `replicas` and `replacement`. */
+export function factEntries({ standing, positions: { baseline } }: Facts, isReady: boolean): SafekeeperTimelineStatus {
+  const entry = (ids: readonly SafekeeperId[]) => idEntries(ids)?.slice(0, bounds.memberCountMax);
+  return {
+    members: entry(standing.members),
+    membersWhenWhole: isReady || standing.isConfigured ? undefined : entry(standing.membersWhenWhole),
+    holders: isReady && standing.holders.length === standing.members.length ? undefined : entry(standing.holders),
+    deletedOn: entry(standing.deletedOn),
+    baseline:
+      baseline === undefined
+        ? undefined
+        : {
+            startLsn: formatLsn(baseline.startLsn),
+            commitLsn: formatLsn(baseline.commitLsn),
+            generation: baseline.generation === 0 ? undefined : String(baseline.generation),
+          },
+  };
+}
+
+/** The facts of one replica. */
+export function replicaEntry({ id, state }: Replica, { standing, positions, losses }: Facts): ReplicaEntry {
+  const at = positions.replicas.get(id) ?? {};
+  const loss = losses.get(id);
+  return {
+    safekeeperId: Number(id),
+    state,
+    ...('term' in at
+      ? {
+          generation: String(at.generation),
+          term: String(at.term),
+          lastLogTerm: String(at.lastLogTerm),
+          flushLsn: formatLsn(at.flushLsn),
+        }
+      : {}),
+    commitLsn: at.commitLsn === undefined ? undefined : formatLsn(at.commitLsn),
+    ...(loss === undefined ? {} : lossEntry(id, loss)),
+    wasHollow: (state !== 'Hollow' && standing.hollow.includes(id)) || undefined,
+    wasDamaged: (state !== 'Damaged' && standing.damaged.includes(id)) || undefined,
+  };
+}
+
+export function parseIds(ids: readonly number[] = []): SafekeeperId[] {
+  return sortedIds(ids.flatMap((id) => parseSafekeeperId(id) ?? []));
+}
+
+/** Undefined for none. A replica's configuration may have ids that the schema does not allow. */
+export function idEntries(ids: readonly SafekeeperId[]): number[] | undefined {
+  return ids.length === 0
+    ? undefined
+    : ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.safekeeperCountMax);
+}
+
+export function parseBaseline(start = '', committed = '', configured?: string): Baseline | undefined {
+  const [startLsn, commitLsn] = [parseLsn(start), parseLsn(committed)];
+  if (startLsn === undefined || commitLsn === undefined) return undefined;
+  return { startLsn, commitLsn, generation: parseGeneration(configured) };
+}
+
+function parseGeneration(text = '0'): Generation {
+  return generation(Number(text) >>> 0);
+}
+
+function parsePosition(entry: ReplicaEntry): KnownPosition {
+  const [commitLsn, flushLsn] = [parseLsn(entry.commitLsn ?? ''), parseLsn(entry.flushLsn ?? '')];
+  const [term, lastLogTerm] = [parseTerm(entry.term ?? ''), parseTerm(entry.lastLogTerm ?? '')];
+  if (flushLsn === undefined || term === undefined || lastLogTerm === undefined) return { commitLsn };
+  return { commitLsn, flushLsn, term, lastLogTerm, generation: parseGeneration(entry.generation) };
+}
+
+/** Stored positions of a timeline that is being written are renewed at this age, or later in a large cluster. */
+export const POSITIONS_AGE_MS_MAX = 60 * 60_000;

@@ -1,0 +1,266 @@
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import type { Clock } from '../../base/clock.ts';
+import { type SafekeeperId, sortedIds, type TenantTimelineId } from '../../domain/ids.ts';
+import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
+import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import { listedBefore } from '../access/discovery/discover.ts';
+import { EmptiedCluster } from '../access/inventory/emptied.ts';
+import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
+import type { Ownership } from '../access/inventory/ownership.ts';
+import { parseTimelineKey, TimelineNames } from '../access/inventory/timeline-names.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { timelineIdOf } from './timeline-keys.ts';
+import { Ledger } from './ledger.ts';
+import { type Facts, TimelineRecord } from './record.ts';
+import { memoized, shared } from './shared.ts';
+import { factsOf } from './stored-facts.ts';
+
+/** Timelines whose verdicts a scan has voided. */
+export interface Invalidated {
+  /** A list contradicts the verdict, so a replica may be lost. */
+  readonly contradicted: readonly TimelineRecord[];
+  /** They are on a safekeeper with a new process, whose files may have changed. */
+  readonly restarted: readonly TimelineRecord[];
+}
+
+/**
+ * All timelines of one cluster, with all that is known of them. Objects and the cluster's status only store its facts, and
+ * are read once. It lives as long as the SafekeeperCluster, whatever problems that has meanwhile.
+ */
+export class TimelineTable {
+  /** UID of the SafekeeperCluster: a later object may have the same name. */
+  readonly uid: string | undefined;
+  readonly names = new TimelineNames();
+  readonly ledger: Ledger;
+  private readonly clock: Clock;
+  private readonly records = new Map<string, TimelineRecord>();
+  private readonly emptied: EmptiedCluster;
+  private lastScan = EMPTY_INVENTORY;
+  private lastCounts: ReadonlyMap<SafekeeperId, number>;
+
+  /** Begins with the facts that a former operator has stored. */
+  constructor(cluster: SafekeeperCluster, objects: Iterable<SafekeeperTimeline>, clock: Clock) {
+    const { metadata, status = {} } = cluster;
+    this.uid = metadata.uid;
+    this.clock = clock;
+    this.ledger = new Ledger(status, clock);
+    this.lastCounts = listedBefore(cluster);
+    this.emptied = new EmptiedCluster(
+      Math.max(0, (status.missing?.count ?? 0) - (status.missing?.names.length ?? 0)),
+      this.lastCounts,
+    );
+    for (const id of this.ledger.names.flatMap((name) => parseTimelineKey(name) ?? [])) this.add(id, true);
+    for (const object of objects) {
+      const id = timelineIdOf(object);
+      if (id !== undefined) this.bind(this.add(id), object);
+    }
+  }
+
+  get size(): number {
+    return this.records.size;
+  }
+
+  get inventory(): Inventory {
+    return this.lastScan;
+  }
+
+  /** Number of timelines in each safekeeper's last list, even if a former operator read it. */
+  get listedCounts(): ReadonlyMap<SafekeeperId, number> {
+    return this.lastCounts;
+  }
+
+  /** Timelines that disappeared everywhere while no operator ran, and whose names were not stored. */
+  get unnamedCount(): number {
+    return this.emptied.count;
+  }
+
+  /** Timelines, at least, that are not in the table because no safekeeper has sent this operator a list. */
+  get unseenCount(): number {
+    const views = [...this.lastScan.views.values()];
+    return views.some(({ timelines }) => timelines !== undefined)
+      ? 0
+      : Math.max(this.size, ...this.lastCounts.values()) - this.size;
+  }
+
+  get(key: string): TimelineRecord | undefined {
+    return this.records.get(key);
+  }
+
+  values(): IterableIterator<TimelineRecord> {
+    return this.records.values();
+  }
+
+  /** Returns the record that there is, or a new one with what the cluster's status has stored. */
+  add(id: TenantTimelineId, isInherited = false): TimelineRecord {
+    const name = this.names.intern(id);
+    const known = this.records.get(name.key);
+    if (known !== undefined) return known;
+    const record = new TimelineRecord(name, isInherited);
+    record.learn(this.ledger.claim(name.key));
+    this.records.set(name.key, record);
+    return record;
+  }
+
+  remove({ name }: TimelineRecord): void {
+    this.records.delete(name.key);
+  }
+
+  /** Makes the object show the timeline. Its status counts only while we have not read the timeline ourselves. */
+  bind(record: TimelineRecord, object: SafekeeperTimeline): void {
+    const { uid, name } = object.metadata;
+    if (record.object?.uid === uid) return;
+    const facts = record.verdict === undefined ? factsOf(object, this.clock) : undefined;
+    if (facts !== undefined) record.learn(withWarnings(facts, record));
+    record.object = { uid, name, isStored: facts !== undefined };
+  }
+
+  /** The timeline's object was deleted. That gives it up if no safekeeper has it. */
+  accept(record: TimelineRecord): void {
+    record.object = undefined;
+    record.accept();
+    const { verdict } = record;
+    const hasNoList = (id: SafekeeperId) =>
+      this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
+    if (verdict?.having.length === 0 && !verdict.unanswered.some(hasNoList) && this.listers(record).length === 0)
+      this.remove(record);
+  }
+
+  /** Safekeepers whose last list has the timeline. */
+  listers({ name }: TimelineRecord): SafekeeperView[] {
+    return [...this.lastScan.views.values()].filter(({ timelines }) => timelines?.has(name.key) === true);
+  }
+
+  /** Takes a scan. `expected` are the safekeepers that should respond; none while some are unknown. */
+  follow(
+    now: Inventory,
+    expected: readonly SafekeeperView[],
+    ownership: Pick<Ownership, 'lastListOf'> | undefined,
+  ): Invalidated {
+    const before = this.lastScan;
+    const contradicted = new Set<TimelineRecord>();
+    const reachable = [...now.views.values()].filter(({ state }) => state.kind === 'Reachable');
+    const isSame = ({ id, state, timelines }: SafekeeperView) =>
+      before.views.get(id)?.state.kind === state.kind && before.views.get(id)?.timelines === timelines;
+    // A verdict is compared once with the lists that were read after it.
+    const comparedMs = reachable.every(isSame) ? before.startedMs : Number.NEGATIVE_INFINITY;
+    const isOlder = ({ readAtMs }: TimelineRecord) => readAtMs > comparedMs && readAtMs <= now.startedMs;
+    // A new timeline may have been created with one of them.
+    const departed = this.holders().filter((id) => !now.views.has(id));
+    for (const { id, timelines } of reachable) {
+      const isInherited = before.views.get(id)?.timelines === undefined && (this.lastCounts.get(id) ?? 0) > 0;
+      const withHolder = memoized((standing: Standing) =>
+        shared({
+          ...standing,
+          holders: sortedIds([...standing.holders, id, ...(standing.members.length === 0 ? departed : [])]),
+        }),
+      );
+      for (const [key, timeline] of timelines ?? []) {
+        const record = this.records.get(key) ?? this.add(timeline, isInherited);
+        const { verdict, standing } = record;
+        if (verdict === undefined && standing.members.length === 0) record.learn({ standing: withHolder(standing) });
+        if (isOlder(record) && verdict?.having.includes(id) === false && !verdict.unanswered.includes(id))
+          contradicted.add(record);
+      }
+      for (const [key, timeline] of ownership?.lastListOf(id) ?? []) if (!this.records.has(key)) this.add(timeline);
+    }
+    const { changed, restarted } = compareScans(before, now);
+    const unread: TimelineRecord[] = [];
+    for (const record of this.records.values()) {
+      const isUnlisted = (id: SafekeeperId) => {
+        const view = now.views.get(id);
+        return view?.state.kind === 'Reachable' && view.timelines?.has(record.name.key) === false;
+      };
+      const { verdict, standing } = record;
+      const seemsLost = () =>
+        standing.members.some(isUnlisted) || standing.holders.length < Math.min(USUAL_MEMBER_COUNT, reachable.length);
+      const isLost = verdict === undefined ? seemsLost() : isOlder(record) && verdict.having.some(isUnlisted);
+      if (isLost) contradicted.add(record);
+      else if (changed.some((id) => record.involves(id) || !before.views.has(id))) unread.push(record);
+    }
+    const nowMs = this.clock.monotonicMs();
+    for (const record of [...contradicted, ...unread]) record.invalidateVerdict(nowMs);
+
+    this.lastScan = now;
+    this.lastCounts = new Map(
+      [...now.views.values()].flatMap(({ id, timelines }) => {
+        const count = timelines?.size ?? this.lastCounts.get(id);
+        return count === undefined ? [] : [[id, count] as const];
+      }),
+    );
+    this.emptied.follow(now, expected, ownership, this.size);
+    if (expected.length > 0 && expected.every(({ timelines }) => timelines !== undefined)) this.ledger.dropUnclaimed();
+    this.names.keepOnly(this.records);
+    return {
+      contradicted: [...contradicted],
+      restarted: unread.filter((record) => restarted.some((id) => record.involves(id))),
+    };
+  }
+
+  /** Replicas that the storm brake counts: those that were there and are gone, of timelines that can still be restored. */
+  *lostReplicas(): Generator<LostReplica> {
+    for (const record of this.records.values()) {
+      const { losses, standing, name } = record;
+      if (
+        losses.size === 0 ||
+        standing.deletedOn.length > 0 ||
+        record.verdict?.isObsolete === true ||
+        standing.holders.every((id) => losses.has(id))
+      )
+        continue;
+      for (const [safekeeperId, { sinceMs, unloadableUntilMs }] of losses) {
+        const wasThere = standing.holders.includes(safekeeperId) && !standing.replaced.includes(safekeeperId);
+        if (wasThere && unloadableUntilMs === undefined) yield { ...name, safekeeperId, sinceMs };
+      }
+    }
+  }
+
+  /** Whether the safekeeper's current process has shown all its replicas, with their history. */
+  isVerified(id: SafekeeperId): boolean {
+    if (this.lastScan.views.get(id)?.state.kind !== 'Reachable') return false;
+    for (const record of this.records.values()) {
+      const { verdict, standing } = record;
+      if (
+        verdict?.isObsolete === true ||
+        !(standing.members.length === 0 ? standing.holders : standing.members).includes(id)
+      )
+        continue;
+      if (record.isStale || verdict?.witnesses.includes(id) !== true) return false;
+    }
+    return true;
+  }
+
+  /** Whether a timeline has, or may have, the safekeeper as a member. */
+  needs(id: SafekeeperId): boolean {
+    if (this.lastCounts.get(id) === 0) return false;
+    const mayName = ({ members, membersWhenWhole, deletedOn }: Standing) =>
+      deletedOn.length === 0 && (members.length === 0 || members.includes(id) || membersWhenWhole.includes(id));
+    return this.standings().some(mayName);
+  }
+
+  /** Safekeepers that hold timelines without a configuration. */
+  private holders(): SafekeeperId[] {
+    const held = this.standings().flatMap(({ isConfigured, holders, deletedOn }) =>
+      isConfigured || deletedOn.length > 0 ? [] : holders,
+    );
+    return sortedIds([...held, ...this.ledger.holders]);
+  }
+
+  private standings(): Standing[] {
+    const standings = new Set<Standing>();
+    for (const { standing } of this.records.values()) standings.add(standing);
+    return [...standings];
+  }
+}
+
+/** An object's status is outdated when the API server has refused later ones. The cluster's status has the news then. */
+function withWarnings(facts: Facts, { standing: other, positions }: Facts): Facts {
+  const stored = facts.standing;
+  const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);
+  const base = other.replaced.length > stored.replaced.length ? other : stored;
+  return {
+    standing: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
+    // They show what the hollow replicas lack.
+    positions: other.hollow.length > 0 && positions.replicas.size > 0 ? positions : facts.positions,
+    losses: facts.losses,
+  };
+}

@@ -1,0 +1,37 @@
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
+import { objectKey, type ObjectKey } from '../../kube/object.ts';
+import type { Store } from '../../kube/watching/store.ts';
+import { parseTimelineKey } from '../access/inventory/timeline-names.ts';
+
+// Timelines are queued as `namespace/cluster/tenant/timeline`, whether they have no object, one or several.
+
+export const TIMELINE_INDEXES = {
+  timeline: (object: SafekeeperTimeline) => [timelineKeyOf(object)],
+  cluster: (object: SafekeeperTimeline) => [clusterKeyOf(object)],
+};
+
+export type TimelineStore = Pick<Store<SafekeeperTimeline, keyof typeof TIMELINE_INDEXES>, 'byIndex'>;
+
+/** `name` is `tenant/timeline`. */
+export function timelineKey(cluster: ObjectKey, name: string): ObjectKey {
+  return `${cluster}/${name}` as ObjectKey;
+}
+
+export function splitTimelineKey(key: ObjectKey): { readonly clusterKey: ObjectKey; readonly name: string } {
+  const at = key.indexOf('/', key.indexOf('/') + 1);
+  return { clusterKey: key.slice(0, at) as ObjectKey, name: key.slice(at + 1) };
+}
+
+export function clusterKeyOf({ metadata, spec }: SafekeeperTimeline): ObjectKey {
+  return objectKey({ namespace: metadata.namespace, name: spec.clusterRef.name });
+}
+
+export function timelineIdOf({ spec }: SafekeeperTimeline): TenantTimelineId | undefined {
+  return parseTimelineKey(`${spec.tenantId}/${spec.timelineId}`);
+}
+
+export function timelineKeyOf(object: SafekeeperTimeline): ObjectKey {
+  const id = timelineIdOf(object);
+  return timelineKey(clusterKeyOf(object), id === undefined ? object.metadata.name : formatTenantTimelineId(id));
+}

@@ -1,0 +1,135 @@
+import type { HistoryEntry, RecoveryEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
+import type { Clock } from '../../base/clock.ts';
+import { Failure } from '../../base/failure.ts';
+import type { Fence } from '../../domain/recovery/fence.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { FailedAttempts } from '../../domain/recovery/plan.ts';
+import { EMPTY_MEMORY } from '../../domain/recovery/recovery-memory.ts';
+import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
+import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import { KnownDisks } from '../../recovery/known-disks.ts';
+import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import type { TimelineRecord } from './record.ts';
+import { rememberedFence } from './fence-entry.ts';
+import type { RecoveryTask } from '../recoveries/recovery-task.ts';
+
+/** Failed attempts, and the last one as the status shows it. */
+export interface FailedRecovery extends FailedAttempts {
+  readonly entry: RecoveryEntry;
+}
+
+/** The work in progress on one timeline. Losing it costs time, never safety: what safety needs is in the record. */
+export class Tracking {
+  memory = EMPTY_MEMORY;
+  /** Monotonic time in ms at which the last reads had ended. */
+  readUntilMs = 0;
+  readonly disks: KnownDisks;
+  /** The safekeepers that these observations are of. */
+  safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle> | undefined;
+  /** Monotonic time in ms of the second read of offloaded WAL, after a first one has failed. */
+  rereadsOffloadedAtMs: number | undefined;
+  task: RecoveryTask | undefined;
+  failed: FailedRecovery | undefined;
+  /** The last fence. Further attempts reuse it, and interrupt nobody again. */
+  fence: Fence | undefined;
+  /** Ended recoveries that are not reported yet, newest first. */
+  ended: readonly HistoryEntry[] = [];
+  /** A status that the API server has refused, and the monotonic time in ms at which it is offered again. */
+  refused: { readonly status: SafekeeperTimelineStatus; readonly againMs: number } | undefined;
+  private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
+
+  /** A restarted operator continues with the fence and the failed attempts in the status. */
+  constructor({ damaged }: Pick<Standing, 'damaged'>, status: SafekeeperTimelineStatus, clock: Clock) {
+    this.disks = new KnownDisks(clock, damaged);
+    this.failed = failedBefore(status, clock);
+    this.fence = rememberedFence(status);
+  }
+
+  /** Call it once in each reconcile. Returns for how many ms all of them have ended in this kind of wait. */
+  waitedMs(kind: string | undefined, nowMs: number): number {
+    if (this.wait === undefined || this.wait.kind !== kind) this.wait = { kind, sinceMs: nowMs };
+    return nowMs - this.wait.sinceMs;
+  }
+
+  /**
+   * A safekeeper at a new address is treated as a new one: earlier observations say nothing about it, and a pull that
+   * relies on the old one is cancelled.
+   */
+  follow(safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>): void {
+    const before = this.safekeepers ?? safekeepers;
+    this.safekeepers = safekeepers;
+    const isSame = (id: SafekeeperId) => !before.has(id) || before.get(id) === safekeepers.get(id);
+    if (before === safekeepers || [...before.keys()].every(isSame)) return;
+    const kept = <Value>(values: ReadonlyMap<SafekeeperId, Value>) => new Map([...values].filter(([id]) => isSame(id)));
+    this.memory = { ...this.memory, since: kept(this.memory.since), positions: kept(this.memory.positions) };
+    this.disks.expire();
+    const gone = this.task?.reliesOn.find((id) => !isSame(id));
+    if (gone !== undefined)
+      this.task?.cancel(new Failure('SafekeeperMoved', `safekeeper ${gone} is gone or at another address`));
+  }
+}
+
+/** Each takes a few KiB. Further timelines in trouble are counted and reported, and worked on when there is room. */
+const COUNT_MAX = 25_000;
+/** More than people read one by one. */
+const ITEMIZED_COUNT_MAX = 500;
+
+/** The timelines of a cluster that are being worked on. A healthy one has a tracking only during its reconcile. */
+export class Trackings {
+  private readonly all = new Map<TimelineRecord, Tracking>();
+
+  get size(): number {
+    return this.all.size;
+  }
+
+  get freeCount(): number {
+    return COUNT_MAX - this.all.size;
+  }
+
+  /** Whether the rest is kept for timelines that need attention. */
+  get isCrowded(): boolean {
+    return this.all.size > COUNT_MAX / 2;
+  }
+
+  /** Whether so many are in trouble that the cluster reports routine recoveries as one loss. */
+  get isMassLoss(): boolean {
+    return this.all.size > ITEMIZED_COUNT_MAX;
+  }
+
+  has(record: TimelineRecord): boolean {
+    return this.all.has(record);
+  }
+
+  records(): Iterable<TimelineRecord> {
+    return this.all.keys();
+  }
+
+  of(record: TimelineRecord, status: SafekeeperTimelineStatus, clock: Clock): Tracking {
+    const tracking = this.all.get(record) ?? new Tracking(record.standing, status, clock);
+    this.all.set(record, tracking);
+    return tracking;
+  }
+
+  /** Cancels its recovery, if one is running. */
+  end(record: TimelineRecord, why: string): void {
+    this.all.get(record)?.task?.cancel(new Failure('ResourceGone', why));
+    this.all.delete(record);
+  }
+}
+
+function failedBefore(status: SafekeeperTimelineStatus, clock: Clock): FailedRecovery | undefined {
+  const { recovery, history } = status;
+  if (recovery === undefined) return undefined;
+  // An attempt that was running when the last operator stopped did not fail.
+  const count = recovery.nextAttemptAt === undefined ? recovery.attempt - 1 : recovery.attempt;
+  if (count === 0) return undefined;
+  const waitMs = Date.parse(recovery.nextAttemptAt ?? '') - clock.wallTimeMs() || 0;
+  const last = history?.find(({ outcome }) => outcome === 'Failed');
+  return {
+    count,
+    nextAttemptAtMs: clock.monotonicMs() + Math.min(waitMs, retryDelayMs(count)),
+    reason: last?.reason === 'DonorAtSegmentBoundary' ? last.reason : 'RecoveryFailed',
+    message: last?.message ?? 'the last attempt failed',
+    entry: { ...recovery, attempt: count, nextAttemptAt: recovery.nextAttemptAt ?? recovery.startedAt },
+  };
+}

@@ -1,0 +1,96 @@
+import { assertNever } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
+import type { Judged, Subject } from './steps.ts';
+
+/** While something changes. */
+export const PROGRESS_INTERVAL_MS = 5_000;
+/** While only a person can change anything, or an event will follow. */
+export const BLOCKED_RECHECK_MS = 30_000;
+const AGAIN_MS_MIN = 500;
+/** How soon a compute is looked for that uses the new list of safekeepers. */
+const NEW_LIST_MS_MIN = 60_000;
+/** Of many timelines that only wait, 50 a second are read. */
+const POLL_MS_EACH = 20;
+
+/** Most of many timelines that queue together are restored before a status that says so would be useful. */
+const QUEUE_UNREPORTED_MS = 20_000;
+
+/** Whether the next reconcile will soon report the same progress, so that this one need not. */
+export function isTransientProgress({ held, waitedMs }: Judged): boolean {
+  return held === 'Queued' && waitedMs < QUEUE_UNREPORTED_MS;
+}
+
+/**
+ * Ends a reconcile, and returns the time in ms until the next one. A timeline that needs no attention gives its tracking up,
+ * and is left to the schedule.
+ */
+export function nextReconcileMs(subject: Subject, judged: Judged): number {
+  const { cluster, record, tracking, object, clock } = subject;
+  const { outcome, verdict, waitedMs, isGone } = judged;
+  const isShownBusy = object !== undefined && outcome.kind !== 'Settled' && !cluster.trackings.isCrowded;
+  const isBusy = verdict.needsAttention || isShownBusy || tracking.refused !== undefined;
+  const isWithinLimit = tracking.task !== undefined || cluster.trackings.freeCount >= 0;
+  if (isGone && record.object === undefined) cluster.timelines.remove(record);
+  if (!isWithinLimit || cluster.timelines.get(record.name.key) !== record) {
+    cluster.abandon(record, 'the timeline is gone');
+    return Infinity;
+  }
+  if (!isBusy) cluster.trackings.end(record, 'nothing is left to do');
+  const { replaced, computeHasList } = record.standing;
+  const nowMs = clock.monotonicMs();
+  const againMs = isTransientProgress(judged)
+    ? QUEUE_UNREPORTED_MS - waitedMs
+    : isBusy
+      ? againAfterMs(outcome, clock)
+      : Infinity;
+  return Math.min(
+    Math.max(againMs, Math.min(cluster.trackings.size * POLL_MS_EACH, idleForMs(outcome, nowMs))),
+    isGone && outcome.kind === 'Deleting' ? cluster.spec.inventory.intervalMs : Infinity,
+    replaced.length > 0 && !computeHasList
+      ? Math.max(NEW_LIST_MS_MIN, cluster.timelines.size * POLL_MS_EACH)
+      : Infinity,
+    (tracking.refused?.againMs ?? Infinity) - nowMs,
+    subject.resumesAfterMs,
+  );
+}
+
+/** Time in ms for which a reconcile would only refresh the status. Scans and the queue's turn do not wait for it. */
+function idleForMs(outcome: Outcome, nowMs: number): number {
+  if (outcome.kind === 'Queued') return Infinity;
+  return outcome.kind === 'Wait' && outcome.reason === 'GracePeriod' ? outcome.untilMs - nowMs : 0;
+}
+
+/** Time in ms until the next reconcile after this outcome, unless something happens before. */
+export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>): number {
+  switch (outcome.kind) {
+    case 'Settled':
+      return Math.max((outcome.untilMs ?? Infinity) - clock.monotonicMs(), AGAIN_MS_MIN);
+    case 'Wait': {
+      // A backoff is shorter only while commits wait.
+      const waitMs = Math.max(
+        outcome.untilMs - clock.monotonicMs(),
+        outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
+      );
+      if (outcome.reason === 'Migrating') return waitMs;
+      // Skips a read shortly before the decisive one, because many timelines may wait for the same time.
+      return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
+    }
+    case 'Blocked':
+      // A compute may be refilling it, so people must not be asked to stop the safekeeper.
+      return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
+    case 'Deleting':
+    case 'Propose':
+    case 'Problem':
+    // It is enqueued when its turn comes.
+    case 'Queued':
+      return BLOCKED_RECHECK_MS;
+    case 'Observing':
+    case 'Pulling':
+    case 'Verifying':
+    case 'Failed':
+      return PROGRESS_INTERVAL_MS;
+    default:
+      return assertNever(outcome);
+  }
+}

@@ -1,0 +1,240 @@
+import { assertNever } from '../../base/assert.ts';
+import type { Members } from '../members/members.ts';
+import type { FailedAttempts, Plan, WaitReason } from '../recovery/plan.ts';
+import { available, quorumIntact } from './quorum-conditions.ts';
+import { type Condition, type ConditionType, type Reason, REASONS, type Remedy } from './reasons.ts';
+import { ATTEMPTS_BEFORE_STALLED } from '../recovery/recovery-policy.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
+
+/** A problem with the resource itself, found before any replica is judged. */
+export type ResourceProblem = Extract<
+  Reason,
+  | 'Duplicate'
+  | 'InvalidSpec'
+  | 'ClusterNotFound'
+  | 'BeingDeleted'
+  | 'SafekeeperNotFound'
+  | 'TimelineNotFound'
+  | 'SafekeeperIdConflict'
+  | 'CredentialsInvalid'
+  | 'InternalError'
+>;
+
+/** Problems with several possible causes: after a person has solved one, the message must name the next. */
+export const SEVERAL_CAUSES: ReadonlySet<string> = new Set<ResourceProblem>([
+  'Duplicate',
+  'InvalidSpec',
+  'CredentialsInvalid',
+  'InternalError',
+]);
+
+/** Result of a timeline's reconcile. All conditions, events and metrics derive from it. */
+export type Outcome =
+  | { readonly kind: 'Observing' }
+  /** The timeline was deleted, and its object is about to be removed. */
+  | { readonly kind: 'Deleting' }
+  | Extract<Plan, { kind: 'Settled' | 'Wait' | 'Propose' | 'Blocked' }>
+  | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
+  | { readonly kind: 'Failed'; readonly failed: FailedAttempts }
+  | { readonly kind: 'Problem'; readonly reason: ResourceProblem; readonly message: string; readonly remedy?: Remedy };
+
+/** The event for people when the outcome changes. */
+export interface OutcomeEvent {
+  readonly type: 'Normal' | 'Warning';
+  readonly reason: Reason;
+  readonly message: string;
+}
+
+export interface OutcomeContext {
+  readonly members: Members | undefined;
+  readonly replicas: readonly Replica[];
+  readonly commitsWait?: boolean;
+  /** Why recovery is paused, if it is. */
+  readonly paused: string | undefined;
+}
+
+/** Content of Ready, Reconciling and Stalled, for a timeline or a cluster. Undefined means False. */
+export interface Verdict {
+  readonly ready: { readonly status: Condition['status']; readonly reason: Reason };
+  readonly reconciling: Reason | undefined;
+  readonly stalled: Reason | undefined;
+  readonly message: string;
+}
+
+/** The verdict for an outcome, and its event, if any. */
+interface OutcomeVerdict extends Verdict {
+  readonly event: Reason | undefined;
+}
+
+/** The event of each wait. A failure has an event of its own. */
+const WAIT_EVENTS: Readonly<Record<WaitReason, Reason | undefined>> = {
+  GracePeriod: 'ReplicaLost',
+  WaitingForWitnesses: 'ReplicaUnreachable',
+  WaitingForCompute: 'ReplicaLost',
+  RetryBackoff: undefined,
+  Migrating: 'ReplicaUnreachable',
+};
+
+export function conditionsOf(outcome: Outcome, context: OutcomeContext): Condition[] {
+  const isAbsent =
+    outcome.kind === 'Observing' ||
+    outcome.kind === 'Deleting' ||
+    ('reason' in outcome && (outcome.reason === 'TimelineNotFound' || outcome.reason === 'TimelineDeleted'));
+  const known = isAbsent ? { members: undefined, replicas: [] } : context;
+  return [...conditionsOfVerdict(verdictOf(outcome), context.paused), quorumIntact(known), available(known)];
+}
+
+/**
+ * Always all four conditions in the same order. Reconciling and Stalled are True in abnormal states, as kstatus
+ * expects. While paused, Ready shows what was observed, and the other two are False.
+ */
+export function conditionsOfVerdict(
+  { ready, reconciling, stalled, message }: Verdict,
+  paused: string | undefined,
+): Condition[] {
+  const abnormal = (type: ConditionType, reason: Reason | undefined, otherwise: Reason): Condition =>
+    reason === undefined || paused !== undefined
+      ? { type, status: 'False', reason: otherwise, message: '' }
+      : { type, status: 'True', reason, message };
+  return [
+    { type: 'Ready', ...ready, message },
+    abnormal('Reconciling', reconciling, 'Idle'),
+    abnormal('Stalled', stalled, 'Progressing'),
+    paused === undefined
+      ? { type: 'Paused', status: 'False', reason: 'NotPaused', message: '' }
+      : { type: 'Paused', status: 'True', reason: 'Paused', message: paused },
+  ];
+}
+
+/** The event for a new outcome. A timeline that was never degraded does not count as recovered. */
+export function eventOf(outcome: Outcome, wasReady: Condition['status'] | undefined): OutcomeEvent | undefined {
+  const { event, message } = verdictOf(outcome);
+  if (event === undefined || (event === 'Recovered' && wasReady !== 'False')) return undefined;
+  return { type: event === 'Recovered' || event === 'RecoveryStarted' ? 'Normal' : 'Warning', reason: event, message };
+}
+
+/** The event when a pause begins or ends. */
+export function pauseEventOf(paused: string | undefined, wasPaused: boolean): OutcomeEvent | undefined {
+  if (paused !== undefined) return wasPaused ? undefined : { type: 'Normal', reason: 'Paused', message: paused };
+  return wasPaused ? { type: 'Normal', reason: 'Resumed', message: REASONS.Resumed } : undefined;
+}
+
+/** The most relevant reason: of a problem, otherwise of current work, otherwise of the state. */
+export function leadingReason(
+  conditions: readonly { readonly type: string; readonly status: string; readonly reason: string }[] = [],
+): string | undefined {
+  const find = (type: ConditionType) => conditions.find((condition) => condition.type === type);
+  const busy = [find('Stalled'), find('Reconciling')].find((condition) => condition?.status === 'True');
+  return (busy ?? find('Ready'))?.reason;
+}
+
+/** `Pulling`, or `ReplicaLost,Paused` like the status of nodes in kubectl. */
+export function stateOf(conditions: Parameters<typeof leadingReason>[0] = []): string | undefined {
+  const isPaused = conditions.some(({ type, status }) => type === 'Paused' && status === 'True');
+  const reason = leadingReason(conditions);
+  return isPaused && reason !== undefined ? `${reason},Paused` : reason;
+}
+
+/** One sentence for people: whether the timeline is safe, at risk or needs a person, why, and what to do. */
+export function messageOf(outcome: Outcome): string {
+  return verdictOf(outcome).message;
+}
+
+/** `2/3`: members with their own history, of all members. */
+export function redundancyOf({ members, replicas }: Pick<OutcomeContext, 'members' | 'replicas'>): string {
+  const present = replicas.filter(isWitness).length;
+  return members === undefined ? `${present}/?` : `${present}/${members.all.length}`;
+}
+
+/** `?/3` while a problem prevents reading the replicas, because the earlier number may be outdated. */
+export function redundancyWithoutReplicas({ kind }: Outcome, before: string | undefined): string | undefined {
+  return kind === 'Problem' ? before?.replace(/^[^/]*/, '?') : before;
+}
+
+/** The conditions of each outcome. */
+function verdictOf(outcome: Outcome): OutcomeVerdict {
+  switch (outcome.kind) {
+    case 'Observing':
+      return {
+        ready: { status: 'Unknown', reason: 'Observing' },
+        reconciling: 'Observing',
+        stalled: undefined,
+        event: undefined,
+        message: 'Reading the replicas for the first time.',
+      };
+    case 'Deleting':
+      return {
+        ready: { status: 'Unknown', reason: 'TimelineDeleted' },
+        reconciling: 'TimelineDeleted',
+        stalled: undefined,
+        event: undefined,
+        message: 'The timeline was deleted; this object is removed when all its safekeepers have confirmed that.',
+      };
+    case 'Settled':
+      return {
+        ready: { status: 'True', reason: 'AllReplicasPresent' },
+        reconciling: undefined,
+        stalled: undefined,
+        event: 'Recovered',
+        message: 'Safe: every member has its replica.',
+      };
+    case 'Wait': {
+      const { ready, reason, stalled, message } = outcome;
+      const event = WAIT_EVENTS[reason];
+      return stalled === undefined ? atRisk(ready, reason, event, message) : needsYou(ready, stalled, event, message);
+    }
+    case 'Queued':
+    case 'Verifying':
+      return atRisk('ReplicaLost', outcome.kind, undefined, outcome.message);
+    case 'Pulling':
+      return atRisk('ReplicaLost', 'Pulling', 'RecoveryStarted', outcome.message);
+    case 'Failed': {
+      const { failed } = outcome;
+      const message = `Attempt ${failed.count} failed: ${failed.message}`;
+      if (failed.reason === 'DonorAtSegmentBoundary') {
+        return needsYou('ReplicaLost', failed.reason, failed.reason, message);
+      }
+      return failed.count >= ATTEMPTS_BEFORE_STALLED
+        ? needsYou('ReplicaLost', 'RecoveryKeepsFailing', 'RecoveryFailed', message)
+        : atRisk('ReplicaLost', 'RetryBackoff', 'RecoveryFailed', message);
+    }
+    case 'Propose':
+      return needsYou('ReplicaLost', 'ApprovalNeeded', 'RecoveryProposed', outcome.message);
+    case 'Blocked': {
+      const { reason, message } = outcome;
+      const refused = reason === 'StormBrake' || reason === 'RecoveryDisabled';
+      return needsYou(refused ? 'ReplicaLost' : reason, reason, reason, message);
+    }
+    case 'Problem': {
+      const verdict = needsYou(outcome.reason, outcome.reason, outcome.reason, outcome.message);
+      // The replicas were not read, and may be fine.
+      return outcome.reason === 'InternalError'
+        ? { ...verdict, ready: { status: 'Unknown', reason: 'InternalError' } }
+        : verdict;
+    }
+    default:
+      return assertNever(outcome);
+  }
+}
+
+/** The operator is working, or waits for something that needs no person. */
+function atRisk(ready: Reason, reconciling: Reason, event: Reason | undefined, message: string): OutcomeVerdict {
+  return {
+    ready: { status: 'False', reason: ready },
+    reconciling,
+    stalled: undefined,
+    event,
+    message: `At risk: ${message}`,
+  };
+}
+
+/** Nothing happens until a person acts. */
+function needsYou(ready: Reason, stalled: Reason, event: Reason | undefined, message: string): OutcomeVerdict {
+  return {
+    ready: { status: 'False', reason: ready },
+    reconciling: undefined,
+    stalled,
+    event,
+    message: `Needs you: ${message}`,
+  };
+}

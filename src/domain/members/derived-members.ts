@@ -1,0 +1,171 @@
+import { type SafekeeperId, sortedIds } from '../ids.ts';
+import { compareLogEnds } from '../log-position.ts';
+import { formatLsn } from '../lsn.ts';
+import type { MemberResolution, Members, MemberSources } from './members.ts';
+import { NO_MEMBERSHIP, USUAL_MEMBER_COUNT } from '../membership.ts';
+import { answersOf, hasAnswered, type Observation, type Reading } from '../observation.ts';
+
+// The members of a timeline without a membership configuration.
+
+const NAME_MEMBERS = 'spec.members to the ids of all safekeepers that have it or have lost it.';
+
+export function withoutGeneration(observation: Observation, sources: MemberSources): MemberResolution {
+  const answered = answersOf(observation);
+  const { declared = [], lastKnown = [], listedBy = [] } = sources;
+  if (declared.length > 0) return contradiction(declared, observation, sources) ?? fromDeclaration(declared, sources);
+  if (answered.length === 0 && lastKnown.length > 0) return { kind: 'Members', members: plainMembers(lastKnown) };
+  const holders = answered.flatMap(({ id, status }) => [id, ...(status.peers ?? [])]);
+  return (
+    fromMemory(sources, sortedIds([...holders, ...listedBy])) ??
+    fromCompute(observation, sources, sortedIds(holders)) ??
+    fromCluster(sources, sortedIds(holders))
+  );
+}
+
+/**
+ * Members are an odd number, so an even one lacks somebody: people easily name only the safekeepers that still have the
+ * timeline. Then it would count as complete, and fewer witnesses than necessary would do for a copy.
+ */
+function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberSources): MemberResolution {
+  const members = plainMembers(declared);
+  if (members.all.length % 2 === 1 || cluster?.every((id) => declared.includes(id)) === true)
+    return { kind: 'Members', members };
+  const message = `A timeline needs an odd number of members, but spec.members is ${formatIds(declared)}.`;
+  if (cluster === undefined) return { kind: 'MembersUnsure', members, message };
+  return {
+    kind: 'MembersUnknown',
+    message: `${message} Set spec.members to the ids of all safekeepers that have the timeline or have lost it.`,
+  };
+}
+
+/**
+ * Evidence that declared members are out of date: another safekeeper takes part in the timeline, or may. A replica that was
+ * merely left behind by a move has nothing that the members lack.
+ */
+function contradiction(
+  declared: readonly SafekeeperId[],
+  observation: Observation,
+  { cluster = [], listedBy = [], declaredIn }: MemberSources,
+): MemberResolution | undefined {
+  const answered = answersOf(observation);
+  const inside = answered.filter(({ id }) => declared.includes(id));
+  if (inside.length === 0) return undefined;
+  const named = `${declaredIn ?? 'spec.members'} is ${formatIds(declared)}`;
+  const active = answered.find(
+    ({ id, status }) =>
+      !declared.includes(id) &&
+      (status.computes > 0 || inside.every((member) => compareLogEnds(status, member.status) > 0)),
+  );
+  if (active !== undefined) {
+    const evidence =
+      active.status.computes > 0
+        ? 'a compute of this timeline'
+        : `later WAL, up to ${formatLsn(active.status.flushLsn)}`;
+    return {
+      kind: 'MembersUnknown',
+      message: `${named}, but safekeeper ${active.id} has ${evidence}. Name the safekeepers that the compute uses.`,
+      remedy: 'CorrectMembers',
+    };
+  }
+  const isUnreachable = ({ id, answer }: Reading) =>
+    cluster.includes(id) && listedBy.includes(id) && !hasAnswered(answer);
+  const unread = [
+    ...[...observation.values()].filter(isUnreachable).map(({ id }) => id),
+    ...inside.flatMap(({ status }) => status.peers ?? []).filter((id) => cluster.length > 0 && !cluster.includes(id)),
+  ].find((id) => !declared.includes(id));
+  if (unread === undefined) return undefined;
+  const message = `${named}, but safekeeper ${unread} has the timeline, too, and cannot be read.`;
+  return { kind: 'MembersUnsure', members: plainMembers(declared), message };
+}
+
+/**
+ * Derives the members from a connected compute, which connects to all members and creates the timeline again on one
+ * that lost it. So three safekeepers with a compute are the members if every other safekeeper responds that it does not
+ * have the timeline.
+ */
+function fromCompute(
+  observation: Observation,
+  { cluster = [] }: MemberSources,
+  holders: readonly SafekeeperId[],
+): MemberResolution | undefined {
+  const answerOf = (id: SafekeeperId) => observation.get(id)?.answer;
+  const hasCompute = (id: SafekeeperId) => {
+    const answer = answerOf(id);
+    return answer?.kind === 'Status' && answer.status.compute !== 'None';
+  };
+  const areAllSeen =
+    holders.length === USUAL_MEMBER_COUNT &&
+    holders.every((id) => cluster.includes(id) && hasCompute(id)) &&
+    cluster.every((id) => holders.includes(id) || answerOf(id)?.kind === 'NotFound');
+  return areAllSeen ? { kind: 'Members', members: plainMembers(holders) } : undefined;
+}
+
+/** The last complete set of members stays valid when the cluster grows, unless another safekeeper has the timeline. */
+function fromMemory(
+  { lastWhole = [], unlisted = [], cluster }: MemberSources,
+  holders: readonly SafekeeperId[],
+): MemberResolution | undefined {
+  if (lastWhole.length === 0 || holders.some((id) => !lastWhole.includes(id))) return undefined;
+  const members = plainMembers(lastWhole);
+  // One or two may have been the survivors of three, before the others were added to the cluster.
+  const added = cluster?.find((id) => !lastWhole.includes(id));
+  if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
+    const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before. Set ${NAME_MEMBERS}`;
+    return { kind: 'MembersUnknown', message };
+  }
+  const unreachable = unlisted.filter((id) => !lastWhole.includes(id));
+  if (cluster !== undefined && unreachable.length === 0) return { kind: 'Members', members };
+  const who =
+    unreachable.length === 0 ? 'a pod that has not reported its id' : `safekeeper ${unreachable.join(' and ')}`;
+  return {
+    kind: 'MembersUnsure',
+    members,
+    message: `The timeline was last seen on ${formatIds(lastWhole)}, but may have moved to ${who}.`,
+  };
+}
+
+function fromCluster(
+  { cluster, allowsSmallCluster, listedBy = [], lastWhole = [] }: MemberSources,
+  holders: readonly SafekeeperId[],
+): MemberResolution {
+  const stranger = cluster === undefined ? undefined : holders.find((id) => !cluster.includes(id));
+  if (cluster !== undefined && stranger === undefined) {
+    const members = plainMembers(cluster);
+    if (cluster.length === USUAL_MEMBER_COUNT) {
+      const departed = listedBy.find((id) => !cluster.includes(id));
+      if (departed === undefined) return { kind: 'Members', members };
+      // A copy on its successor, made by hand or by `restore`, does not show that computes have stopped using it.
+      const member = listedBy.find((id) => !cluster.includes(id) && lastWhole.includes(id));
+      if (member !== undefined) {
+        const message = `Safekeeper ${member} was a member of this timeline, and was removed from the cluster. If computes use ${formatIds(cluster)} by now, start one, or set spec.members to these. Otherwise add it again.`;
+        return { kind: 'MembersUnknown', message };
+      }
+      const message = `Safekeeper ${departed} was removed from the cluster, and may be a member of the timeline.`;
+      return { kind: 'MembersUnsure', members, message };
+    }
+    if (allowsSmallCluster === true && cluster.length > 0 && cluster.length < USUAL_MEMBER_COUNT) {
+      const message = `The cluster has only ${cluster.length} safekeepers, and the timeline was never seen on all of them: another safekeeper may be a member, too.`;
+      return { kind: 'MembersUnsure', members, message };
+    }
+  }
+  return {
+    kind: 'MembersUnknown',
+    message:
+      'The timeline has no membership configuration and ' +
+      (cluster === undefined
+        ? 'not every safekeeper of its cluster has reported its id. Set '
+        : stranger === undefined
+          ? `its cluster has ${cluster.length} safekeepers. Set `
+          : `safekeeper ${stranger} has a replica, but is not in the SafekeeperCluster. Add it, or set `) +
+      NAME_MEMBERS,
+  };
+}
+
+function plainMembers(ids: readonly SafekeeperId[]): Members {
+  const all = sortedIds(ids);
+  return { all, sets: [all], membership: NO_MEMBERSHIP };
+}
+
+export function formatIds(ids: readonly SafekeeperId[]): string {
+  return `[${sortedIds(ids).join(', ')}]`;
+}

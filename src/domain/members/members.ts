@@ -1,0 +1,62 @@
+import type { SafekeeperId } from '../ids.ts';
+import type { Membership } from '../membership.ts';
+import type { Remedy } from '../conditions/reasons.ts';
+import type { Replacements } from './replacement.ts';
+
+/** Sources of the members when the replicas have no configuration (generation 0). */
+export interface MemberSources {
+  /** `spec.members` of the timeline. */
+  readonly declared: readonly SafekeeperId[] | undefined;
+  /** Where people declare members, if not in `spec.members`. */
+  readonly declaredIn?: '--members';
+  /** All safekeepers of the cluster; undefined while some of them are unknown. */
+  readonly cluster: readonly SafekeeperId[] | undefined;
+  /**
+   * The members in the last response of a replica. They count only while no replica responds, and then nothing can be
+   * copied.
+   */
+  readonly lastKnown?: readonly SafekeeperId[];
+  /** The members when all of them last had the timeline. Empty if that was never seen. */
+  readonly lastWhole?: readonly SafekeeperId[];
+  /** Safekeepers that list the timeline, or have had it since it was last complete. */
+  readonly listedBy?: readonly SafekeeperId[];
+  /** Safekeepers that have not listed their timelines yet. Each may have this one. */
+  readonly unlisted?: readonly SafekeeperId[];
+  /** Safekeepers that are gone for good, and their successors. */
+  readonly replacements?: Replacements;
+  /** Replaced safekeepers that were members of this timeline, as far as that was seen. */
+  readonly former?: readonly SafekeeperId[];
+  /** Whether their successors have ever had the timeline. */
+  readonly hasMoved?: boolean;
+  /** Safekeepers that have responded "deleted", which they forget when they restart. */
+  readonly deletedOn?: readonly SafekeeperId[];
+  /** Whether one or two safekeepers may be a whole cluster. Not while peers are still being discovered. */
+  readonly allowsSmallCluster?: boolean;
+}
+
+/**
+ * The members of a timeline. In a joint configuration `sets` has the new members as a second entry, and every bound
+ * must hold in both.
+ */
+export interface Members {
+  readonly all: readonly SafekeeperId[];
+  readonly sets: readonly (readonly SafekeeperId[])[];
+  /** Sent with a pull; generation 0 when there is none. */
+  readonly membership: Membership;
+  /**
+   * New members of a joint configuration that still have the tombstone of an earlier exclusion: they have neither
+   * acknowledged nor voted since.
+   */
+  readonly unseeded?: readonly SafekeeperId[];
+  /** Members that were replaced. None of them may ever respond again, because old computes would still use it. */
+  readonly former?: readonly SafekeeperId[];
+}
+
+export type MemberResolution =
+  | { readonly kind: 'Members'; readonly members: Members }
+  /** Replicas have different generations, perhaps because a configuration change is under way. */
+  | { readonly kind: 'GenerationsDiffer'; readonly members: Members; readonly message: string }
+  /** Sufficient to report a healthy timeline, but not to restore a replica. */
+  | { readonly kind: 'MembersUnsure'; readonly members: Members; readonly message: string }
+  | { readonly kind: 'GenerationConflict'; readonly message: string }
+  | { readonly kind: 'MembersUnknown'; readonly message: string; readonly remedy?: Remedy };

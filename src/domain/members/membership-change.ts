@@ -1,0 +1,142 @@
+import { nameAll } from '../../base/text.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import type { SafekeeperId } from '../ids.ts';
+import type { Members } from './members.ts';
+import type { Membership } from '../membership.ts';
+import type { Observation } from '../observation.ts';
+import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
+import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
+import { gracePeriodOf, RECHECK_MS } from '../recovery/recovery-rules.ts';
+import { NOT_ARRIVED, type Replica } from '../replicas/replica-state.ts';
+
+/** A configuration that some of its members have not received. */
+export interface MissedMembership {
+  readonly membership: Membership;
+  readonly missedBy: readonly SafekeeperId[];
+  readonly knownBy: readonly SafekeeperId[];
+}
+
+/**
+ * Finds members that lack a finished configuration. The storage controller sends that to a majority and never again, even
+ * if the change is repeated. Undefined during a change, which sends its configurations itself.
+ */
+export function missedMembership(
+  observation: Observation,
+  members: Members,
+  replicas: readonly Replica[] = [],
+): MissedMembership | undefined {
+  return members.sets.length > 1 ? undefined : outdatedMembers(observation, members, replicas);
+}
+
+/**
+ * Hollow replicas are left out. A compute without generations creates a lost replica again with generation 0, and its
+ * safekeeper refuses to vote until it has the newest configuration. The empty replica must not get that vote.
+ */
+export function outdatedMembers(
+  observation: Observation,
+  { all, membership }: Members,
+  replicas: readonly Replica[],
+): MissedMembership | undefined {
+  const isHollow = (id: SafekeeperId) => replicas.some((replica) => replica.id === id && replica.state === 'Hollow');
+  const generationOf = (id: SafekeeperId) => {
+    const answer = observation.get(id)?.answer;
+    return answer?.kind === 'Status' ? answer.status.membership.generation : undefined;
+  };
+  const isOutdated = (id: SafekeeperId) => (generationOf(id) ?? membership.generation) < membership.generation;
+  const missedBy = all.filter((id) => isOutdated(id) && !isHollow(id));
+  const knownBy = all.filter((id) => generationOf(id) === membership.generation);
+  return missedBy.length === 0 ? undefined : { membership, missedBy, knownBy };
+}
+
+/**
+ * The configuration to deliver now, because it has not reached its members within the grace period. One member that has it
+ * is enough: the storage controller stores each configuration before it tells any safekeeper. When the others with a finished
+ * one have lost their disks, no commit succeeds until it is delivered. The joint one of a change that was broken off must
+ * reach all members before the storage controller continues. Only in the mode `Automatic`.
+ */
+export function dueDelivery(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+): MissedMembership | undefined {
+  const missed = outdatedMembers(input.observation, members, replicas);
+  if (missed === undefined || input.policy.mode !== 'Automatic') return undefined;
+  return unchangedForMs(input, members) >= gracePeriodOf(input) ? missed : undefined;
+}
+
+/** Waits for the rest of a membership change. After `unknownTimeout` without a change a person is needed. */
+export function planPendingMembership(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  message: string,
+): Plan {
+  if (unchangedForMs(input, members) >= input.policy.unknownTimeoutMs) {
+    const missed = missedMembership(input.observation, members, replicas);
+    const todo =
+      missed === undefined
+        ? `Finish or repeat the membership change${describeChange(input, members)}.`
+        : `The change is finished, but ${nameAll('safekeeper', missed.missedBy)} missed it. Send the configuration of safekeeper ${missed.knownBy.join(' and ')} there with PUT /v1/tenant/TENANT/timeline/TIMELINE/membership.`;
+    return blocked('GenerationConflict', `${message} ${todo}`, missed === undefined ? undefined : 'SendMembership');
+  }
+  const due = dueDelivery(input, members, replicas);
+  return {
+    kind: 'Wait',
+    reason: 'WaitingForWitnesses',
+    ready: replicas.some(({ state }) => state === 'Lost') ? 'ReplicaLost' : 'ReplicaUnreachable',
+    stalled: undefined,
+    untilMs: input.nowMs + RECHECK_MS,
+    message:
+      due === undefined
+        ? message
+        : `${message} The newest configuration is delivered to ${nameAll('safekeeper', due.missedBy)}, which missed it.`,
+  };
+}
+
+/**
+ * For a timeline whose members are all there, though a change of them has begun and not ended. Undefined without such a
+ * change. It usually takes a second; after `unknownTimeout` it was broken off.
+ */
+export function planUnfinishedChange(input: PlanInput, members: Members): Plan | undefined {
+  if (members.sets.length < 2) return undefined;
+  const remainingMs = input.policy.unknownTimeoutMs - unchangedForMs(input, members);
+  if (remainingMs > 0) return { kind: 'Settled', untilMs: input.nowMs + remainingMs };
+  return blocked(
+    'GenerationConflict',
+    `A change of the timeline's safekeepers was not finished, so every commit needs a majority of both the old and the new ones. Finish or repeat it${describeChange(input, members)}.`,
+  );
+}
+
+/** Which safekeepers an unfinished change is about, since when, and how to end it. Empty without one. */
+function describeChange(input: PlanInput, members: Members): string {
+  const [current = [], added] = members.sets;
+  if (added === undefined) return '';
+  const since = formatTimestamp(input.wallTimeMs - unchangedForMs(input, members));
+  return (
+    ` (from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer): ` +
+    `repeat POST /v1/tenant/TENANT/timeline/TIMELINE/safekeeper_migrate {"new_sk_set": [${added.join(', ')}]} at the ` +
+    'storage controller until it returns 200, or abort the change with …/safekeeper_migrate_abort'
+  );
+}
+
+/** Says of new members without the timeline that it has not arrived, because they never lost it. */
+export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]): readonly Replica[] {
+  const [current = [], added = []] = sets;
+  return replicas.map((replica) =>
+    replica.state === 'Lost' && added.includes(replica.id) && !current.includes(replica.id)
+      ? { ...replica, message: NOT_ARRIVED }
+      : replica,
+  );
+}
+
+/**
+ * A member that responds that the timeline was deleted. A safekeeper that is added again after it was removed also
+ * responds so, until it gets the timeline; it does not count.
+ */
+export function findDeleted({ unseeded = [] }: Members, replicas: readonly Replica[]): Replica | undefined {
+  return replicas.find(({ id, state }) => state === 'Deleted' && !unseeded.includes(id));
+}
+
+function unchangedForMs({ memory, observation, nowMs }: PlanInput, members: Members): number {
+  return Math.min(...members.all.map((id) => sameAnswerForMs(memory, observation, id, nowMs)));
+}

@@ -1,0 +1,135 @@
+import { isConnected } from '../recovery/fence.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { compareLogEnds } from '../log-position.ts';
+import type { Members } from './members.ts';
+import { quorumSize } from '../membership.ts';
+import type { Observation } from '../observation.ts';
+import type { Replacements } from './replacement.ts';
+import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
+
+/**
+ * Migrations at once. With a dead member each takes the storage controller 8 to 15 s, most of it waiting. When many begin
+ * together its database refuses some of them.
+ */
+export const MIGRATIONS_MAX = 8;
+
+/** A change of a timeline's safekeepers that the storage controller has to carry out. */
+export interface Migration {
+  /** `Abort` takes a change back that was begun for a replacement, as long as it is not committed. */
+  readonly kind: 'Migrate' | 'Abort';
+  /** The safekeeper that leaves the timeline. */
+  readonly leaving: SafekeeperId;
+  /** The new members in the controller's own order: another order would be another change for it. */
+  readonly target: readonly SafekeeperId[];
+  /**
+   * New members that may have lost the timeline since the change began. Only a recovery may fill them: the storage
+   * controller would copy it without a fence, although they may have acknowledged WAL and voted.
+   */
+  readonly empty: readonly SafekeeperId[];
+  /**
+   * Safekeepers that give the timeline up with this change. When one does not respond then, the storage controller
+   * deletes its replica later, and with that the timeline's WAL in remote storage, which the members need.
+   */
+  readonly givenUpBy: readonly SafekeeperId[];
+  /** Those of them that do not respond now, and may return. */
+  readonly absent: readonly SafekeeperId[];
+}
+
+export interface MigrationInput {
+  readonly members: Members | undefined;
+  readonly replacements: Replacements;
+  /** Safekeepers whose replacement here has begun, as far as that was recorded. */
+  readonly begun: readonly SafekeeperId[];
+  /** Whether the storage controller has confirmed the newest configuration. */
+  readonly isConfirmed: boolean;
+  /** Whether a safekeeper may be replaced now. */
+  readonly mayLeave: (id: SafekeeperId) => boolean;
+  /** Whether a new member has the timeline with its own history, or still the tombstone of its last exclusion. */
+  readonly isUntouched: (id: SafekeeperId) => boolean;
+  /** Whether a recovery cannot fill an empty new member, because too few of the new members have the timeline. */
+  readonly isStuck: boolean;
+  /** Whether a safekeeper responds, or is gone for good. */
+  readonly mayRemoveMember: (id: SafekeeperId) => boolean;
+}
+
+/**
+ * The next step towards `replacements` for a timeline with a membership configuration. A change that was begun is always
+ * continued: until it ends, every commit needs a majority of both the old and the new members. Even after the last
+ * configuration the request is repeated until it succeeds, because computes may not know of it yet.
+ */
+export function planMigration(input: MigrationInput): Migration | undefined {
+  const { members, replacements, begun } = input;
+  if (members === undefined || members.membership.generation === 0) return undefined;
+  const current = members.membership.members.map(({ id }) => id);
+  const next = members.membership.newMembers?.map(({ id }) => id);
+  const change = (
+    kind: Migration['kind'],
+    leaving: SafekeeperId,
+    target: readonly SafekeeperId[],
+    givenUpBy: readonly SafekeeperId[],
+  ): Migration => {
+    const absent = givenUpBy.filter((id) => !input.mayRemoveMember(id));
+    return { kind, leaving, target, empty: [], givenUpBy, absent };
+  };
+  if (next !== undefined) {
+    const leaving = current.find((id) => !next.includes(id));
+    if (leaving === undefined) return undefined;
+    const added = next.filter((id) => !current.includes(id));
+    const removed = current.filter((id) => !next.includes(id));
+    const successor = replacements.get(leaving);
+    if (successor !== undefined && next.includes(successor)) {
+      const empty = added.filter((id) => !input.isUntouched(id));
+      // The old members alone can go on, and be restored. After that it begins anew.
+      if (empty.length > 0 && input.isStuck) return change('Abort', leaving, current, [...added, ...removed]);
+      return { ...change('Migrate', leaving, next, removed), empty };
+    }
+    // If the storage controller has committed the change, and told no safekeeper yet, it finishes it instead.
+    return begun.includes(leaving) ? change('Abort', leaving, current, [...added, ...removed]) : undefined;
+  }
+  const moved = input.isConfirmed ? [] : begun.filter((id) => !current.includes(id));
+  // Any of them may be the one that has not given the timeline up.
+  if (moved[0] !== undefined) return change('Migrate', moved[0], current, moved);
+  for (const [leaving, successor] of replacements) {
+    if (!current.includes(leaving) || current.includes(successor) || !input.mayLeave(leaving)) continue;
+    const target = current.map((id) => (id === leaving ? successor : id));
+    return change('Migrate', leaving, target, [leaving]);
+  }
+  // The storage controller may have begun a change that it has told no safekeeper yet.
+  const unwanted = input.isConfirmed ? undefined : begun.find((id) => !replacements.has(id));
+  return unwanted === undefined ? undefined : change('Abort', unwanted, current, []);
+}
+
+/**
+ * Members of `target` whose WAL has to grow before the storage controller can finish: it waits until a majority has the
+ * most advanced log. Empty while a compute is connected, which sends them the rest.
+ */
+export function laggardsOf({ kind, target }: Migration, replicas: readonly Replica[]): SafekeeperId[] {
+  const witnesses = replicas.filter(isWitness);
+  if (kind === 'Abort' || witnesses.some(isConnected)) return [];
+  const isBehind = ({ status }: Witness) => witnesses.some((other) => compareLogEnds(status, other.status) < 0);
+  const lagging = witnesses.filter((witness) => target.includes(witness.id) && isBehind(witness));
+  const levelCount = witnesses.filter(({ id }) => target.includes(id)).length - lagging.length;
+  return levelCount < quorumSize(target.length) ? lagging.map(({ id }) => id) : [];
+}
+
+/**
+ * Those of `givenUpBy` that still have a replica though a finished change took the timeline from them. Empty while a
+ * member lacks its own, or a majority the commits that such a safekeeper knows of.
+ */
+export function leftBehind(
+  givenUpBy: readonly SafekeeperId[],
+  { all, sets, membership }: Members,
+  replicas: readonly Replica[],
+  observation: Observation,
+): SafekeeperId[] {
+  const witnesses = replicas.filter(isWitness);
+  if (sets.length > 1 || witnesses.length < replicas.length) return [];
+  return givenUpBy.filter((id) => {
+    const answer = observation.get(id)?.answer;
+    if (answer?.kind !== 'Status' || all.includes(id)) return false;
+    const { commitLsn, membership: own } = answer.status;
+    const isOutdated = own.generation > 0 && own.generation < membership.generation;
+    const holders = witnesses.filter(({ status }) => status.flushLsn >= commitLsn);
+    return isOutdated && holders.length >= quorumSize(all.length);
+  });
+}

@@ -1,0 +1,102 @@
+import type { SafekeeperId } from '../ids.ts';
+import type { Members } from './members.ts';
+import { planPendingMembership } from './membership-change.ts';
+import { type Generation, INVALID_GENERATION } from '../membership.ts';
+import type { OwnershipEvidence, Placement } from '../observation.ts';
+import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
+import { RECHECK_MS } from '../recovery/recovery-rules.ts';
+import type { Replica } from '../replicas/replica-state.ts';
+
+// "No resurrection" in docs/internals/safety.md: a storage controller, where there is one, decides whether a replica is
+// missing.
+
+/** The storage controller is asked last, because every request costs it a look into its database. */
+export function askController({ evidence: { ownership } }: PlanInput, lost: Replica): Plan | undefined {
+  if (ownership === 'NotConfigured' || ownership.has(lost.id)) return undefined;
+  return { kind: 'Inspect', disks: [], processes: [], space: lost.id, ownership: true };
+}
+
+/** Why the storage controller's response about a lost replica forbids to restore it, if it does. */
+export function controllerObjection(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  lost: Replica,
+): Plan | undefined {
+  const { ownership } = input.evidence;
+  const answer = ownership === 'NotConfigured' ? undefined : ownership.get(lost.id);
+  switch (answer) {
+    case undefined:
+    case 'Named':
+      return undefined;
+    case 'NotNamed':
+      return blocked(
+        'TimelineDeleted',
+        `The storage controller does not list this timeline for safekeeper ${lost.id}. It may be half deleted, so it is not restored. If the deletion is intended, delete this object. Otherwise correct the storage controller.`,
+        'DeleteObject',
+      );
+    case 'Deleted':
+      return blocked(
+        'TimelineDeleted',
+        'The storage controller reports that the tenant does not have this timeline any more. It is being deleted, so it is not restored. When the other safekeepers have deleted it too, delete this object.',
+        'DeleteObject',
+      );
+    case 'NoAnswer':
+      return wait(
+        'WaitingForWitnesses',
+        input.nowMs + RECHECK_MS,
+        'Waiting for the storage controller, and the pageserver that it asks, to say whether the timeline still exists and belongs there.',
+      );
+    default:
+      return objectionByPlacement(input, members, replicas, lost, answer);
+  }
+}
+
+/** Whether the storage controller keeps the timeline only on other safekeepers, or not at all. */
+export function isElsewhere(answer: OwnershipEvidence | 'NotConfigured', id: SafekeeperId): boolean {
+  return answer === 'Deleted' || (typeof answer === 'object' && !safekeepersOf(answer).includes(id));
+}
+
+/**
+ * Whether a timeline has moved to other safekeepers since the replica with the generation `own` was written ("Old disks"
+ * in docs/internals/safety.md). With `own` undefined: whether it may have.
+ */
+export function hasDeparted(own: Generation | undefined, newest: Placement, id: SafekeeperId): boolean {
+  return newest.generation > (own ?? INVALID_GENERATION) && !safekeepersOf(newest).includes(id);
+}
+
+function safekeepersOf({ members, newMembers = [] }: Placement): SafekeeperId[] {
+  return [...members, ...newMembers];
+}
+
+function objectionByPlacement(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  lost: Replica,
+  placement: Placement,
+): Plan | undefined {
+  const seen = Math.max(0, ...replicas.map(({ status }) => status?.membership.generation ?? 0));
+  // Generation 1 is also what an imported timeline gets, whose safekeepers have no configuration.
+  if (placement.generation > Math.max(seen, 1)) {
+    const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of it yet (generation ${placement.generation} instead of ${seen}).`;
+    return planPendingMembership(input, members, replicas, message);
+  }
+  if (safekeepersOf(placement).includes(lost.id)) return undefined;
+  const remedy =
+    seen === 0
+      ? `Set ${input.sources.declaredIn ?? 'spec.members'} to [${joined(placement.members)}]`
+      : 'Repeat the migration that the storage controller did last';
+  return blocked(
+    'GenerationConflict',
+    `The storage controller assigns this timeline to safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}. ${remedy}.`,
+  );
+}
+
+function describePlacement({ members, newMembers }: Placement): string {
+  return newMembers === undefined ? joined(members) : `${joined(newMembers)} instead of ${joined(members)}`;
+}
+
+function joined(ids: readonly SafekeeperId[]): string {
+  return ids.join(', ');
+}

@@ -1,0 +1,82 @@
+import { formatIds, withoutGeneration } from './derived-members.ts';
+import { type SafekeeperId, sortedIds } from '../ids.ts';
+import type { MemberResolution, Members, MemberSources } from './members.ts';
+import { type Membership, NO_MEMBERSHIP } from '../membership.ts';
+import { answersOf, type Observation } from '../observation.ts';
+import { findTakenPlace, replaceMembers, type Replacements } from './replacement.ts';
+
+const NOBODY: Replacements = new Map();
+/**
+ * The configuration of the highest generation is binding. Without one the custom resource decides. Members are never
+ * guessed ("Generations" in docs/internals/safety.md).
+ */
+export function resolveMembers(observation: Observation, sources: MemberSources): MemberResolution {
+  const answered = answersOf(observation);
+  const configured = answered.map(({ id, status }) => ({ id, membership: status.membership }));
+  const generation = Math.max(0, ...configured.map(({ membership }) => membership.generation));
+  if (generation > 0) {
+    const deleted = [...observation.values()].flatMap(({ id, answer }) => (answer.kind === 'Deleted' ? [id] : []));
+    return fromGeneration(configured, deleted, generation, sources);
+  }
+  const { replacements = NOBODY } = sources;
+  const taken = findTakenPlace(observation, sources, replacements);
+  if (taken !== undefined) return { kind: 'MembersUnknown', message: taken, remedy: 'CorrectMembers' };
+  if (replacements.size === 0) return withoutGeneration(observation, sources);
+  const replaced = replaceMembers(observation, sources, replacements);
+  if (typeof replaced === 'string') return { kind: 'MembersUnknown', message: replaced, remedy: 'CorrectMembers' };
+  const resolution = withoutGeneration(replaced.observation, replaced.sources);
+  if (replaced.former.length === 0 || !('members' in resolution)) return resolution;
+  return { ...resolution, members: { ...resolution.members, former: replaced.former } };
+}
+
+function fromGeneration(
+  answered: readonly { readonly id: SafekeeperId; readonly membership: Membership }[],
+  deleted: readonly SafekeeperId[],
+  generation: number,
+  sources: MemberSources,
+): MemberResolution {
+  const newest = answered.filter(({ membership }) => membership.generation === generation);
+  const membership = newest[0]?.membership ?? NO_MEMBERSHIP;
+  const sets = setsOf(membership);
+  const all = sortedIds(sets.flat());
+  const [current = [], added = []] = sets;
+  const unseeded = added.filter((id) => !current.includes(id) && deleted.includes(id));
+  const members: Members = { all, sets, membership, ...(unseeded.length === 0 ? {} : { unseeded }) };
+  if (sets.some((set) => set.length === 0)) {
+    return {
+      kind: 'MembersUnknown',
+      message: `Generation ${generation} of the timeline's configuration names no members.`,
+    };
+  }
+  if (newest.some((replica) => setKey(setsOf(replica.membership)) !== setKey(sets))) {
+    return { kind: 'GenerationConflict', message: `Replicas of generation ${generation} disagree on the members.` };
+  }
+  if (sources.declared !== undefined && setKey([sources.declared]) !== setKey([members.all])) {
+    const field = sources.declaredIn ?? 'spec.members';
+    return {
+      kind: 'GenerationConflict',
+      message:
+        `${field} is ${formatIds(sources.declared)}, but generation ${generation} of the timeline's own configuration ` +
+        `is ${formatIds(members.all)}, which is binding. Correct or remove ${field}.`,
+    };
+  }
+  // A safekeeper that left the timeline may keep an older configuration forever.
+  const behind = answered.find(({ id, membership }) => membership.generation !== generation && all.includes(id));
+  return behind === undefined
+    ? { kind: 'Members', members }
+    : {
+        kind: 'GenerationsDiffer',
+        members,
+        message: `Replicas have different membership generations (${behind.membership.generation} and ${generation}).`,
+      };
+}
+
+function setsOf(membership: Membership): SafekeeperId[][] {
+  const sets = [membership.members, ...(membership.newMembers === null ? [] : [membership.newMembers])];
+  return sets.map((set) => sortedIds(set.map((member) => member.id)));
+}
+
+/** Equal for equal member sets. */
+export function setKey(sets: readonly (readonly SafekeeperId[])[]): string {
+  return sets.map((set) => sortedIds(set).join(',')).join('|');
+}

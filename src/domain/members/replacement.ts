@@ -1,0 +1,128 @@
+import type { SafekeeperId } from '../ids.ts';
+import type { Answer, Observation } from '../observation.ts';
+
+/**
+ * Safekeepers that are gone for good, with those that take their places in timelines without a membership configuration
+ * ("Replaced safekeepers" in docs/internals/safety.md).
+ */
+export type Replacements = ReadonlyMap<SafekeeperId, SafekeeperId>;
+
+/** What tells the members of a timeline without a configuration; see `MemberSources`. */
+interface Sources {
+  readonly declared: readonly SafekeeperId[] | undefined;
+  readonly cluster: readonly SafekeeperId[] | undefined;
+  readonly lastKnown?: readonly SafekeeperId[];
+  readonly lastWhole?: readonly SafekeeperId[];
+  readonly listedBy?: readonly SafekeeperId[];
+  readonly unlisted?: readonly SafekeeperId[];
+  readonly former?: readonly SafekeeperId[];
+  readonly hasMoved?: boolean;
+}
+
+export interface Replaced<Some extends Sources> {
+  /** Without the responses of replaced safekeepers. */
+  readonly observation: Observation;
+  readonly sources: Some;
+  /** Former members of this timeline, which must never respond for it again. */
+  readonly former: readonly SafekeeperId[];
+}
+
+/**
+ * A problem for people when a safekeeper took the place of a replaced one, and `spec.replace` no longer says so. It stays a
+ * member: a compute that knows it could otherwise commit without the members that another compute knows.
+ */
+export function findTakenPlace(
+  observation: Observation,
+  { declared = [], lastWhole = [], lastKnown = [], former = [], hasMoved }: Sources,
+  replacements: Replacements,
+): string | undefined {
+  const known = declared.length > 0 ? declared : lastWhole;
+  const isOpen = (id: SafekeeperId) => {
+    const successor = replacements.get(id);
+    return !lastKnown.includes(id) && (successor === undefined || !lastKnown.includes(successor));
+  };
+  if (![...former, ...replacements.keys()].some((id) => known.includes(id) && isOpen(id))) return undefined;
+  const taker = lastKnown.find(
+    (id) => !known.includes(id) && !replacements.has(id) && (hasMoved === true || hasStatus(id, observation)),
+  );
+  if (taker === undefined) return undefined;
+  const members = lastKnown.map((id) => replacements.get(id) ?? id).join(', ');
+  return `Safekeeper ${taker} took the place of a replaced one before spec.replace was changed, and computes may use it. Set spec.members to [${members}].`;
+}
+
+/**
+ * Puts the new safekeepers into the places of the replaced ones, in everything that tells the members. Returns a text
+ * when that would leave the timeline with fewer members.
+ */
+export function replaceMembers<Some extends Sources>(
+  observation: Observation,
+  sources: Some,
+  replacements: Replacements,
+): Replaced<Some> | string {
+  const { declared = [], lastWhole = [], lastKnown = [], cluster = [], former: before = [] } = sources;
+  const known = [declared, lastWhole, lastKnown, cluster].find((ids) => ids.length > 0) ?? [];
+  const hasTimeline = (id: SafekeeperId | undefined) => id !== undefined && hasStatus(id, observation);
+  const hasMoved = (id: SafekeeperId) =>
+    before.includes(id) && (sources.hasMoved === true || lastWhole.includes(replacements.get(id) ?? id));
+  const former = [...replacements.keys()].filter(
+    (id) =>
+      (known.includes(id) || before.includes(id)) &&
+      // Until its successor has the timeline, a safekeeper that runs is a member like before.
+      (hasMoved(id) || hasTimeline(replacements.get(id)) || findReturned([id], observation) === undefined),
+  );
+  if (former.length === 0) return { observation, sources, former };
+  for (const id of former) {
+    const successor = replacements.get(id) ?? id;
+    // The whole cluster is no member list, and all of them are in it.
+    if (known === cluster || !known.includes(id)) continue;
+    const twin = former.find((other) => other !== id && known.includes(other) && replacements.get(other) === successor);
+    if (twin !== undefined) {
+      return `Safekeepers ${id} and ${twin} are members of this timeline, and both have the successor ${successor}. Name another successor for one of them in spec.replace.`;
+    }
+    if (known.includes(successor)) {
+      return `Safekeeper ${id} is to be replaced by ${successor}, which has this timeline already. Set spec.members to [${known.filter((other) => other !== id).join(', ')}] and another safekeeper.`;
+    }
+  }
+  // Each entry applies by itself: a member that still runs keeps its place.
+  const isStaying = (id: SafekeeperId) => known.includes(id) && !former.includes(id);
+  const replace = (ids: readonly SafekeeperId[]) => [
+    ...new Set(ids.map((id) => (isStaying(id) ? id : (replacements.get(id) ?? id)))),
+  ];
+  const replaceKnown = (ids: readonly SafekeeperId[] | undefined) => (ids === undefined ? undefined : replace(ids));
+  const without = (ids: readonly SafekeeperId[]) => ids.filter((id) => !former.includes(id));
+  return {
+    observation: new Map(
+      [...observation]
+        .filter(([id]) => !former.includes(id))
+        .map(([id, reading]) => [id, { ...reading, answer: withoutPeers(reading.answer, without) }]),
+    ),
+    sources: {
+      ...sources,
+      declared: replaceKnown(sources.declared),
+      cluster: replaceKnown(sources.cluster),
+      lastKnown: replace(lastKnown),
+      lastWhole: replace(lastWhole),
+      listedBy: without(sources.listedBy ?? []),
+      unlisted: without(sources.unlisted ?? []),
+    },
+    former,
+  };
+}
+
+function hasStatus(id: SafekeeperId, observation: Observation): boolean {
+  return observation.get(id)?.answer.kind === 'Status';
+}
+
+/** Peers remember each other for a while. */
+function withoutPeers(answer: Answer, without: (ids: readonly SafekeeperId[]) => SafekeeperId[]): Answer {
+  if (answer.kind !== 'Status' || answer.status.peers === undefined) return answer;
+  return { ...answer, status: { ...answer.status, peers: without(answer.status.peers) } };
+}
+
+/** A former member that responds at all, so that a compute with the old list could still use it. */
+export function findReturned(former: readonly SafekeeperId[], observation: Observation): SafekeeperId | undefined {
+  return former.find((id) => {
+    const answer = observation.get(id)?.answer;
+    return answer !== undefined && answer.kind !== 'Unreachable';
+  });
+}

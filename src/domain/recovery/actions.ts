@@ -1,0 +1,109 @@
+import type { SafekeeperId } from '../ids.ts';
+import type { MissedMembership } from '../members/membership-change.ts';
+import type { Membership } from '../membership.ts';
+import { leftBehind, type Migration, type MigrationInput, planMigration } from '../members/migration.ts';
+import type { Plan, PlanInput } from './plan.ts';
+import { hasWitnessBound, witnessesOf } from './recovery-intent.ts';
+import { sameAnswerForMs } from './recovery-memory.ts';
+import type { Planned } from './recovery-plan.ts';
+import type { RecoveryPolicy } from './recovery-policy.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
+
+/** Everything that the operator ever does to a timeline. */
+export type Action =
+  /** Has safekeepers delete what a migration took from them, if the storage controller was broken off before it did. */
+  | { readonly kind: 'Exclude'; readonly from: readonly SafekeeperId[]; readonly membership: Membership }
+  | { readonly kind: 'Migrate'; readonly migration: Migration }
+  | { readonly kind: 'Deliver'; readonly missed: MissedMembership }
+  | Extract<Plan, { kind: 'Inspect' | 'Fence' | 'Pull' }>;
+
+/** What `spec.replace` and `spec.drain` ask of a timeline with a configuration, and how far that has come. */
+export interface Moves extends Pick<MigrationInput, 'replacements' | 'begun' | 'isConfirmed'> {
+  /** Whether `spec.replace` says that a safekeeper is gone for good. One that is only drained has to be there. */
+  readonly isReplaced: (id: SafekeeperId) => boolean;
+  /** Whether a safekeeper need not respond to give the timeline up. */
+  readonly mayBeUnreachable: (id: SafekeeperId) => boolean;
+}
+
+/** All actions for a plan, in the order in which they are tried. */
+export function planActions(input: PlanInput, planned: Planned, moves: Moves | undefined): Action[] {
+  const { plan, members, replicas, missed } = planned;
+  const actions: Action[] = [];
+  const migration = moves === undefined ? undefined : migrationOf(input, planned, moves);
+  if (migration !== undefined && members !== undefined) {
+    const from = leftBehind(migration.givenUpBy, members, replicas, input.observation);
+    if (from.length > 0) actions.push({ kind: 'Exclude', from, membership: members.membership });
+    actions.push({ kind: 'Migrate', migration });
+  }
+  if (missed !== undefined) actions.push({ kind: 'Deliver', missed });
+  if (plan.kind === 'Inspect' || plan.kind === 'Fence' || plan.kind === 'Pull') actions.push(plan);
+  return actions;
+}
+
+export interface Permissions {
+  readonly isPaused: boolean;
+  readonly mode: RecoveryPolicy['mode'];
+  readonly isBraked: boolean;
+  readonly isLeading: boolean;
+}
+
+export type Veto = 'Paused' | 'RecoveryDisabled' | 'StormBrake' | 'NotLeading';
+
+/**
+ * Why an action may not run now. A change of members that has begun goes on under the storm brake, because until its end
+ * every commit needs two majorities.
+ */
+export function vetoOf(kind: Action['kind'], { isPaused, mode, isBraked, isLeading }: Permissions): Veto | undefined {
+  if (isPaused) return 'Paused';
+  if (kind === 'Inspect') return undefined;
+  // Nobody could approve these.
+  const isUnasked = kind === 'Deliver' || kind === 'Fence';
+  if (mode === 'Disabled' || (mode === 'Propose' && isUnasked)) return 'RecoveryDisabled';
+  if (isBraked && (kind === 'Pull' || kind === 'Fence')) return 'StormBrake';
+  return isLeading ? undefined : 'NotLeading';
+}
+
+function migrationOf(input: PlanInput, planned: Planned, moves: Moves): Migration | undefined {
+  const { observation, memory, nowMs, policy, brake } = input;
+  const { plan, members, replicas } = planned;
+  const answerOf = (id: SafekeeperId) => observation.get(id)?.answer.kind ?? 'Unknown';
+  if (plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted' && witnessesOf(replicas).length < 2)
+    return undefined;
+  const isGone = (id: SafekeeperId) =>
+    moves.isReplaced(id) &&
+    answerOf(id) === 'Unreachable' &&
+    sameAnswerForMs(memory, observation, id, nowMs) >= policy.unknownTimeoutMs;
+  // Of five members two may be gone for good. Neither must wait for the other.
+  const hasBound = members !== undefined && hasWitnessBound(members, witnessesOf(replicas));
+  const areOthersReady = (id: SafekeeperId) =>
+    replicas.every(
+      (replica) => isWitness(replica) || (isGone(replica.id) && (replica.id === id || (hasBound && isGone(id)))),
+    );
+  return planMigration({
+    ...moves,
+    members,
+    mayLeave: (id) => brake === undefined && (isGone(id) || !moves.isReplaced(id)) && areOthersReady(id),
+    isUntouched: (id) =>
+      answerOf(id) === 'Deleted' || replicas.some((replica) => replica.id === id && isWitness(replica)),
+    isStuck: brake === undefined && isStuck(input, planned),
+    mayRemoveMember: (id) =>
+      moves.mayBeUnreachable(id) || (answerOf(id) !== 'Unreachable' && answerOf(id) !== 'Unknown'),
+  });
+}
+
+/**
+ * Whether too few members of a joint configuration have the timeline for any recovery, though enough of the old ones have
+ * it, and waiting does not help.
+ */
+function isStuck({ observation, memory, policy, nowMs }: PlanInput, { members, replicas }: Planned): boolean {
+  const witnesses = witnessesOf(replicas);
+  const [current] = members?.sets ?? [];
+  if (members === undefined || current === undefined || hasWitnessBound(members, witnesses)) return false;
+  const isLasting = ({ id, state }: Replica) =>
+    sameAnswerForMs(memory, observation, id, nowMs) >=
+    (state === 'Lost' ? policy.gracePeriodMs : policy.unknownTimeoutMs);
+  return (
+    hasWitnessBound({ ...members, sets: [current] }, witnesses) &&
+    replicas.every((replica) => isWitness(replica) || isLasting(replica))
+  );
+}

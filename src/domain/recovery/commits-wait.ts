@@ -1,0 +1,27 @@
+import { isConnected } from './fence.ts';
+import type { Lsn } from '../lsn.ts';
+import type { Members } from '../members/members.ts';
+import { areMajority } from '../membership.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
+
+/**
+ * Whether a compute's commits wait for a recovery: a replica is lost, and the members that keep up with the compute are no
+ * majority. It decides how urgent a recovery is, never whether it is safe.
+ *
+ * `committedBefore` must have been read before the replicas, or those of a busy timeline would seem to lag.
+ */
+export function commitsWait({ sets }: Members, replicas: readonly Replica[], committedBefore: Lsn): boolean {
+  const witnesses = replicas.filter(isWitness);
+  if (!replicas.some(({ state }) => state === 'Lost') || !witnesses.some(isConnected)) return false;
+  const mayKeepUp = ({ state, status }: Replica) =>
+    status === undefined
+      ? state === 'Unreachable' || state === 'Unknown'
+      : status.compute === 'Streaming' &&
+        status.flushLsn >= committedBefore &&
+        // A new leader commits nothing until a majority has all WAL of the terms before.
+        witnesses.every((witness) => witness.status.lastLogTerm <= status.lastLogTerm);
+  return !areMajority(
+    replicas.filter(mayKeepUp).map(({ id }) => id),
+    sets,
+  );
+}

@@ -1,0 +1,174 @@
+import type { Baseline } from '../replicas/baseline.ts';
+import type { Fence } from './fence.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, type Lsn } from '../lsn.ts';
+import type { MemberSources } from '../members/members.ts';
+import type { Membership } from '../membership.ts';
+import type { Evidence, Observation, RecordedReplica } from '../observation.ts';
+import type { Reason, Remedy } from '../conditions/reasons.ts';
+import type { Proposal, RecoveryIntent } from './recovery-intent.ts';
+import type { RecoveryMemory } from './recovery-memory.ts';
+import type { RecoveryPolicy } from './recovery-policy.ts';
+import { INITIAL_TERM, type Term } from '../term.ts';
+
+/** Decisions of a person in annotations: ids of the proposals. */
+export interface Decisions {
+  readonly approved: string | undefined;
+  readonly forced: string | undefined;
+}
+
+/** Failed attempts since the current loss. */
+export interface FailedAttempts {
+  readonly count: number;
+  readonly nextAttemptAtMs: number;
+  readonly reason: Reason;
+  readonly message: string;
+}
+
+export interface PlanInput {
+  readonly observation: Observation;
+  readonly evidence: Evidence;
+  readonly memory: RecoveryMemory;
+  readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
+  /** What all members are known to have had; undefined when they were never seen together. */
+  readonly baseline: Baseline | undefined;
+  /** The furthest commit that any replica is known to have had. It may be lost by now. */
+  readonly committedLsn: Lsn;
+  readonly sources: MemberSources;
+  readonly policy: RecoveryPolicy;
+  readonly decisions: Decisions;
+  readonly failed: FailedAttempts | undefined;
+  /** The last fence, if it is remembered. */
+  readonly fence: Fence | undefined;
+  /**
+   * The highest term known from other sources than the members, such as a replica in quarantine; 0 when there is none.
+   */
+  readonly knownTerm: Term;
+  /**
+   * Set when a safekeeper restores its own replica while it is not running. Only this one is planned for, and without a
+   * grace period, because nothing can return to a locked data directory.
+   */
+  readonly ownRecipient: SafekeeperId | undefined;
+  /** Result of `donorTurn`. */
+  readonly donorTurn: number;
+  /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/safety.md). */
+  readonly brake: string | undefined;
+  /** Monotonic time in ms, of the same clock as `memory`. */
+  readonly nowMs: number;
+  /** Milliseconds since 1970. */
+  readonly wallTimeMs: number;
+}
+
+/** The part of the input that is remembered or decided by people, where there is nothing of that. */
+export const NO_HISTORY = {
+  recorded: new Map<SafekeeperId, RecordedReplica>(),
+  baseline: undefined,
+  committedLsn: INVALID_LSN,
+  decisions: { approved: undefined, forced: undefined },
+  failed: undefined,
+  fence: undefined,
+  knownTerm: INITIAL_TERM,
+  ownRecipient: undefined,
+  donorTurn: 0,
+  brake: undefined,
+} satisfies Partial<PlanInput>;
+
+/** Situations in which the operator does nothing without a person. */
+export type BlockedReason = Extract<
+  Reason,
+  | 'AllReplicasLost'
+  | 'QuorumLost'
+  | 'TimelineDeleted'
+  | 'ReplicaHollow'
+  | 'ReplicaDamaged'
+  | 'ReplicaCorrupt'
+  | 'ReplicaStuck'
+  | 'GenerationConflict'
+  | 'ReplacedSafekeeperRuns'
+  | 'RecipientDiskFull'
+  | 'MembersUnknown'
+  | 'StormBrake'
+  | 'RecoveryDisabled'
+>;
+
+export type WaitReason = Extract<
+  Reason,
+  'GracePeriod' | 'WaitingForWitnesses' | 'WaitingForCompute' | 'RetryBackoff' | 'Migrating'
+>;
+
+/** How a replica that neither votes nor gets WAL takes part again. */
+export interface Admission {
+  readonly membership: Membership;
+  /** It must not vote below this term, so it is raised before it gets the configuration. */
+  readonly term: Term;
+}
+
+/** A replica that a compute has created again but does not refill. */
+export interface Refill {
+  readonly recipient: SafekeeperId;
+  readonly fence: Fence;
+  /** All members with a status, the recipient included, because it must not vote again in an old term. */
+  readonly raised: readonly SafekeeperId[];
+  /** Set once all others are behind the fence, and the recipient lacks its configuration. */
+  readonly admits: Admission | undefined;
+  readonly message: string;
+}
+
+/**
+ * What to do about a timeline now. `message` says in one sentence what is wrong, what happens and what to do.
+ */
+export type Plan =
+  | {
+      readonly kind: 'Settled';
+      /** Set while the members are being changed, or a replica is behind, which must not take long. */
+      readonly untilMs?: number;
+    }
+  | {
+      readonly kind: 'Wait';
+      readonly reason: WaitReason;
+      readonly ready: Extract<Reason, 'ReplicaLost' | 'ReplicaUnreachable'>;
+      /** Set with the reason when waiting alone no longer helps. */
+      readonly stalled:
+        | Extract<Reason, 'ReplicaUnreachable' | 'RecoveryKeepsFailing' | 'DonorAtSegmentBoundary'>
+        | undefined;
+      readonly untilMs: number;
+      readonly message: string;
+    }
+  /**
+   * The statuses are not enough: read the disks of these donors, these processes and the recipient's space, and ask the
+   * storage controller whether the timeline belongs there, then plan again.
+   */
+  | {
+      readonly kind: 'Inspect';
+      readonly disks: readonly SafekeeperId[];
+      readonly processes: readonly SafekeeperId[];
+      /** The recipient. */
+      readonly space: SafekeeperId;
+      readonly ownership?: true;
+    }
+  | { readonly kind: 'Propose'; readonly proposal: Proposal; readonly message: string }
+  | { readonly kind: 'Pull'; readonly intent: RecoveryIntent; readonly approvedBy: string | undefined }
+  /**
+   * Raise the members to the fence without a copy, or give the replica its configuration behind the fence. The compute then
+   * refills it itself.
+   */
+  | { readonly kind: 'Fence'; readonly refill: Refill }
+  | {
+      readonly kind: 'Blocked';
+      /** The member that takes no WAL. */
+      readonly stuck?: SafekeeperId;
+      readonly reason: BlockedReason;
+      readonly message: string;
+      /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/internals/safety.md). */
+      readonly proposal: Proposal | undefined;
+      readonly remedy?: Remedy | undefined;
+    };
+
+/** A wait before the recovery of a lost replica. */
+export function wait(reason: WaitReason, untilMs: number, message: string): Plan {
+  return { kind: 'Wait', reason, ready: 'ReplicaLost', stalled: undefined, untilMs, message };
+}
+
+export function blocked(reason: BlockedReason, message: string, remedy?: Remedy): Extract<Plan, { kind: 'Blocked' }> {
+  return { kind: 'Blocked', reason, message, proposal: undefined, remedy };
+}

@@ -1,0 +1,44 @@
+import { createHash } from 'node:crypto';
+import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import { interruptedComputes, type Proposal, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
+import type { Replica } from '../replicas/replica-state.ts';
+
+const ID_HEX_DIGITS = 12;
+
+/**
+ * The id depends on donor, recipient, members, generation and replica states, but not on LSNs, which always move.
+ * `committedLsn` is the recorded one.
+ */
+export function makeProposal(intent: RecoveryIntent, replicas: readonly Replica[], committedLsn: Lsn): Proposal {
+  const { recipient, donor, forced, members, planned } = intent;
+  const { generation } = members.membership;
+  const reported = replicas.map(({ status }) =>
+    maxLsn(status?.commitLsn ?? INVALID_LSN, status?.backupLsn ?? INVALID_LSN),
+  );
+  const missing = reported.reduce(maxLsn, committedLsn) - planned.flushLsn;
+  const bound = [
+    forced ? 'force' : 'approve',
+    `recipient=${recipient}`,
+    `donor=${donor}`,
+    `generation=${generation}`,
+    `members=${members.sets.map((set) => set.join(',')).join('|')}`,
+    // A person who stops a safekeeper that gives no usable response has not to decide again.
+    `replicas=${replicas.map(({ id, state }) => `${id}:${state === 'Unknown' ? 'Unreachable' : state}`).join(',')}`,
+  ].join(' ');
+  return {
+    id: createHash('sha256').update(bound).digest('hex').slice(0, ID_HEX_DIGITS),
+    recipient,
+    donor,
+    generation,
+    members: members.all,
+    forced,
+    walLostBytes: forced && missing > 0n ? missing : 0n,
+    interrupts: interruptedComputes(intent.fence, witnessesOf(replicas)),
+  };
+}
+
+/** A warning about computes that the decision restarts; empty when none is connected. */
+export function describeInterruption({ interrupts }: Proposal): string {
+  if (interrupts === 0) return '';
+  return ` This restarts only the walproposer of ${interrupts} connected ${interrupts === 1 ? 'compute' : 'computes'}. Commits pause briefly.`;
+}

@@ -1,0 +1,85 @@
+import { nameAll } from '../../base/text.ts';
+import { isCreatedAgain } from '../replicas/baseline.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
+import { blocked, type Plan, type PlanInput } from './plan.ts';
+import type { Remedy } from '../conditions/reasons.ts';
+import { type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
+import { judgeReplicas, type Replica } from '../replicas/replica-state.ts';
+
+// Texts for people who decide about a timeline whose quorum is lost.
+
+/**
+ * Why there is nothing to copy, or nowhere to copy it to, and the way out. Only a safekeeper without the timeline gets a copy,
+ * so an unusable replica has to be moved away first.
+ */
+export function planWithoutDonor(
+  { observation, evidence, baseline }: Pick<PlanInput, 'observation' | 'evidence' | 'baseline'>,
+  replicas: readonly Replica[],
+): Plan {
+  const lost = (remedy: Remedy, message: string) => blocked('QuorumLost', message, remedy);
+  const ids = replicas.map(({ id }) => id);
+  const usable = witnessesOf(replicas);
+  // What would count if only their recorded positions were not higher.
+  const older = witnessesOf(judgeReplicas(ids, observation, new Map(), evidence));
+  if (older.length === replicas.length) {
+    if (baseline !== undefined && older.every(({ status }) => isCreatedAgain(status, baseline))) {
+      return lost(
+        'DeleteObject',
+        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/runbooks/lost-timelines.md). If there is none, delete this object to accept the current replicas.`,
+      );
+    }
+    return lost(
+      'DeleteObject',
+      `The replicas agree with each other, but all were rolled back (${summary(replicas)}). If that was intended, delete this object to accept the current replicas. Otherwise bring the newer disks back.`,
+    );
+  }
+  const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
+  if (unreachable.length > 0 && usable.length === 0) {
+    return lost(
+      'BringBack',
+      `Too few intact replicas are left (${summary(replicas)}). Bring ${nameHolders(unreachable)} back first, because the complete timeline may be there.`,
+    );
+  }
+  const problem = `Too few intact replicas are left (${summary(replicas)}). Bring a lost disk back, or restore from a backup.`;
+  if (usable.length > 0) {
+    const unusable = replicas.filter(({ state }) => state === 'Hollow' || state === 'Damaged' || state === 'Corrupt');
+    const mayGrow = unusable.some(({ state, status }) => state === 'Hollow' && (status?.computes ?? 0) > 0);
+    return lost(
+      mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
+      problem +
+        (mayGrow ? ' As long as hollow replicas grow, a compute refills them. Wait, and do not restart it.' : '') +
+        ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
+        `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameHolders(usable)} has.`,
+    );
+  }
+  if (older.length === 0) return lost('BringBack', problem);
+  return lost(
+    'DeleteObject',
+    `${problem} The replica of ${nameHolders(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept it.`,
+  );
+}
+
+/** WAL that the donor lacks, but that safekeepers had uploaded. */
+export function describeUploaded(replicas: readonly Replica[], { planned }: RecoveryIntent): string {
+  const uploaded = replicas.reduce((far, { status }) => maxLsn(far, status?.backupLsn ?? INVALID_LSN), INVALID_LSN);
+  return uploaded > planned.flushLsn ? ` There was WAL up to ${formatLsn(uploaded)} in remote storage.` : '';
+}
+
+/** A fence does not reach unreachable safekeepers, and only a person can know that they are stopped. */
+export function describeUnreachable(unreachable: readonly SafekeeperId[]): string {
+  if (unreachable.length === 0) return '';
+  const [who, they] = unreachable.length === 1 ? ['Safekeeper', 'it'] : ['Safekeepers', 'they'];
+  return ` ${who} ${unreachable.join(' and ')} may still run, and a compute may keep writing to ${they === 'it' ? 'it' : 'them'}. Stop ${they === 'it' ? 'it' : 'them'} first. With the annotation you confirm that ${they} ${they === 'it' ? 'is' : 'are'} stopped.`;
+}
+
+export function summary(replicas: readonly Replica[]): string {
+  return replicas.map(({ id, state }) => `${id} ${state}`).join(', ');
+}
+
+function nameHolders(replicas: readonly Replica[]): string {
+  return nameAll(
+    'safekeeper',
+    replicas.map(({ id }) => id),
+  );
+}

@@ -1,0 +1,120 @@
+import type { SafekeeperId } from '../ids.ts';
+import { compareLogEnds, type LogEnd } from '../log-position.ts';
+import { formatLsn } from '../lsn.ts';
+import type { MemberSources } from '../members/members.ts';
+import { findDeleted, outdatedMembers } from '../members/membership-change.ts';
+import type { Evidence, Observation, ProcessStart, RecordedReplica, ReplicaStatus } from '../observation.ts';
+import { hasWitnessBound, highestTerm, possibleDonors, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
+import { resolveMembers, setKey } from '../members/recovery-members.ts';
+import { judgeReplicas, type Witness } from '../replicas/replica-state.ts';
+import type { Term } from '../term.ts';
+
+/** The final read: every member, read behind the fence, and the recipient last. */
+export interface Recheck {
+  readonly reads: Observation;
+  /** The recipient's process, read after its response. */
+  readonly process: ProcessStart | 'NotOffered';
+  /** Monotonic time in ms at which the last member was raised. */
+  readonly raisedAtMs: number;
+  readonly evidence: Pick<Evidence, 'disks'>;
+  readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
+  readonly sources: MemberSources;
+}
+
+export type Confirmation =
+  | {
+      readonly kind: 'Confirmed';
+      readonly donor: Witness;
+      /** Lowest term that the copy must have. */
+      readonly floor: Term;
+      /** The highest term of any member, which our own control file gets. */
+      readonly highestTerm: Term;
+      /** Least log that the copy must hold. */
+      readonly expected: LogEnd;
+    }
+  | { readonly kind: 'Discarded'; readonly message: string };
+
+/**
+ * Decides whether a plan is still valid behind its fence, and chooses the donor. The donor depends only on what was
+ * read behind the fence.
+ */
+export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirmation {
+  const { reads } = recheck;
+  const { recipient, fence } = intent;
+  const target = reads.get(recipient);
+  if (target?.answer.kind !== 'NotFound') return discarded(`safekeeper ${recipient} no longer responds "not found"`);
+  if (recheck.process !== (fence.lost.get(recipient) ?? 'NotOffered')) {
+    return discarded(`safekeeper ${recipient} has been restarted`);
+  }
+  const others = [...reads.values()].filter(({ id }) => id !== recipient);
+  const late = others.find(({ finishedMs }) => finishedMs > target.startedMs);
+  if (late !== undefined) return discarded(`safekeeper ${late.id} was read after the recipient`);
+  const early = others.find(({ startedMs }) => startedMs < recheck.raisedAtMs);
+  if (early !== undefined) return discarded(`safekeeper ${early.id} was read before the fence was complete`);
+
+  const resolution = resolveMembers(reads, recheck.sources);
+  if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
+  const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
+  if (resolution.kind === 'GenerationsDiffer' && outdatedMembers(reads, resolution.members, replicas) !== undefined)
+    return discarded(resolution.message);
+  if (setKey(resolution.members.sets) !== setKey(intent.members.sets)) return discarded('the members changed');
+  if (resolution.members.membership.generation !== intent.members.membership.generation) {
+    return discarded('the membership generation changed');
+  }
+
+  const returned = intent.members.former?.find((id) => reads.get(id)?.answer.kind !== 'Unreachable');
+  if (returned !== undefined) return discarded(`safekeeper ${returned}, which was replaced, may still run`);
+
+  if (findDeleted(resolution.members, replicas) !== undefined)
+    return discarded('a member says that the timeline was deleted');
+  const witnesses = witnessesOf(replicas);
+  const gone = intent.witnesses.find((id) => !witnesses.some((witness) => witness.id === id));
+  if (gone !== undefined) return discarded(`safekeeper ${gone} is no longer reachable with an intact replica`);
+
+  const isRaised = ({ status }: Pick<Witness, 'status'>) => status.term >= fence.term;
+  // A replica that a compute refills may look whole here, because what was committed before the plan is not known any more.
+  const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
+  // After a lost quorum there may be no member left that an old leader could use.
+  const enough = intent.forced
+    ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
+    : hasWitnessBound(resolution.members, planned.filter(isRaised));
+  if (!enough) return discarded(`too few witnesses reached term ${fence.term}`);
+  // The new term begins with the WAL of the most advanced witness, so a lagging one cannot replace it.
+  const best = possibleDonors(witnesses).filter(isRaised);
+  if (best.length === 0) return discarded('the most advanced witness was not fenced');
+  // Only the planned witnesses have shown their disks.
+  const donors = best.filter((witness) => planned.includes(witness));
+  const donor = donors.find(({ id }) => id === intent.donor) ?? donors[0];
+  if (donor === undefined) return discarded('the disk of the most advanced member was not checked');
+  const { lastLogTerm, flushLsn } = donor.status;
+  return {
+    kind: 'Confirmed',
+    donor,
+    floor: fence.term,
+    highestTerm: highestTerm(replicas),
+    expected: { lastLogTerm, flushLsn },
+  };
+}
+
+/**
+ * Checks that the restored replica holds what was promised. `donorNow` is the donor's current status, because a new
+ * proposer may have truncated both meanwhile. Returns what is wrong, or undefined.
+ */
+export function verifyReplica(
+  confirmed: Pick<Extract<Confirmation, { kind: 'Confirmed' }>, 'floor' | 'expected'>,
+  replica: ReplicaStatus,
+  donorNow: ReplicaStatus | undefined,
+): string | undefined {
+  const { floor, expected } = confirmed;
+  if (replica.term < floor) return `its term is ${replica.term}, below ${floor}`;
+  if (replica.lastLogTerm >= expected.lastLogTerm && replica.flushLsn >= expected.flushLsn) return undefined;
+  if (donorNow !== undefined && compareLogEnds(replica, donorNow) >= 0) return undefined;
+  return (
+    `its log ends at ${formatLsn(replica.flushLsn)} in term ${replica.lastLogTerm}, ` +
+    `before ${formatLsn(expected.flushLsn)} in term ${expected.lastLogTerm}`
+  );
+}
+
+function discarded(message: string): Confirmation {
+  return { kind: 'Discarded', message };
+}

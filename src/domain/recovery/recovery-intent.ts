@@ -1,0 +1,187 @@
+import { type Fence, fenceTerm, isConnected, isElectionUnderWay, servesFence } from './fence.ts';
+import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
+import { type LogEnd, mostAdvanced } from '../log-position.ts';
+import { INVALID_LSN } from '../lsn.ts';
+import type { Members } from '../members/members.ts';
+import { type Generation, type Membership, witnessBound } from '../membership.ts';
+import type { Evidence, ReplicaStatus } from '../observation.ts';
+import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
+import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
+
+/**
+ * How votes and acknowledgements of a lost replica were invalidated. `ByGrace` only appears in statuses of earlier
+ * versions.
+ */
+export type Fencing = 'ByTerms' | 'ByGrace';
+
+/** A planned pull. It may only run after `confirmIntent` has allowed it. */
+export interface RecoveryIntent {
+  readonly recipient: SafekeeperId;
+  readonly donor: SafekeeperId;
+  readonly members: Members;
+  /** A new fence, or a remembered one that still covers the recipient. The replica gets at least its term. */
+  readonly fence: Fence;
+  /** Whether the plan no longer waits for an election that lasted too long. */
+  readonly duringElection: boolean;
+  /** The members to raise: all that returned a status, whether or not they are witnesses. */
+  readonly raised: readonly SafekeeperId[];
+  /** They must still be witnesses at the pull. */
+  readonly witnesses: readonly SafekeeperId[];
+  /** End of the planned donor's log. The donor itself is chosen again behind the fence. */
+  readonly planned: LogEnd;
+  readonly snapshotSizeBytes: number;
+  /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/safety.md). */
+  readonly forced: boolean;
+}
+
+/** A recovery that a person may approve. Its id covers everything except LSNs, which always move. */
+export interface Proposal {
+  /** 12 hex digits. */
+  readonly id: string;
+  readonly recipient: SafekeeperId;
+  readonly donor: SafekeeperId;
+  readonly generation: Generation;
+  readonly members: readonly SafekeeperId[];
+  readonly forced: boolean;
+  /** Committed WAL that the donor is known to lack; only for a forced proposal. */
+  readonly walLostBytes: bigint;
+  /** Number of connected computes that the fence restarts. */
+  readonly interrupts: number;
+}
+
+/**
+ * Checks "The witness bound" in docs/internals/safety.md for every member set. A new member that is still without data
+ * need not respond: it cannot be the only one that knows of a commit.
+ */
+export function hasWitnessBound({ sets, unseeded = [] }: Members, witnesses: readonly Replica[]): boolean {
+  return sets.every((set) => {
+    const idle = set.filter((id) => unseeded.includes(id)).length;
+    return countIn(set, witnesses) >= witnessBound(set.length) - idle;
+  });
+}
+
+/**
+ * Whether the witness bound could not hold even if every unreachable member responded. A lost majority is the simplest
+ * case. Only the first member set counts, because a pending change cannot have commits that the old members lack.
+ */
+export function isQuorumLost(members: Members, replicas: readonly Replica[]): boolean {
+  const possible = replicas.filter(
+    ({ state }) => state === 'Present' || state === 'Unreachable' || state === 'Unknown',
+  );
+  const [current = []] = members.sets;
+  return countIn(current, possible) < witnessBound(current.length);
+}
+
+/** The highest term of all members that returned a status, whether or not they are witnesses. */
+export function highestTerm(replicas: readonly Replica[]): Term {
+  return replicas.reduce<Term>((highest, { status }) => maxTerm(highest, status?.term ?? INITIAL_TERM), INITIAL_TERM);
+}
+
+export function witnessesOf(replicas: readonly Replica[]): Witness[] {
+  return replicas.filter(isWitness);
+}
+
+/** The configuration to send with the pull; undefined when the timeline has none. */
+export function membershipToSend(intent: RecoveryIntent): Membership | undefined {
+  return intent.members.membership.generation === 0 ? undefined : intent.members.membership;
+}
+
+/**
+ * All witnesses with the most advanced log, sorted by the rest of their position. If a compute is connected, only those
+ * that it streams to. Witnesses that would send no WAL are left out if there are others.
+ */
+export function possibleDonors(witnesses: readonly Witness[]): Witness[] {
+  const best = mostAdvanced(witnesses.map((witness) => ({ ...witness.status, id: witness.id, witness })));
+  const equals = best.map(({ witness }) => witness);
+  const streaming = ifAny(equals, ({ status }) => status.compute === 'Streaming');
+  return ifAny(streaming, ({ status }) => sendsWal(status));
+}
+
+function ifAny(witnesses: Witness[], fits: (witness: Witness) => boolean): Witness[] {
+  const fitting = witnesses.filter(fits);
+  return fitting.length === 0 ? witnesses : fitting;
+}
+
+/**
+ * A member without a horizon sends only its control file, whatever WAL it has. A safekeeper accepts that as a whole
+ * replica, and would report WAL that it does not have.
+ */
+export function sendsWal({ horizonLsn, flushLsn, timelineStartLsn }: ReplicaStatus): boolean {
+  return horizonLsn !== INVALID_LSN || flushLsn <= timelineStartLsn;
+}
+
+/** Among equals it is the turn of one of them. */
+export function chooseDonor(witnesses: readonly Witness[], turn: number): Witness | undefined {
+  const donors = possibleDonors(witnesses);
+  return donors[turn % donors.length];
+}
+
+/**
+ * Spreads the timelines of a lost disk over equal donors, and passes the turn on after a failed attempt. For safety
+ * equal donors make no difference: their logs are the same.
+ */
+export function donorTurn({ timelineId }: TenantTimelineId, failedAttempts: number): number {
+  return Array.from(timelineId).reduce((sum, digit) => sum + Number.parseInt(digit, 16), failedAttempts);
+}
+
+/** Input for the choice of a fence; see `PlanInput`. */
+interface FenceInput {
+  readonly fence: Fence | undefined;
+  readonly knownTerm: Term;
+  readonly evidence: Pick<Evidence, 'processes'>;
+  readonly wallTimeMs: number;
+}
+
+/** The remembered fence if it still covers this member, otherwise a new one that covers all current losses. */
+export function chooseFence(
+  { fence, evidence, knownTerm, wallTimeMs }: FenceInput,
+  replicas: readonly Replica[],
+  recipient: SafekeeperId,
+): Fence {
+  const processOf = (id: SafekeeperId) => {
+    const process = evidence.processes.get(id);
+    return process === 'NotOffered' ? undefined : process;
+  };
+  if (fence !== undefined && servesFence(fence, recipient, processOf(recipient), wallTimeMs)) return fence;
+  const lost = replicas.flatMap(({ id, state }) => {
+    const process = state === 'Lost' || id === recipient ? processOf(id) : undefined;
+    return process === undefined ? [] : [[id, process] as const];
+  });
+  const highest = [knownTerm, fence?.term ?? INITIAL_TERM].reduce(maxTerm, highestTerm(replicas));
+  return { term: fenceTerm(highest, wallTimeMs), decidedAtMs: wallTimeMs, lost: new Map(lost) };
+}
+
+/** Number of connected computes that are restarted when these replicas are raised to the fence. */
+export function interruptedComputes(fence: Fence, replicas: readonly Witness[]): number {
+  if (replicas.every(({ status }) => status.term >= fence.term)) return 0;
+  return Math.max(0, ...replicas.filter(isConnected).map(({ status }) => status.computes));
+}
+
+/** Undefined when there is no witness to copy from. */
+export function makeIntent(
+  input: FenceInput & { readonly donorTurn: number },
+  members: Members,
+  replicas: readonly Replica[],
+  recipient: SafekeeperId,
+  forced: boolean,
+): RecoveryIntent | undefined {
+  const witnesses = witnessesOf(replicas);
+  const donor = chooseDonor(witnesses, input.donorTurn);
+  if (donor === undefined) return undefined;
+  return {
+    recipient,
+    donor: donor.id,
+    members,
+    fence: chooseFence(input, replicas, recipient),
+    duringElection: isElectionUnderWay(witnesses),
+    raised: replicas.filter(({ status }) => status !== undefined).map(({ id }) => id),
+    witnesses: witnesses.map(({ id }) => id),
+    planned: { lastLogTerm: donor.status.lastLogTerm, flushLsn: donor.status.flushLsn },
+    snapshotSizeBytes: donor.status.snapshotSizeBytes,
+    forced,
+  };
+}
+
+function countIn(set: readonly SafekeeperId[], replicas: readonly Replica[]): number {
+  return replicas.filter(({ id }) => set.includes(id)).length;
+}

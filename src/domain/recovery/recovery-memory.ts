@@ -1,0 +1,123 @@
+import { isElectionUnderWay } from './fence.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { compareLogEnds, type LogPosition } from '../log-position.ts';
+import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import type { Answer, Observation } from '../observation.ts';
+
+/**
+ * A restarting safekeeper may need this long to respond again, and the clocks of two operators may differ by as much.
+ */
+export const GRACE_PERIOD_MIN_MS = 15_000;
+
+/** Position of a replica at its last read. */
+interface Position extends LogPosition {
+  /** Monotonic time in ms since when its WAL has ended there. */
+  readonly unmovedSinceMs: number;
+  /** The same, but since when others have also committed more than a segment beyond it; undefined when they have not. */
+  readonly stuckSinceMs: number | undefined;
+}
+
+/** Continuous observations of one timeline. They are in memory only. */
+export interface RecoveryMemory {
+  /** Monotonic time in ms since when each safekeeper has given the same response, compared by `answerKey`. */
+  readonly since: ReadonlyMap<SafekeeperId, { readonly key: string; readonly sinceMs: number }>;
+  /** From the last round of reads. */
+  readonly positions: ReadonlyMap<SafekeeperId, Position>;
+  /** The highest commit_lsn of the round before the last one; 0 when there was none. */
+  readonly committedBefore: Lsn;
+  /** Monotonic time in ms since when every round has shown a running election. */
+  readonly electionSinceMs: number | undefined;
+}
+
+export const EMPTY_MEMORY: RecoveryMemory = {
+  since: new Map(),
+  positions: new Map(),
+  committedBefore: INVALID_LSN,
+  electionSinceMs: undefined,
+};
+
+/** Adds one round of reads. */
+export function remember(memory: RecoveryMemory, observation: Observation, nowMs: number): RecoveryMemory {
+  const since = new Map<SafekeeperId, { key: string; sinceMs: number }>();
+  const positions = new Map<SafekeeperId, Position>();
+  const answered = [];
+  const committed = committedIn(observation);
+  for (const { id, answer } of observation.values()) {
+    const before = memory.since.get(id);
+    const key = answerKey(answer);
+    const earlier = memory.positions.get(id);
+    const status = answer.kind === 'Status' ? answer.status : undefined;
+    // A replica whose log went back is a new one: it may have been lost and created again between two rounds.
+    const hasGoneBack = earlier !== undefined && status !== undefined && lostGround(earlier, status);
+    const isSame = before?.key === key && !hasGoneBack;
+    since.set(id, isSame ? before : { key, sinceMs: nowMs });
+    if (status === undefined) continue;
+    answered.push({ id, status });
+    const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
+    positions.set(id, positionOf(status, earlier, isBehind, nowMs));
+  }
+  return {
+    since,
+    positions,
+    committedBefore: [...memory.positions.values()].reduce((far, { commitLsn }) => maxLsn(far, commitLsn), INVALID_LSN),
+    electionSinceMs: isElectionUnderWay(answered) ? (memory.electionSinceMs ?? nowMs) : undefined,
+  };
+}
+
+/** The memory with another start of a safekeeper's current response, where more is known than these reads show. */
+export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs: number): RecoveryMemory {
+  const entry = memory.since.get(id);
+  return entry === undefined ? memory : { ...memory, since: new Map([...memory.since, [id, { ...entry, sinceMs }]]) };
+}
+
+/** Only the needed part of the status, because it is kept for every timeline. */
+function positionOf(
+  { term, lastLogTerm, flushLsn, commitLsn }: LogPosition,
+  earlier: Position | undefined,
+  isBehind: boolean,
+  nowMs: number,
+): Position {
+  const unmoved = earlier?.flushLsn === flushLsn ? earlier : undefined;
+  const unmovedSinceMs = unmoved?.unmovedSinceMs ?? nowMs;
+  const stuckSinceMs = isBehind ? (unmoved?.stuckSinceMs ?? nowMs) : undefined;
+  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, stuckSinceMs };
+}
+
+function committedIn(observation: Observation): Lsn {
+  return [...observation.values()].reduce(
+    (far, { answer }) => (answer.kind === 'Status' ? maxLsn(far, answer.status.commitLsn) : far),
+    INVALID_LSN,
+  );
+}
+
+/** How long the safekeeper has continuously given the same response as in `observation`; 0 when that is not known. */
+export function sameAnswerForMs(
+  memory: RecoveryMemory,
+  observation: Observation,
+  id: SafekeeperId,
+  nowMs: number,
+): number {
+  const entry = memory.since.get(id);
+  const answer = observation.get(id)?.answer;
+  return entry === undefined || answer === undefined || entry.key !== answerKey(answer) ? 0 : nowMs - entry.sinceMs;
+}
+
+/** Whether the safekeeper lacked the timeline at the last read. */
+export function isStillMissing({ since }: RecoveryMemory, id: SafekeeperId): boolean {
+  return ['NotFound', 'NotLoaded'].includes(since.get(id)?.key ?? '');
+}
+
+/** How long the replica's WAL has ended at the same position; 0 when that is not known. */
+export function unmovedForMs({ positions }: RecoveryMemory, id: SafekeeperId, nowMs: number): number {
+  return nowMs - (positions.get(id)?.unmovedSinceMs ?? nowMs);
+}
+
+function lostGround(before: LogPosition, now: LogPosition): boolean {
+  return now.term < before.term || compareLogEnds(now, before) < 0;
+}
+
+/** A response that is not understood equals none, and a new generation is a new response. */
+function answerKey(answer: Answer): string {
+  if (answer.kind === 'Status') return `Status of generation ${answer.status.membership.generation}`;
+  return answer.kind === 'Unknown' ? 'Unreachable' : answer.kind;
+}

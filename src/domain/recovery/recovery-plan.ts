@@ -1,0 +1,280 @@
+import { judgeByBaseline, judgeByCommits } from '../replicas/baseline.ts';
+import { commitsWait } from './commits-wait.ts';
+import { planDeletion } from '../members/deletion.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { interruption } from './interruption.ts';
+import type { Members } from '../members/members.ts';
+import {
+  dueDelivery,
+  type MissedMembership,
+  nameNotArrived,
+  outdatedMembers,
+  planPendingMembership,
+  planUnfinishedChange,
+} from '../members/membership-change.ts';
+import { askController, controllerObjection } from '../members/ownership.ts';
+import { blocked, type Plan, type PlanInput } from './plan.ts';
+import { describeInterruption, makeProposal } from './proposal.ts';
+import { describeUnreachable, describeUploaded, planWithoutDonor, summary } from './quorum-lost.ts';
+import { chooseDonor, hasWitnessBound, isQuorumLost, makeIntent, witnessesOf } from './recovery-intent.ts';
+import { resolveMembers } from '../members/recovery-members.ts';
+import {
+  backoff,
+  grace,
+  inspectDisks,
+  inspectRecipient,
+  lacksSpace,
+  probationMs,
+  RECHECK_MS,
+  refusal,
+  silence,
+  waitForWitnesses,
+  withoutWal,
+} from './recovery-rules.ts';
+import { stillHollow } from '../replicas/refill.ts';
+import { findReturned } from '../members/replacement.ts';
+import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '../replicas/replica-state.ts';
+import { planStuck } from '../replicas/stuck-replica.ts';
+import { planHalfway, planUnusable } from '../replicas/unusable-replica.ts';
+
+export interface Planned {
+  readonly plan: Plan;
+  /** Undefined when the members are not known. */
+  readonly members: Members | undefined;
+  readonly replicas: readonly Replica[];
+  /** The donor for a lost replica; undefined when none is lost, or no donor is left. */
+  readonly donor: SafekeeperId | undefined;
+  /** A configuration to deliver now, whatever the plan is. */
+  readonly missed?: MissedMembership | undefined;
+  /** Result of `commitsWait`. */
+  readonly commitsWait?: boolean;
+}
+
+/**
+ * Applies all of docs/internals/safety.md to one timeline. A pure function: it neither reads nor waits, and equal input
+ * gives equal plans.
+ */
+export function planRecovery(input: PlanInput): Planned {
+  const resolution = resolveMembers(input.observation, input.sources);
+  if (resolution.kind === 'MembersUnknown' || resolution.kind === 'GenerationConflict') {
+    const replicas = judgeAll(input);
+    const remedy = resolution.kind === 'MembersUnknown' ? (resolution.remedy ?? 'NameMembers') : 'CorrectMembers';
+    const plan = planDeletion(input, undefined, replicas) ?? blocked(resolution.kind, resolution.message, remedy);
+    return { plan, members: undefined, replicas, donor: undefined };
+  }
+  const { members } = resolution;
+  const replicas = nameNotArrived(members, judgeMembers(input, members));
+  // A proposal names one donor, which must not change while a person decides.
+  const isAsking = input.policy.mode !== 'Automatic' || isQuorumLost(members, replicas);
+  const donorTurn = isAsking ? 0 : input.donorTurn;
+  const plan =
+    resolution.kind === 'GenerationsDiffer' && outdatedMembers(input.observation, members, replicas) !== undefined
+      ? planPendingMembership(input, members, replicas, resolution.message)
+      : resolution.kind === 'MembersUnsure' && !replicas.every(isWitness)
+        ? (planDeletion(input, members, replicas) ?? planUnsureMembers(input, members, replicas, resolution.message))
+        : planFor({ ...input, donorTurn }, members, replicas);
+  const isAnyLost = replicas.some(({ state }) => state === 'Lost');
+  const donor = isAnyLost ? chooseDonor(witnessesOf(replicas), donorTurn)?.id : undefined;
+  const missed = dueDelivery(input, members, replicas);
+  return { plan, members, replicas, donor, missed, commitsWait: isUrgent(input, members, replicas) };
+}
+
+function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Replica[]): boolean {
+  return commitsWait(members, replicas, memory.committedBefore);
+}
+
+/** A replica that once went back counts again when it has caught up, but not while another replica has to be copied. */
+function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
+  const { observation, recorded, evidence, baseline } = input;
+  const judge = (records: typeof recorded) =>
+    judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence)));
+  const replicas = judgeByCommits(recorded, judge(recorded));
+  if (replicas.some(({ state }) => state === 'Lost')) return replicas;
+  const caughtUp = replicas
+    .filter((replica) => probationMs(input, members, replicas, replica) <= 0)
+    .map(({ id }) => id);
+  if (caughtUp.length === 0) return replicas;
+  const rest = new Map([...recorded].filter(([id]) => !caughtUp.includes(id)));
+  return judge(rest);
+}
+
+function planFor(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan {
+  const inState = (state: ReplicaStateKind) => replicas.filter((replica) => replica.state === state);
+  const returned = findReturned(members.former ?? [], input.observation);
+  if (returned !== undefined) {
+    return blocked(
+      'ReplacedSafekeeperRuns',
+      `Safekeeper ${returned} was replaced, but still responds. A compute with the old list could commit WAL there that the new members lack. Stop it, and keep it from starting again.`,
+    );
+  }
+  if (replicas.every(isWitness)) {
+    return planUnfinishedChange(input, members) ?? planStuck(input, replicas, members) ?? { kind: 'Settled' };
+  }
+  const deleted = planDeletion(input, members, replicas);
+  if (deleted !== undefined) return deleted;
+  if (isQuorumLost(members, replicas)) return planQuorumLost(input, members, replicas);
+  if (members.sets.length > 1 && !hasWitnessBound(members, witnessesOf(replicas))) {
+    return planPendingMembership(
+      input,
+      members,
+      replicas,
+      'A membership change is pending and too few intact replicas are reachable.',
+    );
+  }
+  // An obstacle for one lost replica must not delay the others.
+  const plans = inState('Lost')
+    .filter(({ id }) => input.ownRecipient === undefined || input.ownRecipient === id)
+    .map((lost) => planLost(input, members, replicas, lost));
+  const act =
+    plans.find(({ kind }) => kind === 'Pull') ?? plans.find(({ kind }) => kind === 'Inspect' || kind === 'Propose');
+  const obstacle = act ?? plans[0] ?? planUnusable(input, members, replicas);
+  if (obstacle !== undefined) return obstacle;
+  const isAnyUnreachable = replicas.some((replica) => !isWitness(replica) && replica.state !== 'Deleted');
+  if (isAnyUnreachable) return planUnreachable(input, members, replicas);
+  const message = `A membership change is pending: safekeeper ${members.unseeded?.join(' and ')} does not have the timeline yet.`;
+  return planPendingMembership(input, members, replicas, message);
+}
+
+/**
+ * Plans the recovery of one lost replica while enough others may be there. The rules come in the order in which people
+ * need to know them.
+ */
+function planLost(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan {
+  const obstacle =
+    waitForWitnesses(input, members, replicas, 'ReplicaLost') ?? obstacleTo(input, members, replicas, lost);
+  if (obstacle !== undefined) return obstacle;
+  const intent = makeIntent(input, members, replicas, lost.id, false);
+  if (intent === undefined) return blocked('QuorumLost', 'No member is left to copy from.');
+  const pull = (approvedBy: string | undefined): Plan =>
+    interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy };
+  if (input.policy.mode === 'Automatic') return pull(undefined);
+  const proposal = makeProposal(intent, replicas, input.committedLsn);
+  if (input.decisions.approved === proposal.id) return pull(proposal.id);
+  return {
+    kind: 'Propose',
+    proposal,
+    message:
+      `Restore safekeeper ${proposal.recipient} from safekeeper ${proposal.donor}? Approve with the annotation safekeeper.dev/approve: "${proposal.id}".` +
+      describeInterruption(proposal),
+  };
+}
+
+/** Rules for every pull, even a forced one. Those that cost the safekeepers something come last. */
+function obstacleTo(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan | undefined {
+  return (
+    grace(input, lost) ??
+    silence(input, members, lost) ??
+    refusal(input, lost) ??
+    controllerObjection(input, members, replicas, lost) ??
+    backoff(input, isUrgent(input, members, replicas)) ??
+    inspectRecipient(input, replicas, lost) ??
+    // Avoids reading disks for a recovery that waits for hours.
+    (input.policy.mode === 'Automatic' ? interruption(input, members, replicas, lost) : undefined) ??
+    inspectDisks(input, replicas, lost) ??
+    lacksSpace(input, witnessesOf(replicas), lost) ??
+    withoutWal(input, witnessesOf(replicas)) ??
+    askController(input, lost)
+  );
+}
+
+/** "A lost quorum" in docs/internals/safety.md: never without a person, and every other rule still applies. */
+function planQuorumLost(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan {
+  if (replicas.every(({ state }) => state === 'Lost')) {
+    return blocked(
+      'AllReplicasLost',
+      'No member has this timeline any more. Bring a lost disk back, or restore it from a backup. If it was moved or deleted on purpose, delete this object.',
+      'DeleteObject',
+    );
+  }
+  const unreadable = replicas.filter(({ id }) => {
+    const disk = input.evidence.disks.get(id);
+    return disk?.kind === 'Missing' && disk.isOffloaded === true;
+  });
+  if (unreadable.length === replicas.length) {
+    return blocked(
+      'QuorumLost',
+      'The timeline is offloaded, and no member can read the end of its WAL from remote storage. Check that safekeepers reach the storage, and restore deleted objects in it.',
+    );
+  }
+  const lost = replicas.find(
+    ({ id, state }) => state === 'Lost' && (input.ownRecipient === undefined || input.ownRecipient === id),
+  );
+  const intent = lost === undefined ? undefined : makeIntent(input, members, replicas, lost.id, true);
+  if (lost === undefined || intent === undefined) {
+    return planWithoutDonor(input, replicas);
+  }
+  const proposal = makeProposal(intent, replicas, input.committedLsn);
+  if (input.decisions.forced === proposal.id) {
+    return (
+      stillRunning(input, replicas) ??
+      obstacleTo(input, members, replicas, lost) ??
+      interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: proposal.id }
+    );
+  }
+  const unreachable = replicas
+    .filter(({ state }) => state === 'Unreachable' || state === 'Unknown')
+    .map(({ id }) => id);
+  const loss =
+    proposal.walLostBytes > 0n ? `at least ${proposal.walLostBytes} bytes of WAL` : 'an unknown part of the WAL';
+  return {
+    kind: 'Blocked',
+    reason: 'QuorumLost',
+    proposal,
+    message:
+      `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them. Bring a lost disk back, ` +
+      `or accept the loss of ${loss} with the annotation safekeeper.dev/force-donor: "${proposal.id}".` +
+      describeUploaded(replicas, intent) +
+      describeUnreachable(unreachable) +
+      describeInterruption(proposal),
+  };
+}
+
+/** The accepted loss is not carried out while a member that no fence reaches is seen to run. */
+function stillRunning({ nowMs }: PlanInput, replicas: readonly Replica[]): Plan | undefined {
+  const running = replicas.find(({ state }) => state === 'Unknown');
+  if (running === undefined) return undefined;
+  return {
+    kind: 'Wait',
+    reason: 'WaitingForWitnesses',
+    ready: 'ReplicaLost',
+    stalled: 'ReplicaUnreachable',
+    untilMs: nowMs + RECHECK_MS,
+    message:
+      `The forced recovery waits: safekeeper ${running.id} still runs (${running.message}), ` +
+      'and a compute may keep writing to it. Stop it.',
+  };
+}
+
+function planUnreachable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan {
+  const waiting = waitForWitnesses(input, members, replicas, 'ReplicaUnreachable');
+  if (waiting !== undefined) return waiting;
+  const halfway = planHalfway(input, replicas);
+  if (halfway !== undefined) return halfway;
+  const unreachable = replicas
+    .filter(({ state }) => state !== 'Present')
+    .map(({ id, message }) => `safekeeper ${id} (${message})`);
+  return {
+    kind: 'Wait',
+    reason: 'WaitingForWitnesses',
+    ready: 'ReplicaUnreachable',
+    stalled: undefined,
+    untilMs: input.nowMs + RECHECK_MS,
+    message: `Nothing is known to be lost, but redundancy is unknown without a response from ${unreachable.join(' and ')}.`,
+  };
+}
+
+/** First waits for safekeepers that have not responded yet. After that a person is needed. */
+function planUnsureMembers(input: PlanInput, members: Members, replicas: readonly Replica[], message: string): Plan {
+  const plan = planPendingMembership(input, members, replicas, message);
+  if (plan.kind !== 'Blocked') return plan;
+  return blocked(
+    'MembersUnknown',
+    `${message} Set spec.members to the ids of all safekeepers that have it or have lost it.`,
+    'NameMembers',
+  );
+}
+
+function judgeAll(input: PlanInput): readonly Replica[] {
+  const ids = [...input.observation.keys()].sort((a, b) => (a < b ? -1 : 1));
+  return judgeByBaseline(input.baseline, judgeReplicas(ids, input.observation, input.recorded, input.evidence));
+}

@@ -1,0 +1,201 @@
+import { compareLogEnds } from '../log-position.ts';
+import type { Members } from '../members/members.ts';
+import { areMajority } from '../membership.ts';
+import type { MeasuredSpace } from '../observation.ts';
+import { blocked, type Plan, type PlanInput, wait } from './plan.ts';
+import { REASONS } from '../conditions/reasons.ts';
+import { chooseDonor, hasWitnessBound, highestTerm, possibleDonors, sendsWal, witnessesOf } from './recovery-intent.ts';
+import { GRACE_PERIOD_MIN_MS, sameAnswerForMs } from './recovery-memory.ts';
+import { ATTEMPTS_BEFORE_STALLED, retryDelayMs, urgentDelayMs } from './recovery-policy.ts';
+import { mayServe, NOT_ARRIVED, type Replica, type Witness } from '../replicas/replica-state.ts';
+import { maxTerm } from '../term.ts';
+
+// Rules between a loss and the pull. Each returns what prevents the pull, or undefined.
+
+/** Time until the next read when only a response is missing. */
+export const RECHECK_MS = 5_000;
+
+const DISK_RESERVE_FRACTION = 0.1;
+
+/**
+ * Applies the witness bound, and by default also waits for every member that has not lost the timeline, up to
+ * `unknownTimeout`.
+ */
+export function waitForWitnesses(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  ready: 'ReplicaLost' | 'ReplicaUnreachable',
+): Plan | undefined {
+  const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
+  const bound = hasWitnessBound(members, witnessesOf(replicas));
+  const timedOut = unreachable.every(
+    ({ id }) => sameAnswerForMs(input.memory, input.observation, id, input.nowMs) >= input.policy.unknownTimeoutMs,
+  );
+  if (bound && (timedOut || input.policy.witnesses === 'Quorum')) return undefined;
+  const who = unreachable
+    .map(({ id, state, message }) => {
+      const does = state === 'Unreachable' ? 'is unreachable' : 'gives no usable response';
+      return `safekeeper ${id} ${does} (${message})`;
+    })
+    .join('; ');
+  const serving = replicas.filter(mayServe).map(({ id }) => id);
+  const stopped = areMajority(serving, members.sets) ? '' : `${REASONS.NoMajorityReachable} `;
+  return {
+    kind: 'Wait',
+    reason: 'WaitingForWitnesses',
+    ready,
+    stalled: timedOut ? 'ReplicaUnreachable' : undefined,
+    untilMs: input.nowMs + RECHECK_MS,
+    message: timedOut
+      ? `${stopped}Too few members are reachable to restore anything safely: ${who}. Bring them back.`
+      : `${stopped}Waiting for every member: ${who}.`,
+  };
+}
+
+/**
+ * The replica must have been lost for the whole grace period: its safekeeper may return with the disk, and a new
+ * timeline may not have reached it yet. A locked data directory needs no grace period.
+ */
+export function grace(input: PlanInput, lost: Replica): Plan | undefined {
+  if (input.ownRecipient === lost.id) return undefined;
+  const remainingMs = gracePeriodOf(input) - lostForMs(input, lost);
+  if (remainingMs <= 0) return undefined;
+  return wait(
+    'GracePeriod',
+    input.nowMs + remainingMs,
+    lost.message === NOT_ARRIVED
+      ? `Safekeeper ${lost.id} does not have the timeline yet, which is moving there. It is copied when the grace period ends, unless it arrives before.`
+      : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless it returns.`,
+  );
+}
+
+/**
+ * The successor of a replaced safekeeper gets its copy only when that one has been unreachable for `unknownTimeout`: a restart
+ * must not look like an end.
+ */
+export function silence(input: PlanInput, { former = [] }: Members, lost: Replica): Plan | undefined {
+  const { memory, observation, nowMs, policy, sources } = input;
+  const replaced = former.find((id) => sources.replacements?.get(id) === lost.id);
+  if (replaced === undefined) return undefined;
+  const remainingMs = policy.unknownTimeoutMs - sameAnswerForMs(memory, observation, replaced, nowMs);
+  if (remainingMs <= 0) return undefined;
+  return wait(
+    'GracePeriod',
+    nowMs + Math.min(remainingMs, policy.unknownTimeoutMs),
+    `Safekeeper ${lost.id} replaces ${replaced}. The copy starts when the replaced safekeeper has been unreachable for unknownTimeout.`,
+  );
+}
+
+export function lostForMs({ memory, observation, nowMs }: PlanInput, lost: Replica): number {
+  return sameAnswerForMs(memory, observation, lost.id, nowMs);
+}
+
+/**
+ * Time in ms until a replica whose log once went back counts again: the rest of a grace period, if it is what a recovery
+ * would make of it. Enough others have their own history, and its log and its votes are as advanced as theirs. A safekeeper
+ * that lost its disk and was refilled by `restore` looks like this when the operator did not see the loss.
+ */
+export function probationMs(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  { id, state, status }: Replica,
+): number {
+  const before = input.recorded.get(id);
+  if (state !== 'Hollow' || status === undefined || before === undefined) return Infinity;
+  const witnesses = witnessesOf(replicas);
+  const [best] = possibleDonors(witnesses);
+  const isLevel =
+    best !== undefined &&
+    hasWitnessBound(members, witnesses) &&
+    compareLogEnds(status, best.status) >= 0 &&
+    status.term >= maxTerm(before.term, highestTerm(replicas));
+  return isLevel ? gracePeriodOf(input) - sameAnswerForMs(input.memory, input.observation, id, input.nowMs) : Infinity;
+}
+
+/** Refusals by a person or by the storm brake. */
+export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
+  if (input.policy.mode === 'Disabled') {
+    return blocked(
+      'RecoveryDisabled',
+      `Safekeeper ${lost.id} lost its replica, but spec.recovery.mode is Disabled. Restore it by hand or change the mode.`,
+    );
+  }
+  return input.brake === undefined ? undefined : blocked('StormBrake', input.brake);
+}
+
+/** A fence covers one process of the lost member, and a pull needs space. Both are quick to read, so they come first. */
+export function inspectRecipient(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
+  const { processes, spaces } = input.evidence;
+  if (processes.has(lost.id) && spaces.has(lost.id)) return undefined;
+  // One fence covers all members that are lost at that time.
+  const unknown = replicas.filter(({ id, state }) => (state === 'Lost' || id === lost.id) && !processes.has(id));
+  return { kind: 'Inspect', disks: [], processes: unknown.map(({ id }) => id), space: lost.id };
+}
+
+/** Every witness must show its WAL on its disk: each may be the most advanced one behind the fence. */
+export function inspectDisks(input: PlanInput, replicas: readonly Replica[], lost: Replica): Plan | undefined {
+  const disks = witnessesOf(replicas).flatMap(({ id }) => (input.evidence.disks.has(id) ? [] : [id]));
+  return disks.length > 0 ? { kind: 'Inspect', disks, processes: [], space: lost.id } : undefined;
+}
+
+/** A pull that fills the disk would stop the healthy timelines there. */
+export function lacksSpace(input: PlanInput, witnesses: readonly Witness[], lost: Replica): Plan | undefined {
+  const space = input.evidence.spaces.get(lost.id);
+  const donor = chooseDonor(witnesses, input.donorTurn);
+  if (space?.kind !== 'Measured' || donor === undefined) return undefined;
+  const { free, needed } = spaceFor(space, donor.status.snapshotSizeBytes);
+  if (free >= needed) return undefined;
+  return blocked(
+    'RecipientDiskFull',
+    `Safekeeper ${lost.id} has ${toMiB(free)} MiB free, but restoring here needs ${toMiB(needed)} MiB including a reserve of 10 %. Free or add disk space.`,
+  );
+}
+
+/** Free bytes, and the bytes that a snapshot of this size needs. */
+export function spaceFor({ capacityBytes, usedBytes }: MeasuredSpace, sizeBytes: number) {
+  return { free: capacityBytes - usedBytes, needed: sizeBytes + capacityBytes * DISK_RESERVE_FRACTION };
+}
+
+/** No donor is left that would send WAL. */
+export function withoutWal(input: PlanInput, witnesses: readonly Witness[]): Plan | undefined {
+  const donor = chooseDonor(witnesses, input.donorTurn);
+  if (donor === undefined || sendsWal(donor.status)) return undefined;
+  return wait(
+    'WaitingForWitnesses',
+    input.nowMs + RECHECK_MS,
+    `Safekeeper ${donor.id} would send its replica without WAL while its remote_consistent_lsn or backup_lsn is 0. Waiting until a pageserver and remote storage have reported a position.`,
+  );
+}
+
+/** Waits after a failed attempt. */
+export function backoff({ failed, nowMs }: PlanInput, commitsWait: boolean): Plan | undefined {
+  if (failed === undefined) return undefined;
+  const delayMs = retryDelayMs(failed.count);
+  const untilMs = failed.nextAttemptAtMs - (commitsWait ? delayMs - urgentDelayMs(delayMs) : 0);
+  if (untilMs <= nowMs) return undefined;
+  const message = `Attempt ${failed.count} failed: ${failed.message}`;
+  const stalled =
+    failed.reason === 'DonorAtSegmentBoundary'
+      ? 'DonorAtSegmentBoundary'
+      : failed.count >= ATTEMPTS_BEFORE_STALLED
+        ? 'RecoveryKeepsFailing'
+        : undefined;
+  return {
+    kind: 'Wait',
+    reason: 'RetryBackoff',
+    ready: 'ReplicaLost',
+    stalled,
+    untilMs,
+    message,
+  };
+}
+
+export function gracePeriodOf({ policy }: PlanInput): number {
+  return Math.max(policy.gracePeriodMs, GRACE_PERIOD_MIN_MS);
+}
+
+export function toMiB(sizeBytes: number): number {
+  return Math.round(sizeBytes / (1024 * 1024));
+}

@@ -1,0 +1,81 @@
+import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
+import { formatTenantTimelineId } from '../ids.ts';
+
+export interface LostReplica extends TenantTimelineId {
+  readonly safekeeperId: SafekeeperId;
+  /** Monotonic time in ms. */
+  readonly sinceMs: number;
+}
+
+/** The cluster at the last inventory ("The storm brake" in docs/internals/safety.md). */
+export interface StormInput {
+  readonly safekeeperCount: number;
+  readonly unreachableCount: number;
+  readonly timelineCount: number;
+  /** All current losses, however old: a storm ends when the replicas are back, not with time. */
+  readonly lost: readonly LostReplica[];
+  readonly gracePeriodMs: number;
+  /** Share of the safekeepers, from 0 to 1. */
+  readonly maxUnavailable: number;
+  /** Share of the timelines, from 0 to 1. */
+  readonly maxLost: number;
+}
+
+/**
+ * Whether too many safekeepers are unreachable, which looks like a network failure and says nothing about their disks.
+ */
+export function areTooManyAway({
+  safekeeperCount,
+  unreachableCount,
+  maxUnavailable,
+}: Pick<StormInput, 'safekeeperCount' | 'unreachableCount' | 'maxUnavailable'>): boolean {
+  return unreachableCount > safekeeperCount * maxUnavailable;
+}
+
+/**
+ * Why no recovery may start now, or undefined. One safekeeper that loses everything is the normal case, not a storm.
+ */
+export function stormBrake(input: StormInput): string | undefined {
+  if (areTooManyAway(input)) {
+    return `${input.unreachableCount} of ${input.safekeeperCount} safekeepers are unreachable. No recovery is started until they are back.`;
+  }
+  const lost = input.lost.toSorted((a, b) => a.sinceMs - b.sinceMs);
+  const safekeepers = new Counter();
+  const timelines = new Counter();
+  let first = 0;
+  for (const replica of lost) {
+    safekeepers.add(String(replica.safekeeperId));
+    timelines.add(formatTenantTimelineId(replica));
+    for (
+      let oldest = lost[first];
+      oldest !== undefined && replica.sinceMs - oldest.sinceMs > input.gracePeriodMs;
+      oldest = lost[++first]
+    ) {
+      safekeepers.remove(String(oldest.safekeeperId));
+      timelines.remove(formatTenantTimelineId(oldest));
+    }
+    if (safekeepers.size > 1 && timelines.size > input.timelineCount * input.maxLost) {
+      return `${timelines.size} ${timelines.size === 1 ? 'timeline' : 'timelines'} lost replicas on ${safekeepers.size} safekeepers at once, so no recovery is started. Check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.`;
+    }
+  }
+  return undefined;
+}
+
+/** Counts the different keys in a moving window. */
+class Counter {
+  private readonly counts = new Map<string, number>();
+
+  get size(): number {
+    return this.counts.size;
+  }
+
+  add(key: string): void {
+    this.counts.set(key, (this.counts.get(key) ?? 0) + 1);
+  }
+
+  remove(key: string): void {
+    const count = (this.counts.get(key) ?? 0) - 1;
+    if (count > 0) this.counts.set(key, count);
+    else this.counts.delete(key);
+  }
+}

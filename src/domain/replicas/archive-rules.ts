@@ -1,0 +1,58 @@
+import type { SafekeeperId } from '../ids.ts';
+import type { LogEnd } from '../log-position.ts';
+import { formatLsn, INVALID_LSN } from '../lsn.ts';
+import type { Generation } from '../membership.ts';
+import type { TermHistory } from '../term.ts';
+
+// Decides whether an archive, of any age and of any member, may become the lost replica in place of a copy from the
+// donor. It may when its log does not end before the donor's at the final read: then it holds everything that the copy
+// would have held. Each rule returns what prevents it, or undefined.
+
+/** Facts that the archive's own content proves. */
+export interface ArchivedReplica extends LogEnd {
+  readonly termHistory: TermHistory;
+  readonly generation: Generation;
+}
+
+/** The most advanced witness at the final read. */
+export interface ComparedDonor extends LogEnd {
+  readonly id: SafekeeperId;
+  readonly termHistory: TermHistory;
+  /** The highest generation of all members. */
+  readonly generation: Generation;
+}
+
+/** The archive must hold everything that the most advanced witness has, whose log ends at `witness`. */
+export function archiveBehind(archive: LogEnd, witness: LogEnd, donor: SafekeeperId): string | undefined {
+  if (archive.lastLogTerm >= witness.lastLogTerm && archive.flushLsn >= witness.flushLsn) return undefined;
+  return (
+    `The archive is too old: its log ends at ${describe(archive)}, that of safekeeper ${donor} at ${describe(witness)}, ` +
+    'so it may lack acknowledged commits. Make a new one, with no compute writing until it is installed, or use restore.'
+  );
+}
+
+/** All checks before the archive may be installed. */
+export function refuseArchive(archive: ArchivedReplica, donor: ComparedDonor): string | undefined {
+  return archiveBehind(archive, donor, donor.id) ?? otherHistory(archive, donor);
+}
+
+/** Whether archive and peers belong to different histories. */
+function otherHistory(archive: ArchivedReplica, donor: ComparedDonor): string | undefined {
+  if (archive.generation > donor.generation) {
+    return `The archive has membership generation ${archive.generation}, but the peers only know of ${donor.generation}: a change has not reached them yet, or their disks were rolled back.`;
+  }
+  // All peers may have lost their WAL, and then nothing shows how old the archive is.
+  if (archive.flushLsn !== INVALID_LSN && donor.flushLsn === INVALID_LSN) {
+    return 'No peer has any WAL of this timeline, so nothing shows that the archive is not too old.';
+  }
+  // All replicas with WAL of a term share the history of the one proposer that was elected in it.
+  const upTo = (history: TermHistory) =>
+    history.filter(({ term }) => term <= archive.lastLogTerm).map(({ term, lsn }) => `${term} from ${formatLsn(lsn)}`);
+  const [ours, theirs] = [upTo(archive.termHistory), upTo(donor.termHistory)];
+  if (archive.lastLogTerm !== donor.lastLogTerm || ours.join() === theirs.join()) return undefined;
+  return `The archive and safekeeper ${donor.id} have different term histories (${ours.at(-1)}; ${theirs.at(-1)}): they are not of the same timeline.`;
+}
+
+function describe({ flushLsn, lastLogTerm }: LogEnd): string {
+  return `${formatLsn(flushLsn)} in term ${lastLogTerm}`;
+}

@@ -1,0 +1,113 @@
+import { type Fence, isConnected } from '../recovery/fence.ts';
+import { interruption } from '../recovery/interruption.ts';
+import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
+import type { Members } from '../members/members.ts';
+import { blocked, type Plan, type PlanInput, type Refill } from '../recovery/plan.ts';
+import { chooseFence, hasWitnessBound, highestTerm, witnessesOf } from '../recovery/recovery-intent.ts';
+import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
+import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
+import { isWitness, type Replica, type Witness } from './replica-state.ts';
+
+// A compute that uses no generations creates a lost replica again. In a timeline without them it also refills it, and until
+// then the replica votes without its history. When the compute still counts an old acknowledgement of the replica, it never
+// refills it; a fence ends that. In a timeline with generations the new replica has none, so it neither votes nor gets WAL.
+// Behind a fence its vote does no harm, and it gets the timeline's configuration.
+
+/** A hollow replica stays hollow until it has everything that was committed at the read before, because it can vote. */
+export function stillHollow(input: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
+  const reported = witnessesOf(replicas).reduce((far, { status }) => maxLsn(far, status.commitLsn), INVALID_LSN);
+  const { committedBefore } = input.memory;
+  const committed = committedBefore === INVALID_LSN ? reported : committedBefore;
+  return replicas.map((replica): Replica => {
+    if (!isWitness(replica) || input.recorded.get(replica.id)?.isHollow !== true) return replica;
+    const { flushLsn } = replica.status;
+    if (flushLsn >= committed) return replica;
+    const message = `its WAL ends at ${formatLsn(flushLsn)}, before ${formatLsn(committed)}, which is committed`;
+    return { ...replica, state: 'Hollow', message };
+  });
+}
+
+/**
+ * Whether a hollow replica lacks the timeline's generation. Its safekeeper then refuses votes and WAL, until somebody gives
+ * it the configuration.
+ */
+export function isBarred({ status }: Replica, { membership }: Members): boolean {
+  return status !== undefined && status.membership.generation < membership.generation;
+}
+
+/** What happens to a hollow replica while a compute is connected; undefined when only a person can repair it. */
+export function planRefill(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+  hollow: Replica,
+): Plan | undefined {
+  const { evidence, policy, wallTimeMs } = input;
+  const { status } = hollow;
+  const witnesses = witnessesOf(replicas);
+  if (status === undefined || !hasWitnessBound(members, witnesses) || !witnesses.some(isConnected)) return undefined;
+  const isWaiting = isBarred(hollow, members);
+  if (isWaiting && (policy.mode !== 'Automatic' || !isAlone(members, replicas))) return undefined;
+  const message = describe(hollow, witnesses, isWaiting);
+  const alarm = blocked('ReplicaHollow', message, 'WaitForRefill');
+  if (unchangedForMs(input, hollow) < gracePeriodOf(input)) return alarm;
+  const process = evidence.processes.get(hollow.id);
+  if (process === undefined) return { kind: 'Inspect', disks: [], processes: [hollow.id], space: hollow.id };
+  if (process === 'NotOffered' || policy.mode !== 'Automatic' || input.brake !== undefined) return undefined;
+  const fence = chooseFence(input, replicas, hollow.id);
+  const raised = replicas.filter((replica) => replica.status !== undefined).map(({ id }) => id);
+  const refill: Refill = { recipient: hollow.id, fence, raised, admits: undefined, message };
+  // A remembered fence may have reached nobody: its recovery gave way to an election, or the operator lost its network.
+  const isRaised = witnesses.every((witness) => witness.status.term >= fence.term);
+  if (fence === input.fence && isRaised) {
+    if (isWaiting && areBehind(fence, witnesses)) {
+      // Others may have voted in any term up to theirs while they still lacked commits.
+      const admits = { membership: members.membership, term: highestTerm(replicas) };
+      return { kind: 'Fence', refill: { ...refill, admits } };
+    }
+    // One fence for each start of the process: if it does not help, another one would not either.
+    return wallTimeMs - fence.decidedAtMs < gracePeriodOf(input) ? alarm : undefined;
+  }
+  // A hollow replica that may vote for the next leader needs all committed WAL on every other voter. One that is barred must
+  // not wait for that: on a busy timeline a later read nearly always shows a later commit.
+  const committed = replicas.reduce((far, each) => maxLsn(far, each.status?.commitLsn ?? INVALID_LSN), INVALID_LSN);
+  const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
+  if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
+  return { kind: 'Fence', refill };
+}
+
+/** Whether all other members are witnesses, in a configuration that is not being changed. */
+function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
+  return sets.length === 1 && replicas.filter((replica) => !isWitness(replica)).length === 1;
+}
+
+/**
+ * Whether every other member has the log of a leader that was elected behind the fence, and so everything that the lost
+ * replica ever acknowledged. What is committed later is on all of them, too, while the hollow replica acknowledges nothing.
+ */
+function areBehind(fence: Fence, witnesses: readonly Witness[]): boolean {
+  return witnesses.every(({ status }) => status.lastLogTerm >= fence.term);
+}
+
+/** Time since its WAL has ended there, or since it got another configuration. */
+function unchangedForMs({ memory, observation, nowMs }: PlanInput, { id }: Replica): number {
+  return Math.min(unmovedForMs(memory, id, nowMs), sameAnswerForMs(memory, observation, id, nowMs));
+}
+
+function describe(hollow: Replica, witnesses: readonly Witness[], isWaiting: boolean): string {
+  const furthest = witnesses.reduce((far, { status }) => maxLsn(far, status.flushLsn), INVALID_LSN);
+  const start = witnesses.reduce((far, { status }) => maxLsn(far, status.timelineStartLsn), INVALID_LSN);
+  const missing = `${toMiB(Number(furthest - maxLsn(hollow.status?.flushLsn ?? INVALID_LSN, start)))} MiB are missing`;
+  if (isWaiting) {
+    const isNew = hollow.status?.flushLsn === INVALID_LSN;
+    const prevention = 'Prefix neon.safekeepers of all computes with g#N:, so that they cannot recreate timelines.';
+    return (
+      `Safekeeper ${hollow.id}: ${hollow.message}. It has no vote, because it lacks the timeline's configuration. The ` +
+      `operator fences the timeline and sends that, and then the compute refills it: ${missing}.${isNew ? ` ${prevention}` : ''}`
+    );
+  }
+  return (
+    `Safekeeper ${hollow.id}: ${hollow.message}. A compute is connected, which refills it: ${missing}. ` +
+    'Until then it votes with incomplete WAL, so commits can be lost.'
+  );
+}

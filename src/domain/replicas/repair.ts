@@ -1,0 +1,30 @@
+import type { SafekeeperId } from '../ids.ts';
+import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
+import type { Planned } from '../recovery/recovery-plan.ts';
+
+/**
+ * The member whose replica only `restore` can replace, while its safekeeper is stopped: one that is there but bad, or one
+ * that safekeepers cannot pull. Undefined unless the others are enough witnesses without it.
+ */
+export function repairTarget(planned: Planned): SafekeeperId | undefined {
+  const { members, replicas } = planned;
+  const id = findBad(planned);
+  if (id === undefined || members?.sets.length !== 1) return undefined;
+  return hasWitnessBound(
+    members,
+    witnessesOf(replicas).filter((each) => each.id !== id),
+  )
+    ? id
+    : undefined;
+}
+
+function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
+  if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
+    return replicas.find(({ state }) => state === 'Lost')?.id;
+  if (plan.kind !== 'Blocked') return undefined;
+  return (
+    plan.stuck ??
+    replicas.find(({ state }) => ['Hollow', 'Damaged', 'Corrupt'].includes(state) && plan.reason === `Replica${state}`)
+      ?.id
+  );
+}

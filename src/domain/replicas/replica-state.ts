@@ -1,0 +1,156 @@
+import { assertNever } from '../../base/assert.ts';
+import type { SafekeeperId } from '../ids.ts';
+import { formatLsn, INVALID_LSN } from '../lsn.ts';
+import type { Evidence, Observation, RecordedReplica, ReplicaStatus } from '../observation.ts';
+
+/** State of a replica for a recovery. Only `Present` replicas are witnesses and donors. */
+export type ReplicaStateKind =
+  | 'Present'
+  | 'Lost'
+  | 'Hollow'
+  | 'Damaged'
+  | 'Corrupt'
+  | 'Deleted'
+  | 'Unreachable'
+  | 'Unknown';
+
+export interface Replica {
+  readonly id: SafekeeperId;
+  readonly state: ReplicaStateKind;
+  /** Its status in every state, because the term of a hollow or damaged replica still counts. */
+  readonly status: ReplicaStatus | undefined;
+  /** Why it is not Present, for people; empty when it is. */
+  readonly message: string;
+}
+
+/** Message of a new member without the timeline, which has probably never had it. For the rules it counts as lost. */
+export const NOT_ARRIVED = 'the timeline is moving here and has not arrived yet';
+
+/** A replica with its own history. */
+export type Witness = Replica & { readonly state: 'Present'; readonly status: ReplicaStatus };
+
+export function isWitness(replica: Replica): replica is Witness {
+  return replica.state === 'Present';
+}
+
+/**
+ * Judges every member by its own response, its peers' responses and its recorded state. A member that was not read is
+ * Unknown.
+ */
+export function judgeReplicas(
+  members: readonly SafekeeperId[],
+  observation: Observation,
+  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
+  evidence: Pick<Evidence, 'disks'>,
+): Replica[] {
+  return members.map((id) => judge(id, members, observation, recorded, evidence));
+}
+
+function judge(
+  id: SafekeeperId,
+  members: readonly SafekeeperId[],
+  observation: Observation,
+  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
+  evidence: Pick<Evidence, 'disks'>,
+): Replica {
+  const answer = observation.get(id)?.answer ?? { kind: 'Unknown', problem: 'it has not responded yet' };
+  const absent = (state: ReplicaStateKind, message: string): Replica => ({ id, state, status: undefined, message });
+  switch (answer.kind) {
+    case 'NotFound':
+      return absent('Lost', 'the safekeeper reports that it has no such timeline');
+    case 'NotLoaded':
+      return absent('Corrupt', 'a directory of this timeline is on its disk but could not be loaded');
+    case 'Deleted':
+      return absent('Deleted', 'the safekeeper reports that the timeline was deleted');
+    case 'Unreachable':
+      return absent('Unreachable', answer.problem);
+    case 'Unknown':
+      return absent('Unknown', answer.problem);
+    case 'Status': {
+      const { status } = answer;
+      const firstOf = (peer: SafekeeperId) => observation.get(peer)?.firstStatus ?? statusOf(observation, peer);
+      const peers = members.flatMap((peer) => (peer === id ? [] : (firstOf(peer) ?? [])));
+      const hollow = hollowness(status, peers) ?? regression(status, recorded.get(id));
+      if (hollow !== undefined) return { id, state: 'Hollow', status, message: hollow };
+      const disk = evidence.disks.get(id);
+      if (disk?.kind === 'Missing' && disk.differs) {
+        const doubt = disk.isUploaded === true ? ', so its copy in remote storage may be damaged, too' : '';
+        return {
+          id,
+          state: 'Damaged',
+          status,
+          message: `wrong bytes were found in its segment ${list(disk.segments)}${doubt}`,
+        };
+      }
+      if (disk?.kind === 'Missing') {
+        const which = disk.segments.length === 0 ? '' : `: ${list(disk.segments)}`;
+        const where = disk.isOffloaded
+          ? 'the end of its WAL is offloaded, and it cannot read that from remote storage'
+          : 'WAL files are missing or cut short on its disk';
+        return { id, state: 'Damaged', status, message: `${where}${which}` };
+      }
+      return { id, state: 'Present', status, message: '' };
+    }
+    default:
+      return assertNever(answer);
+  }
+}
+
+/**
+ * Replicas that may look hollow only because the WAL advanced between two reads. Read them again before judging, or a
+ * busy timeline raises false alarms.
+ */
+export function readTooEarly(observation: Observation): SafekeeperId[] {
+  const readings = [...observation.values()];
+  return readings.flatMap(({ id, startedMs, answer }) => {
+    if (answer.kind !== 'Status') return [];
+    const later = readings.filter((peer) => peer.id !== id && peer.finishedMs > startedMs);
+    const statuses = later.flatMap((peer) => (peer.answer.kind === 'Status' ? [peer.answer.status] : []));
+    return hollowness(answer.status, statuses) === undefined ? [] : [id];
+  });
+}
+
+/** The timeline was created again, without WAL that others know it had. */
+function hollowness(status: ReplicaStatus, peers: readonly ReplicaStatus[]): string | undefined {
+  const horizon = peers.find((peer) => peer.peerHorizonLsn > status.flushLsn);
+  if (horizon !== undefined) {
+    return `its WAL ends at ${formatLsn(status.flushLsn)}, though a peer knows that it had reached ${formatLsn(horizon.peerHorizonLsn)}`;
+  }
+  if (status.flushLsn === INVALID_LSN && peers.some((peer) => peer.flushLsn !== INVALID_LSN)) {
+    return 'it has no WAL at all, though its peers have';
+  }
+  return undefined;
+}
+
+/**
+ * An older disk was put back, or the replica was lost and created again. A compute that has been elected several times gives
+ * the new replica its current term and the start of its log, so neither of them shows that. But no leader takes back what
+ * was committed.
+ */
+function regression(status: ReplicaStatus, before: RecordedReplica | undefined): string | undefined {
+  if (before === undefined) return undefined;
+  if (before.commitLsn !== undefined && status.flushLsn < before.commitLsn) {
+    return `its WAL ends at ${formatLsn(status.flushLsn)}, though it had committed WAL up to ${formatLsn(before.commitLsn)}`;
+  }
+  if (before.generation !== status.membership.generation) return undefined;
+  if (status.term < before.term) return `its term went back from ${before.term} to ${status.term}`;
+  if (status.lastLogTerm === before.lastLogTerm && status.flushLsn < before.flushLsn) {
+    return `its WAL went back from ${formatLsn(before.flushLsn)} to ${formatLsn(status.flushLsn)} in the same term`;
+  }
+  return undefined;
+}
+
+export function statusOf(observation: Observation, id: SafekeeperId): ReplicaStatus | undefined {
+  const answer = observation.get(id)?.answer;
+  return answer?.kind === 'Status' ? answer.status : undefined;
+}
+
+function list(names: readonly string[]): string {
+  const shown = names.slice(0, 3).join(', ');
+  return names.length > 3 ? `${shown} and ${names.length - 3} more` : shown;
+}
+
+/** A safekeeper that refuses the operator may still serve computes. */
+export function mayServe({ state, status }: Replica): boolean {
+  return status !== undefined || state === 'Unknown';
+}

@@ -1,0 +1,39 @@
+import type { SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, type Lsn } from '../lsn.ts';
+import type { Generation } from '../membership.ts';
+import type { Term } from '../term.ts';
+import type { Positions } from './timeline-facts.ts';
+
+// A safekeeper sums all its replicas up for much less than their statuses cost. A summary lacks the term history, and its
+// parts are read at different moments. So it only chooses timelines whose statuses are read early, and decides nothing.
+
+export interface ReplicaSummary {
+  readonly generation: Generation;
+  readonly term: Term;
+  readonly timelineStartLsn: Lsn;
+  readonly flushLsn: Lsn;
+}
+
+/** `Advanced`: it has only taken more WAL from the same leader. */
+export function compareSummary(
+  { baseline, replicas }: Positions,
+  id: SafekeeperId,
+  { generation, term, timelineStartLsn, flushLsn }: ReplicaSummary,
+): 'Same' | 'Advanced' | 'Different' {
+  const known = replicas.get(id);
+  if (known === undefined || !('term' in known)) return 'Different';
+  const startLsn = baseline?.startLsn ?? INVALID_LSN;
+  const isSameLog = term === known.term && (startLsn === INVALID_LSN || startLsn === timelineStartLsn);
+  if (!isSameLog || generation !== known.generation || flushLsn < known.flushLsn) return 'Different';
+  return flushLsn === known.flushLsn ? 'Same' : 'Advanced';
+}
+
+/** Whether a member is more than a segment behind another one, so that it may be stuck. Those not `advanced` are where they were. */
+export function hasStraggler(
+  { replicas }: Positions,
+  advanced: ReadonlyMap<SafekeeperId, Lsn>,
+  segmentBytes: number,
+): boolean {
+  const ends = [...replicas].flatMap(([id, known]) => advanced.get(id) ?? ('term' in known ? known.flushLsn : []));
+  return ends.some((ahead) => ends.some((behind) => ahead - behind > BigInt(segmentBytes)));
+}

@@ -1,0 +1,25 @@
+import { INVALID_LSN, type Lsn, minLsn } from '../lsn.ts';
+import type { TermHistory } from '../term.ts';
+
+/**
+ * Up to where two logs that both reach `endLsn` were written by the same leaders, and so must have the same bytes. 0
+ * when they have no term in common.
+ */
+export function sharedEnd(one: TermHistory, other: TermHistory, endLsn: Lsn): Lsn {
+  const differing = one.findIndex(({ term, lsn }, index) => other[index]?.term !== term || other[index].lsn !== lsn);
+  const sharedCount = differing < 0 ? one.length : differing;
+  if (sharedCount === 0) return INVALID_LSN;
+  return [one, other].map((history) => history[sharedCount]?.lsn ?? endLsn).reduce(minLsn, endLsn);
+}
+
+/** WAL up to `flushLsn`, and the leaders that wrote it. */
+export interface WrittenLog {
+  readonly termHistory: TermHistory;
+  readonly flushLsn: Lsn;
+}
+
+/** Whether `log` begins with the bytes of `prefix` ("The confirmed prefix" in docs/internals/safety.md). */
+export function continues(log: WrittenLog, prefix: WrittenLog): boolean {
+  const endLsn = minLsn(log.flushLsn, prefix.flushLsn);
+  return sharedEnd(log.termHistory, prefix.termHistory, endLsn) === prefix.flushLsn;
+}

@@ -1,0 +1,131 @@
+import { type Baseline, baselineOf } from './baseline.ts';
+import { deletersOf } from '../members/deletion.ts';
+import { type SafekeeperId, sortedIds } from '../ids.ts';
+import { INVALID_LSN, maxLsn } from '../lsn.ts';
+import { INVALID_GENERATION } from '../membership.ts';
+import type { RecordedReplica } from '../observation.ts';
+import type { PlanInput } from '../recovery/plan.ts';
+import { witnessesOf } from '../recovery/recovery-intent.ts';
+import type { Planned } from '../recovery/recovery-plan.ts';
+import type { Replica, ReplicaStateKind } from './replica-state.ts';
+import { INITIAL_TERM } from '../term.ts';
+
+// What is known of a timeline beyond its last observation. Safety depends on all of it, so it survives a restart.
+
+type Ids = readonly SafekeeperId[];
+
+/** The facts that most timelines of a cluster have in common. */
+export interface Standing {
+  /** Empty while they are not known. */
+  readonly members: Ids;
+  /** The members when all of them last had the timeline. */
+  readonly membersWhenWhole: Ids;
+  /** Safekeepers that have had it since then, or may have. */
+  readonly holders: Ids;
+  /** Whether it has a membership configuration. */
+  readonly isConfigured: boolean;
+  readonly deletedOn: Ids;
+  /** Replicas that lacked their history, or WAL files, when that was last known. */
+  readonly hollow: Ids;
+  readonly damaged: Ids;
+  /** Members that were replaced, or are being replaced. */
+  readonly replaced: Ids;
+  /** Whether their successors have had the timeline. */
+  readonly hasMoved: boolean;
+  /** Whether a compute was seen on the successors, or the storage controller has told it. */
+  readonly computeHasList: boolean;
+}
+
+/** Of a replica that is gone only its commit counts: whatever returns is judged afresh. */
+export type KnownPosition = RecordedReplica | Pick<RecordedReplica, 'commitLsn'>;
+
+/** The facts that change with every commit. */
+export interface Positions {
+  readonly baseline: Baseline | undefined;
+  readonly replicas: ReadonlyMap<SafekeeperId, KnownPosition>;
+}
+
+export const NO_STANDING: Standing = {
+  members: [],
+  membersWhenWhole: [],
+  holders: [],
+  isConfigured: false,
+  deletedOn: [],
+  hollow: [],
+  damaged: [],
+  replaced: [],
+  hasMoved: false,
+  computeHasList: false,
+};
+export const NO_POSITIONS: Positions = { baseline: undefined, replicas: new Map() };
+
+const NO_WAL: RecordedReplica = {
+  generation: INVALID_GENERATION,
+  term: INITIAL_TERM,
+  lastLogTerm: INITIAL_TERM,
+  flushLsn: INVALID_LSN,
+};
+
+/** The facts as the planner takes them. */
+export function historyOf(
+  { hollow }: Standing,
+  { baseline, replicas }: Positions,
+): Pick<PlanInput, 'recorded' | 'baseline' | 'committedLsn'> {
+  const recorded = new Map<SafekeeperId, RecordedReplica>();
+  let committedLsn = INVALID_LSN;
+  for (const [id, position] of replicas) {
+    if ('term' in position) recorded.set(id, position);
+    committedLsn = maxLsn(committedLsn, position.commitLsn ?? INVALID_LSN);
+  }
+  for (const id of hollow) recorded.set(id, { ...(recorded.get(id) ?? NO_WAL), isHollow: true });
+  return { recorded, baseline, committedLsn };
+}
+
+/** The standing after a judged observation, but for replacements. */
+export function learnStanding(before: Standing, { plan, members, replicas }: Planned): Standing {
+  const idsOf = (fits: (replica: Replica) => boolean) => replicas.filter(fits).map(({ id }) => id);
+  const hasGeneration = (members?.membership.generation ?? 0) > 0;
+  const isWhole = members !== undefined && plan.kind === 'Settled';
+  const deletedOn = isWhole ? [] : deletersOf(before.deletedOn, members, replicas);
+  const hasLeft = (id: SafekeeperId) =>
+    deletedOn.includes(id) ||
+    members?.former?.includes(id) === true ||
+    (hasGeneration && members?.all.includes(id) === false);
+  const holders = [...before.holders, ...idsOf(({ status }) => status !== undefined)].filter((id) => !hasLeft(id));
+  // A replica that does not respond stays what it was.
+  const still = (kind: ReplicaStateKind, known: Ids) =>
+    idsOf(({ id, state }) => state === kind || (known.includes(id) && state !== 'Present' && !isGone(state)));
+  return {
+    ...before,
+    // Nothing else shows which safekeeper took the place of a replaced one, once `spec.replace` names another.
+    members: members?.all ?? (before.replaced.length > 0 ? before.members : []),
+    membersWhenWhole: isWhole ? members.all : hasGeneration ? [] : before.membersWhenWhole,
+    holders: isWhole ? members.all : sortedIds(holders),
+    isConfigured: hasGeneration || (before.isConfigured && !isWhole),
+    deletedOn,
+    hollow: still('Hollow', before.hollow),
+    damaged: still('Damaged', before.damaged),
+  };
+}
+
+/** The positions after a judged observation. */
+export function learnPositions(before: Positions, { plan, replicas }: Planned): Positions {
+  const positionOf = ({ id, state, status }: Replica): KnownPosition => {
+    const known = before.replicas.get(id) ?? {};
+    if (isGone(state)) return { commitLsn: known.commitLsn };
+    // Otherwise a replica that went back would look healthy at its next read.
+    if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
+    const { membership, term, lastLogTerm, flushLsn, commitLsn } = status;
+    return { generation: membership.generation, term, lastLogTerm, flushLsn, commitLsn };
+  };
+  // A timeline that was deleted may be created again on purpose.
+  const isDeleted = replicas.some(({ state }) => state === 'Deleted') && replicas.every(({ state }) => isGone(state));
+  return {
+    baseline: plan.kind === 'Settled' ? baselineOf(witnessesOf(replicas)) : isDeleted ? undefined : before.baseline,
+    replicas: new Map(replicas.map((replica) => [replica.id, positionOf(replica)])),
+  };
+}
+
+function isGone(state: ReplicaStateKind): boolean {
+  return state === 'Lost' || state === 'Deleted' || state === 'Corrupt';
+}

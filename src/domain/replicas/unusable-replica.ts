@@ -1,0 +1,76 @@
+import type { Members } from '../members/members.ts';
+import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
+import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
+import { gracePeriodOf, probationMs } from '../recovery/recovery-rules.ts';
+import { isBarred, planRefill } from './refill.ts';
+import type { Replica, ReplicaStateKind } from './replica-state.ts';
+
+/** Replicas that exist but are unusable, when nothing else is lost. Those that endanger commits come first. */
+export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
+  const first = (state: ReplicaStateKind) => replicas.find((replica) => replica.state === state);
+  const hollow = first('Hollow');
+  if (hollow !== undefined) {
+    const refill = planRefill(input, members, replicas, hollow);
+    if (refill !== undefined) return refill;
+    const remainingMs = probationMs(input, members, replicas, hollow);
+    if (remainingMs > 0 && remainingMs < Infinity) {
+      const message = `Safekeeper ${hollow.id}: ${hollow.message}. It has as much WAL as the others, and is checked again when the grace period ends.`;
+      return wait('GracePeriod', input.nowMs + remainingMs, message);
+    }
+    const danger = isBarred(hollow, members)
+      ? `It does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote with incomplete WAL, and no compute refills it now`
+      : 'It votes with incomplete WAL, so commits can be lost';
+    return blocked(
+      'ReplicaHollow',
+      `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}. Run ${repairAdvice(hollow)}${describePrevention(hollow, members)}.`,
+      'ReplaceReplica',
+    );
+  }
+  const corrupt = first('Corrupt');
+  if (corrupt !== undefined) {
+    return blocked(
+      'ReplicaCorrupt',
+      `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it. Restart the safekeeper, which loads it if only a copy was interrupted. Otherwise run ${repairAdvice(corrupt)}.`,
+    );
+  }
+  const damaged = first('Damaged');
+  if (damaged !== undefined) {
+    return blocked(
+      'ReplicaDamaged',
+      `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum. Run ${repairAdvice(damaged)}.`,
+    );
+  }
+  return undefined;
+}
+
+/**
+ * For a replica that has been installed for longer than that can take: its safekeeper lost the request for the copy in the
+ * middle, and does not load the timeline before it is restarted.
+ */
+export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Plan | undefined {
+  const { observation, memory, nowMs } = input;
+  const halfway = replicas.find(({ id }) => {
+    const answer = observation.get(id)?.answer;
+    const isBeingCreated = answer?.kind === 'Unknown' && answer.isBeingCreated === true;
+    return isBeingCreated && sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input);
+  });
+  if (halfway === undefined) return undefined;
+  return blocked(
+    'ReplicaCorrupt',
+    `Safekeeper ${halfway.id} does not load its new copy of the timeline, because the request for it was interrupted. Restart the safekeeper.`,
+    'RestartSafekeeper',
+  );
+}
+
+function repairAdvice({ id }: Replica): string {
+  return `"kubectl safekeepers repair ${id}", or stop it and run restore --repair`;
+}
+
+/** Empty when the replica has the timeline's configuration, because then it is an old one that was put back. */
+function describePrevention(hollow: Replica, members: Members): string {
+  if (members.membership.generation === 0) {
+    return '. Use membership generations, so that computes cannot create timelines';
+  }
+  if (!isBarred(hollow, members)) return '';
+  return '. Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines';
+}

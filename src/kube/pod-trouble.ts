@@ -1,0 +1,37 @@
+import type { ContainerStatus, Pod } from './core-objects.ts';
+
+const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull'];
+const NEW_DISK_HINT = '; if the node of its volume is gone for good, run `kubectl safekeepers repair ID --new-disk`';
+
+/**
+ * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
+ * the cause: the kubelet's own messages alternate between an attempt and the pause after it.
+ */
+export function podTrouble({ status }: Pod): string | undefined {
+  const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
+  if (scheduled?.status === 'False') {
+    const hint = /volume.* node affinity/i.test(scheduled.message ?? '') ? NEW_DISK_HINT : '';
+    return `the pod cannot be scheduled: ${scheduled.message ?? scheduled.reason}${hint}`;
+  }
+  const stopped = status?.containerStatuses?.find(({ state }) => state?.running === undefined);
+  if (stopped === undefined) return undefined;
+  if (!waitsForOthers(stopped)) return containerTrouble(stopped);
+  // Init containers run one after another.
+  const current = status?.initContainerStatuses?.findLast((container) => !waitsForOthers(container));
+  if (current?.state?.running !== undefined) return `the container ${current.name} runs first: see its log`;
+  return containerTrouble(current ?? stopped);
+}
+
+function waitsForOthers({ state, lastState }: ContainerStatus): boolean {
+  return state?.waiting?.reason === 'PodInitializing' && lastState?.terminated === undefined;
+}
+
+function containerTrouble({ name, image, state, lastState }: ContainerStatus): string {
+  const { reason = '', message } = state?.waiting ?? {};
+  if (IMAGE_REASONS.includes(reason)) return `the image ${image} of the container ${name} cannot be pulled`;
+  const ended = state?.terminated ?? lastState?.terminated;
+  if (ended !== undefined && ended.exitCode !== 0)
+    return `the container ${name} exited with code ${ended.exitCode}: see its log`;
+  if (message !== undefined) return `the container ${name} does not start: ${message}`;
+  return `the container ${name} has not started: the pod's events say why`;
+}

@@ -1,0 +1,83 @@
+import { posix } from 'node:path';
+import type { SafekeeperClusterSpec } from '../../api/cluster-spec.ts';
+import { matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
+import { findSafekeeper, flagValue, hasFlag, mountOf, showsCommand, valuesOf } from '../pods/layout.ts';
+import { type Container, type Pod, workloadOf } from '../pods/pod.ts';
+
+const DEFAULT_PORT = 7676;
+/** Labels that change with a rollout or an upgrade, or that others add later. */
+const VOLATILE =
+  /hash|revision|version|chart|checksum|generation|pod-index|^(safekeeper\.dev|topology\.kubernetes\.io)\//;
+/** For safekeepers that require a token which their pods do not have. */
+export const TOKEN_TO_CREATE = { name: 'safekeeper-operator-token', key: 'token' };
+
+function isSafekeeper(container: Container): boolean {
+  const hasPort = container.ports?.some(({ containerPort }) => containerPort === DEFAULT_PORT) === true;
+  return showsCommand(container) || hasPort || /(^|-)safekeeper(-?\d+)?$/.test(container.name);
+}
+
+/** The safekeeper pods of one namespace. Those of one Neon share a storage broker. */
+export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
+  const groups = new Map<string | undefined, Pod[]>();
+  for (const pod of pods) {
+    const container = findSafekeeper(pod);
+    if (container === undefined || !isSafekeeper(container) || workloadOf(pod)?.kind === 'Job.batch/v1') continue;
+    const broker = flagValue(container, '--broker-endpoint');
+    groups.set(broker, [...(groups.get(broker) ?? []), pod]);
+  }
+  return [...groups.values()];
+}
+
+/** A selector for exactly these among `all` pods; undefined when their labels allow none. */
+export function selectorFor(pods: readonly Pod[], all: readonly Pod[]): PodSelector | undefined {
+  const shared = Object.keys(pods[0]?.metadata.labels ?? {})
+    .filter((key) => !VOLATILE.test(key) && pods.every(({ metadata }) => metadata.labels?.[key] !== undefined))
+    .map((key) => ({ key, values: [...new Set(pods.map(({ metadata }) => metadata.labels?.[key] ?? ''))] }));
+  const equal = shared.filter(({ values }) => values.length === 1);
+  const common =
+    equal.length === 0
+      ? undefined
+      : { matchLabels: Object.fromEntries(equal.map(({ key, values }) => [key, values.join()])) };
+  const narrower = shared.map(
+    ({ key, values }): PodSelector => ({ ...common, matchExpressions: [{ key, operator: 'In', values }] }),
+  );
+  return [common, ...narrower].find((selector) =>
+    all.every((pod) => matchesSelector(selector, pod.metadata.labels ?? {}) === pods.includes(pod)),
+  );
+}
+
+/** The spec of a protected cluster, with the port and the credentials of one of its pods. */
+export function proposeSpec(pod: Pod, selector: PodSelector, guardRollouts: boolean): SafekeeperClusterSpec {
+  const container = findSafekeeper(pod) ?? { name: '' };
+  const isHttpHidden =
+    !hasFlag(container, '--listen-http') || /^(127\.|localhost)/.test(flagValue(container, '--listen-http') ?? '');
+  const scheme = isHttpHidden && hasFlag(container, '--listen-https') ? 'https' : 'http';
+  const listened = /:(\d+)$/.exec(
+    flagValue(container, `--listen-${scheme}`) ?? valuesOf(container, `--listen-${scheme}`).join(),
+  )?.[1];
+  const port = Number(listened ?? container.ports?.find(({ name }) => name === scheme)?.containerPort ?? DEFAULT_PORT);
+  const needsToken = hasFlag(container, '--http-auth-public-key-path');
+  const tokenSecretRef = secretOf(pod, container, '--auth-token-path') ?? (needsToken ? TOKEN_TO_CREATE : undefined);
+  const caSecretRef = scheme === 'https' ? secretOf(pod, container, '--ssl-ca-file') : undefined;
+  const { subdomain } = pod.spec;
+  const secure = {
+    scheme: 'HTTPS' as const,
+    host: subdomain === undefined ? undefined : `{pod}.${subdomain}.{namespace}.svc`,
+  };
+  return {
+    discovery: { pods: { selector, port, ...(scheme === 'https' ? secure : {}) } },
+    auth: tokenSecretRef === undefined ? undefined : { tokenSecretRef },
+    tls: caSecretRef === undefined ? undefined : { caSecretRef },
+    protection: { injectRestore: true, guardRollouts },
+  };
+}
+
+/** The key of a Secret that is mounted as the file of a flag. */
+function secretOf({ spec }: Pod, container: Container, flag: string) {
+  const path = flagValue(container, flag) ?? '';
+  const mount = mountOf(container, path);
+  const secret = spec.volumes?.find(({ name }) => name === mount?.name)?.secret;
+  if (mount === undefined || secret === undefined) return undefined;
+  const file = posix.join(mount.subPath ?? '', posix.relative(mount.mountPath, path));
+  return { name: secret.secretName, key: secret.items?.find((item) => item.path === file)?.key ?? file };
+}

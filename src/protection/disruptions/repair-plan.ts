@@ -1,0 +1,80 @@
+import { type Repair, REPAIR_TIMELINES_MAX } from '../../api/protection.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import { type ClusterView, entryOf, idOf } from '../pods/cluster-view.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { findRestore, findSafekeeper, isPersistent, readsRoster } from '../pods/layout.ts';
+import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
+import { isLabelled, isUnderWay, neededIds, podToRepair } from './budget-plan.ts';
+
+const FIRST_PAUSE_MS = 5 * 60_000;
+const PAUSE_MAX_MS = 24 * 60 * 60_000;
+const CRASHES_MIN = 2;
+
+/**
+ * The cluster's one repair as it should be recorded now. `wanted` has the timelines of each safekeeper that may be
+ * restarted. A repair that has ended keeps its time and its count, which delay the next one.
+ */
+export function planRepair(
+  view: ClusterView,
+  wanted: ReadonlyMap<number, readonly string[]>,
+  nowMs: number,
+): Repair | undefined {
+  const last = view.status.protection?.repair;
+  if (last !== undefined && isUnderWay(last)) return advanceRepair(view, last, wanted.has(last.safekeeper));
+  // After a step of the clock the record may be from the future.
+  const ageMs = last === undefined ? Infinity : Math.abs(nowMs - Date.parse(last.decidedAt));
+  const restarts = ageMs > 2 * PAUSE_MAX_MS ? 0 : (last?.restarts ?? 0);
+  if (restarts > 0 && ageMs < Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1))) return last;
+  // One that cannot be repaired must not take every turn.
+  const turns = [...wanted].sort(([a], [b]) => Number(a === last?.safekeeper) - Number(b === last?.safekeeper));
+  for (const [safekeeper, names] of turns) {
+    const podUid = view.pods.find((pod) => entryOf(view, pod)?.id === safekeeper && mayRestart(view, pod))?.metadata
+      .uid;
+    if (podUid === undefined) continue;
+    const timelines = names.slice(0, REPAIR_TIMELINES_MAX);
+    const isCrashing = names.length === 0 || undefined;
+    return { safekeeper, podUid, timelines, isCrashing, restarts: restarts + 1, decidedAt: formatTimestamp(nowMs) };
+  }
+  return last;
+}
+
+function advanceRepair(view: ClusterView, repair: Repair, isWanted: boolean): Repair {
+  const pod = podToRepair(view);
+  const ended = { ...repair, timelines: [], isCrashing: undefined };
+  if (pod !== undefined)
+    return isWanted && mayRestart(view, pod) ? repair : { ...ended, restarts: Math.max(0, repair.restarts - 1) };
+  const isBack = view.pods.some(
+    (each) => idOf(view, each) === repair.safekeeper && entryOf(view, each)?.reachable === true && !isTerminating(each),
+  );
+  return isBack || !neededIds(view).includes(repair.safekeeper) ? ended : repair;
+}
+
+/**
+ * Safekeepers that have served from their pod, and now end at each start: an empty control file does that. The kubelet
+ * restarts only their container, so no `restore` looks at the disk.
+ */
+export function crashingIds(view: ClusterView): number[] {
+  return view.pods.flatMap((pod) => {
+    const entry = entryOf(view, pod);
+    const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
+    const { restartCount = 0, state, lastState } = container ?? {};
+    const { exitCode = 0 } = state?.terminated ?? lastState?.terminated ?? {};
+    // Waiting for an image is no crash, and is how a person stops a safekeeper.
+    const isDown = state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff';
+    const isCrashing = restartCount >= CRASHES_MIN && isDown && exitCode !== 0;
+    return isCrashing && entry?.reachable === false && isLabelled(view, pod, 'verified') ? entry.id : [];
+  });
+}
+
+/** Whether the pod comes back, with its disk and a `restore` that reads the roster, and all others still serve. */
+export function mayRestart(view: ClusterView, pod: Pod): boolean {
+  const serves = (id: number) =>
+    view.pods.some((each) => entryOf(view, each)?.id === id && isReady(each) && !isTerminating(each));
+  return (
+    !isTerminating(pod) &&
+    ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '') &&
+    isPersistent(layoutOf(pod, view.identities)) &&
+    (findRestore(pod) === undefined || readsRoster(pod)) &&
+    neededIds(view).every((id) => id === idOf(view, pod) || serves(id))
+  );
+}

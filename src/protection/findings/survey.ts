@@ -1,0 +1,39 @@
+import { describeError } from '../../base/failure.ts';
+import { formatTenantTimelineId } from '../../domain/ids.ts';
+import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
+
+/** What a running safekeeper tells about its chances to be healed. */
+export interface Survey {
+  readonly dataDirectory?: string | undefined;
+  /** It lacks the API that safekeepers got in July 2025. */
+  readonly isOld?: boolean;
+  readonly timelines?: {
+    readonly count: number;
+    readonly lacksGenerations: boolean;
+    /** The timeline with the most segments that a copy needs. */
+    readonly longest: { readonly name: string; readonly segments: number };
+  };
+  /** Why parts are missing. */
+  readonly problem?: string;
+}
+
+/** Reads no WAL, and never throws. */
+export async function survey(client: SafekeeperClient, signal: AbortSignal): Promise<Survey> {
+  let found: Survey = {};
+  try {
+    found = { dataDirectory: await client.dataDirectory(signal) };
+    found = { ...found, isOld: (await client.filesystemUsage(signal)) === undefined };
+    const timelines = { count: 0, lacksGenerations: false, longest: { name: '', segments: 0 } };
+    for await (const batch of client.listActivity(signal)) {
+      for (const timeline of batch) {
+        timelines.count++;
+        timelines.lacksGenerations ||= timeline.membership.generation === 0;
+        if (timeline.walSegments > timelines.longest.segments)
+          timelines.longest = { name: formatTenantTimelineId(timeline), segments: timeline.walSegments };
+      }
+    }
+    return { ...found, timelines };
+  } catch (error) {
+    return { ...found, problem: describeError(error) };
+  }
+}

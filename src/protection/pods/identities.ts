@@ -1,0 +1,80 @@
+import { bounds } from '../../api/bounds.ts';
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import { BAD_REPLICAS_MAX, type Identity } from '../../api/protection.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import { declaredId, findSafekeeper, readLayout } from './layout.ts';
+import { isTerminating, type Pod, slotOf } from './pod.ts';
+
+/** Adds what running safekeepers show. One is forgotten only when it has no pod, and no timeline lacks a replica. */
+export function learnIdentities(
+  before: readonly Identity[],
+  { safekeepers = [], conditions }: SafekeeperClusterStatus,
+  pods: readonly Pod[],
+  directoryOf: (id: number) => string | undefined,
+  badReplicasOf: (id: number) => readonly string[] = () => [],
+): Identity[] {
+  const running = new Set<Identity>();
+  const current = safekeepers.map(({ id, podUid, reachable, timelines, lost = 0 }): Identity => {
+    const known = before.find((identity) => identity.id === id);
+    const hasTimelines = timelines === undefined ? known?.hadTimelines : timelines + lost > 0;
+    const identity = { ...known, id, hadTimelines: known?.hadTimelines === true || hasTimelines };
+    const pod = pods.find(({ metadata }) => metadata.uid === podUid);
+    if (pod === undefined || !reachable || isTerminating(pod)) return identity;
+    const bad = badReplicasOf(id).slice(0, BAD_REPLICAS_MAX);
+    const learned = {
+      ...identity,
+      ...describe(pod, directoryOf(id) ?? known?.dataDirectory),
+      badReplicas: bad.length > 0 ? bad : undefined,
+    };
+    running.add(learned);
+    return learned;
+  });
+  const isHealthy = findCondition(conditions, 'Ready')?.status === 'True';
+  const gone = before.filter(
+    ({ id, slot }) =>
+      (!isHealthy || pods.some((pod) => slotOf(pod) === slot)) && safekeepers.every((each) => each.id !== id),
+  );
+  const isTaken = (key: 'slot' | 'claim', identity: Identity) =>
+    !running.has(identity) &&
+    // Safekeepers that always shared a Deployment or a claim must stay ambiguous.
+    [...running].some(
+      (other) => other[key] === identity[key] && before.find(({ id }) => id === other.id)?.[key] !== other[key],
+    );
+  return [...current, ...gone]
+    .map((identity) => ({
+      ...identity,
+      slot: isTaken('slot', identity) ? undefined : identity.slot,
+      claim: isTaken('claim', identity) ? undefined : identity.claim,
+    }))
+    .slice(0, bounds.safekeeperCountMax)
+    .sort((a, b) => a.id - b.id);
+}
+
+function describe(pod: Pod, dataDirectory: string | undefined): Omit<Identity, 'id'> {
+  const layout = readLayout(pod, dataDirectory);
+  const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
+  const claim = layout.ok ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined;
+  return { slot: slotOf(pod), claim, dataDirectory, user: container?.user?.linux?.uid };
+}
+
+/** The id of a pod's safekeeper, by its command line, or by its claim and slot if these agree on one safekeeper. */
+export function identify(pod: Pod, identities: readonly Identity[]): number | undefined {
+  const claims = pod.spec.volumes?.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []) ?? [];
+  const byClaim = identities.filter(({ claim }) => claim !== undefined && claims.includes(claim));
+  const ownSlot = slotOf(pod);
+  const bySlot = identities.filter(({ slot }) => slot === ownSlot);
+  const hasBoth = byClaim.length > 0 && bySlot.length > 0;
+  const fitting = hasBoth ? byClaim.filter((each) => bySlot.includes(each)) : [...byClaim, ...bySlot];
+  return declaredId(pod) ?? (fitting.length === 1 ? fitting[0]?.id : undefined);
+}
+
+/** What was learned about the pod's safekeeper; for a new one, what all others have in common. */
+export function learnedFor<Key extends 'dataDirectory' | 'user'>(pod: Pod, identities: readonly Identity[], key: Key) {
+  const id = identify(pod, identities);
+  const [common, other] = new Set(identities.map((each) => each[key]).filter((value) => value !== undefined));
+  return identities.find((each) => each.id === id)?.[key] ?? (other === undefined ? common : undefined);
+}
+
+export function layoutOf(pod: Pod, identities: readonly Identity[]) {
+  return readLayout(pod, learnedFor(pod, identities, 'dataDirectory'));
+}

@@ -1,0 +1,113 @@
+import { posix } from 'node:path';
+import { err, ok, type Result } from '../../base/result.ts';
+import type { Container, Pod, Volume, VolumeMount } from './pod.ts';
+
+// What a pod's spec says about its safekeeper. What a shell computes is unknown.
+
+export interface Layout {
+  readonly container: Container;
+  readonly dataDirectory: string;
+  readonly mount: VolumeMount;
+  readonly volume: Volume | undefined;
+}
+
+export interface LayoutProblem {
+  readonly reason: 'DataVolumeUnknown' | 'NoPersistentVolume';
+  readonly message: string;
+}
+
+/** The program with a flag behind it. */
+const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
+
+function commandOf({ command = [], args = [] }: Container): string {
+  return [...command, ...args].join(' ');
+}
+
+/** Whether the spec shows the safekeeper's command line, which a script in the image would hide. */
+export function showsCommand(container: Container): boolean {
+  return SAFEKEEPER_CALL.test(commandOf(container));
+}
+
+export function findSafekeeper({ spec: { containers } }: Pod): Container | undefined {
+  const signs = [showsCommand, ({ name }: Container) => name.includes('safekeeper'), () => true];
+  return signs.map((sign) => containers.filter(sign)).find(({ length }) => length === 1)?.[0];
+}
+
+/** The values of a flag as they are written. `flag` is a regular expression. */
+export function valuesOf(container: Container, flag: string): string[] {
+  const command = commandOf(container);
+  const call = command.slice(SAFEKEEPER_CALL.exec(command)?.index);
+  const found = [...call.matchAll(new RegExp(`(?:^|[\\s"'])(?:${flag})(?:=| +)([^\\s;]*)`, 'g'))];
+  return [...new Set(found.map(([, value = '']) => value.replaceAll(/["']/g, '')))];
+}
+
+export function hasFlag(container: Container, flag: string): boolean {
+  return valuesOf(container, flag).some((value) => value !== '');
+}
+
+/** The value of a flag, if it is a constant or a constant variable of the container. */
+export function flagValue(container: Container, flag: string): string | undefined {
+  const [written, other] = valuesOf(container, flag);
+  if (other !== undefined) return undefined;
+  const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
+    const name = reference.replaceAll(/\W/g, '');
+    // Kubernetes expands $(NAME) before any script runs.
+    const isAssigned =
+      !reference.startsWith('$(') &&
+      new RegExp(`${name}=|(^|[\\s;])(\\.|source|eval|read) `).test(commandOf(container));
+    return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
+  });
+  return value === undefined || /[$`\\]|^$/.test(value) ? undefined : value;
+}
+
+export function declaredId(pod: Pod): number | undefined {
+  const container = findSafekeeper(pod);
+  const value = container !== undefined && showsCommand(container) ? flagValue(container, '--id') : undefined;
+  return value !== undefined && /^\d{1,15}$/.test(value) ? Number(value) : undefined;
+}
+
+/** The innermost mount that has the path. */
+export function mountOf({ volumeMounts = [] }: Container, path: string): VolumeMount | undefined {
+  return volumeMounts
+    .filter(({ mountPath }) => posix.join(path, '/').startsWith(posix.join(mountPath, '/')))
+    .toSorted((a, b) => b.mountPath.length - a.mountPath.length)[0];
+}
+
+/** `reported` is the data directory that a running safekeeper has named. */
+export function readLayout(pod: Pod, reported: string | undefined): Result<Layout, LayoutProblem> {
+  const container = findSafekeeper(pod);
+  if (container === undefined)
+    return err({ reason: 'DataVolumeUnknown', message: "the safekeeper's container cannot be told from the others" });
+  const paths = [flagValue(container, '-D|--datadir'), reported].filter((path) => path !== undefined);
+  const directories = paths.filter((path) => posix.isAbsolute(path));
+  for (const dataDirectory of directories) {
+    const mount = mountOf(container, dataDirectory);
+    const volume = pod.spec.volumes?.find(({ name }) => name === mount?.name);
+    if (mount !== undefined) return ok({ container, dataDirectory, mount, volume });
+  }
+  return directories.length === 0
+    ? err({ reason: 'DataVolumeUnknown', message: 'the command line does not name the data directory' })
+    : err({ reason: 'NoPersistentVolume', message: 'the data directory is on no volume' });
+}
+
+/** Whether the data outlives the pod. */
+export function isPersistent(layout: Result<Layout, LayoutProblem>): boolean {
+  return layout.ok && layout.value.volume?.emptyDir === undefined && layout.value.volume?.ephemeral === undefined;
+}
+
+/** The init container that runs `restore`, injected or written by a person. */
+export function findRestore({ spec }: Pod): Container | undefined {
+  return spec.initContainers?.find(
+    (container) => /(^|\s)restore\s/.test(commandOf(container)) && hasFlag(container, '--data-dir'),
+  );
+}
+
+export function restoreState(pod: Pod) {
+  const container = findRestore(pod);
+  return pod.status?.initContainerStatuses?.find(({ name }) => name === container?.name)?.state;
+}
+
+export function readsRoster(pod: Pod): boolean {
+  const container = findRestore(pod);
+  return container !== undefined && hasFlag(container, '--roster');
+}

@@ -1,0 +1,26 @@
+import { bounds } from '../../api/bounds.ts';
+import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { Failure } from '../../base/failure.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { formatSelector } from '../../api/pod-selection.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { hasEnded, type Pod, PODS } from './pod.ts';
+
+/** The cluster with its current pods, which one that lists its safekeepers does not have. */
+export async function readView(
+  client: Pick<KubeClient, 'list'>,
+  { metadata: { name, namespace }, status = {} }: SafekeeperCluster,
+  spec: ClusterSpec,
+  signal: AbortSignal,
+): Promise<ClusterView> {
+  let pods: Pod[] = [];
+  if (spec.source.kind === 'pods') {
+    const labelSelector = formatSelector(spec.source.pods.selector);
+    const { items } = await client.list(PODS, { namespace, labelSelector }, undefined, signal);
+    pods = items.filter((pod) => !hasEnded(pod));
+  }
+  if (pods.length > bounds.safekeeperCountMax)
+    throw new Failure('InvalidSpec', `the selector matches more than ${bounds.safekeeperCountMax} pods`);
+  return { name, namespace, spec, status, identities: status.protection?.identities ?? [], pods };
+}

@@ -1,0 +1,29 @@
+import { bounds } from '../../api/bounds.ts';
+import type { QuarantineEntry, RestoreEntry } from '../../api/protection.ts';
+import { parseRestoreReport } from '../../api/roster.ts';
+import { restoreState } from './layout.ts';
+import type { Pod } from './pod.ts';
+
+/** Adds what `restore` containers report in their pods' statuses. Entries of `before` keep their identity. */
+export function updateRestores(before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {
+  const added = pods.flatMap((pod) => {
+    const { name } = pod.metadata;
+    const { message = '', finishedAt } = restoreState(pod)?.terminated ?? {};
+    const report = parseRestoreReport(message);
+    if (report === undefined || report.restored === 0 || typeof finishedAt !== 'string') return [];
+    if (before.some((entry) => entry.pod === name && entry.finishedAt === finishedAt)) return [];
+    return { pod: name, finishedAt, timelines: report.restored, bytes: report.bytes };
+  });
+  return [...before, ...added]
+    .sort((a, b) => b.finishedAt.localeCompare(a.finishedAt))
+    .slice(0, bounds.historyCountMax);
+}
+
+/** What the disks of these pods keep in quarantine; undefined when none does. */
+export function quarantinesOf(pods: readonly Pod[]): QuarantineEntry[] | undefined {
+  const entries = pods.flatMap((pod) => {
+    const quarantine = parseRestoreReport(restoreState(pod)?.terminated?.message ?? '')?.quarantine;
+    return quarantine === undefined ? [] : { pod: pod.metadata.name, ...quarantine };
+  });
+  return entries.length === 0 ? undefined : entries.slice(0, bounds.safekeeperCountMax);
+}

@@ -1,0 +1,48 @@
+import type { PodDiscovery } from '../../api/discovery.ts';
+import type { Roster, RosterPeer } from '../../api/roster.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { urlOf } from '../../api/pod-selection.ts';
+import { type ClusterView, idOf, isNewCluster, isReplaced, memberSetsOf } from './cluster-view.ts';
+import { isTerminating, type Pod } from './pod.ts';
+
+/** What the `restore` container of a pod needs to know about the cluster. */
+export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod): Roster {
+  const { identities, status, spec, namespace } = view;
+  const repair = status.protection?.repair;
+  const ownId = idOf(view, pod);
+  const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
+  // With fewer holders the operator may have come after a loss.
+  const hasAllHolders = holderCount >= USUAL_MEMBER_COUNT;
+  const addressOf = (other: Pod | undefined): RosterPeer => {
+    if (other === undefined) return {};
+    // Only certificates need names.
+    if (discovery.scheme === 'HTTP') return { url: urlOf(other, namespace, { ...discovery, host: undefined }) };
+    return { url: urlOf(other, namespace, discovery), ip: other.status?.podIP };
+  };
+  const others = view.pods
+    .filter(({ metadata }) => metadata.name !== pod.metadata.name)
+    .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
+  const known = identities.flatMap(({ id, hadTimelines }) => {
+    const other = others.find((each) => idOf(view, each) === id);
+    // The previous pod of this safekeeper is listed, because it must have ended.
+    if (id === ownId && other === undefined) return [];
+    return [{ id, ...addressOf(other), isSpare: id === ownId || (hasAllHolders && hadTimelines === false) }];
+  });
+  const unknown = others
+    .filter((other) => identities.every(({ id }) => id !== idOf(view, other)))
+    .map((other) => ({ id: idOf(view, other), ...addressOf(other), isSpare: hasAllHolders }));
+  return {
+    id: ownId,
+    podIp: pod.status?.podIP,
+    peers: [...known, ...unknown].filter(({ id }) => !isReplaced(view, id)),
+    replaced: [...spec.replace.keys()].map(Number),
+    memberSets: memberSetsOf(view),
+    isNew: isNewCluster(view),
+    isComplete: hasAllHolders || status.protection?.observedEmpty === true,
+    repair:
+      repair !== undefined && repair.safekeeper === ownId && repair.timelines.length > 0
+        ? repair.timelines
+        : identities.find(({ id }) => id === ownId)?.badReplicas,
+    serverName: spec.tls?.serverName,
+  };
+}

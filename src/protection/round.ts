@@ -1,0 +1,33 @@
+import type { Finding } from '../api/protection.ts';
+import type { SafekeeperCluster } from '../api/resources.ts';
+import { describeError, Failure } from '../base/failure.ts';
+import { isApiError } from '../kube/api-error.ts';
+import { finding } from './findings/finding.ts';
+
+/** One reconcile. Its steps add findings. */
+export interface Round {
+  readonly object: SafekeeperCluster;
+  readonly findings: Finding[];
+  readonly signal: AbortSignal;
+}
+
+/** A step that fails becomes a finding, and the others still run. */
+export async function attempt<Value>(
+  { findings, signal }: Round,
+  what: string,
+  step: () => Promise<Value>,
+): Promise<Value | undefined> {
+  try {
+    return await step();
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof Failure)) throw error;
+    const message = `Cannot ${what}: ${describeError(error)}.`;
+    findings.push(
+      isApiError(error, 'Forbidden')
+        ? finding('PermissionMissing', message, "Grant that permission to the operator's service account.")
+        : finding('Undetermined', message, 'The operator tries again.'),
+    );
+    return undefined;
+  }
+}

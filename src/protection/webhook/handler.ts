@@ -1,0 +1,76 @@
+import type { IncomingMessage, RequestListener } from 'node:http';
+import { CLUSTER_RESOURCE } from '../../api/names.ts';
+import { parseClusterSpec } from '../../api/parse.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { startDeadline } from '../../base/deadline.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import { isRecord, parseJson } from '../../base/json.ts';
+import { limits } from '../../base/limits.ts';
+import type { Logger } from '../../base/log.ts';
+import { readRequestBody } from '../../http/server.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { unlessMissing } from '../api-calls.ts';
+import type { Pod } from '../pods/pod.ts';
+import { readView } from '../pods/read-view.ts';
+import { admit, UNCHANGED } from './admit.ts';
+import { clusterOfPath, WEBHOOK_TIMEOUT_SECONDS } from './registration.ts';
+
+export interface HandlerOptions {
+  readonly client: Pick<KubeClient, 'get' | 'list'>;
+  readonly image: string;
+  readonly log: Logger;
+}
+
+/**
+ * Serves AdmissionReviews. It reads everything from the API server, so a replica that does not lead responds alike. After
+ * an error the cluster's failure policy decides.
+ */
+export function admissionHandler(options: HandlerOptions): RequestListener {
+  return (request, response) => {
+    review(options, request).then(
+      (body) => response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
+      (error: unknown) => {
+        const isBad = error instanceof SyntaxError || (error instanceof Failure && BAD_REQUESTS.has(error.reason));
+        if (!isBad) options.log.warn({ error: describeError(error) }, 'Pod not reviewed');
+        response.writeHead(isBad ? 400 : 500).end(isBad ? EXPECTED : "see the operator's log");
+      },
+    );
+  };
+}
+
+const BAD_REQUESTS: ReadonlySet<string> = new Set(['BadReview', 'BodyTooLarge', 'InvalidJson']);
+const EXPECTED = 'expected POST /inject/NAMESPACE/CLUSTER with the AdmissionReview of a pod in that namespace';
+
+async function review({ client, image }: HandlerOptions, message: IncomingMessage): Promise<object> {
+  const at = clusterOfPath(message.url?.split('?')[0] ?? '');
+  const body = parseJson(await readRequestBody(message, limits.kubeObjectBytesMax));
+  const { uid, namespace, object: pod } = isRecord(body) && isRecord(body['request']) ? body['request'] : {};
+  if (at === undefined || namespace !== at.namespace || !isPod(pod)) throw new Failure('BadReview', EXPECTED);
+  using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'reading the cluster', new AbortController().signal);
+  const object = await unlessMissing(client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, deadline.signal));
+  const spec = parseClusterSpec(object);
+  const { patch, warning } =
+    object !== undefined && spec.ok
+      ? admit(await readView(client, object, spec.value, deadline.signal), pod, image)
+      : UNCHANGED;
+  const encoded = { patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') };
+  return {
+    apiVersion: 'admission.k8s.io/v1',
+    kind: 'AdmissionReview',
+    response: {
+      uid,
+      allowed: true,
+      ...(patch.length > 0 ? encoded : {}),
+      warnings: warning === undefined ? undefined : [warning],
+    },
+  };
+}
+
+function isPod(value: unknown): value is Pod {
+  return (
+    isRecord(value) &&
+    isRecord(value['metadata']) &&
+    isRecord(value['spec']) &&
+    Array.isArray(value['spec']['containers'])
+  );
+}

@@ -1,0 +1,84 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../base/clock.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import { listen, type RunningServer } from '../../http/server.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { PODS } from '../pods/pod.ts';
+import { ensureCertificate, type WebhookCertificate } from './certificate.ts';
+import { admissionHandler } from './handler.ts';
+import type { WebhookEndpoint } from './registration.ts';
+
+export interface WebhookOptions {
+  readonly client: KubeClient;
+  /** Its port is also the one to listen on. */
+  readonly service: WebhookEndpoint['service'];
+  readonly host: string;
+  /** The operator's own pod, whose image is injected. */
+  readonly podName: string;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+const RELOAD_MS = 10_000;
+const CLOSE_GRACE_MS = 2_000;
+/** Each may hold a whole pod in memory. */
+const CONNECTIONS_MAX = 64;
+
+/** The webhook of one replica, leading or not. While it cannot start the operator heals as it does without one. */
+export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
+  readonly service: WebhookEndpoint['service'];
+  private readonly options: WebhookOptions;
+  private readonly stop = new AbortController();
+  private readonly running: Promise<void>;
+  private certificate: WebhookCertificate | undefined;
+  private server: RunningServer | undefined;
+  private problem: string | undefined;
+
+  constructor(options: WebhookOptions) {
+    this.options = options;
+    this.service = options.service;
+    this.running = this.run(this.stop.signal);
+  }
+
+  /** Whether its first attempt is still under way, so that no request should be sent here. */
+  get isStarting(): boolean {
+    return this.server === undefined && this.problem === undefined;
+  }
+
+  caBundle(): string {
+    if (this.server !== undefined && this.certificate !== undefined) return this.certificate.ca;
+    throw new Failure('WebhookUnavailable', this.problem ?? 'it is starting');
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.stop.abort();
+    await this.running;
+    await this.server?.close(CLOSE_GRACE_MS);
+  }
+
+  private async run(signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.options;
+    while (!signal.aborted) {
+      const problem = await this.refresh(signal).then(() => undefined, describeError);
+      if (problem !== undefined && problem !== this.problem && !signal.aborted)
+        log.warn({ error: problem }, 'Cannot set up the webhook');
+      this.problem = problem;
+      await clock.sleep(RELOAD_MS, signal).catch(() => undefined);
+    }
+  }
+
+  private async refresh(signal: AbortSignal): Promise<void> {
+    const { client, service, host, podName, clock, log } = this.options;
+    const certificate = await ensureCertificate(client, service, clock.wallTimeMs(), signal);
+    if (!isDeepStrictEqual(certificate, this.certificate)) this.certificate = certificate;
+    if (this.server !== undefined) return;
+    const { spec } = await client.get(PODS, { namespace: service.namespace, name: podName }, signal);
+    const image = spec.containers.find(({ name }) => name === 'operator')?.image;
+    if (image === undefined) throw new Failure('WebhookUnavailable', `pod ${podName} has no container named operator`);
+    const current = async () => this.certificate ?? certificate;
+    const address = { host, port: service.port, connectionsMax: CONNECTIONS_MAX, tls: { current, refresh: current } };
+    this.server = await listen(admissionHandler({ client, image, log }), address);
+    log.info({ url: this.server.url, image }, 'Serving the webhook');
+  }
+}

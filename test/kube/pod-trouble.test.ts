@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest';
+import type { ContainerStatus, Pod } from '../../src/kube/core-objects.ts';
+import { podTrouble } from '../../src/kube/pod-trouble.ts';
+
+type State = NonNullable<ContainerStatus['state']>;
+
+const waiting = (reason: string, message?: string): State => ({
+  waiting: { reason, ...(message === undefined ? {} : { message }) },
+});
+const ended = (exitCode: number): State => ({ terminated: { exitCode } });
+const RUNNING: State = { running: {} };
+const INITIALIZING = waiting('PodInitializing');
+
+/** A pod of deploy/restore: the states of its containers, and how the first of them ended before. */
+function troubleOf(restore: State | undefined, safekeeper: State, lastState?: State): string | undefined {
+  const status = (name: string, state: State) => ({ name, image: `registry/${name}:1`, state });
+  const last = lastState === undefined ? {} : { lastState };
+  const pod: Pod = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { namespace: 'neon', name: 'safekeeper-1' },
+    status: {
+      conditions: [{ type: 'PodScheduled', status: 'True' }],
+      ...(restore === undefined ? {} : { initContainerStatuses: [{ ...status('restore', restore), ...last }] }),
+      containerStatuses: [{ ...status('safekeeper', safekeeper), ...(restore === undefined ? last : {}) }],
+    },
+  };
+  return podTrouble(pod);
+}
+
+test.each([
+  ['runs', ended(0), RUNNING, undefined],
+  ['refills its disk', RUNNING, INITIALIZING, 'the container restore runs first: see its log'],
+  [
+    'has no image',
+    undefined,
+    waiting('ErrImagePull', 'not found'),
+    'the image registry/safekeeper:1 of the container safekeeper cannot be pulled',
+  ],
+  [
+    'has no image for restore',
+    waiting('ImagePullBackOff', 'Back-off'),
+    INITIALIZING,
+    'the image registry/restore:1 of the container restore cannot be pulled',
+  ],
+  [
+    'lacks a Secret',
+    undefined,
+    waiting('CreateContainerConfigError', 'secret "token" not found'),
+    'the container safekeeper does not start: secret "token" not found',
+  ],
+  [
+    'is being made',
+    waiting('ContainerCreating'),
+    INITIALIZING,
+    "the container restore has not started: the pod's events say why",
+  ],
+])('a pod that %s', (_case, restore, safekeeper, trouble) => {
+  expect(troubleOf(restore, safekeeper)).toBe(trouble);
+});
+
+test('a container that ends again and again is described in one way throughout', () => {
+  const texts = [
+    troubleOf(undefined, ended(2)),
+    troubleOf(undefined, waiting('CrashLoopBackOff', 'back-off 10s restarting failed container'), ended(2)),
+    troubleOf(undefined, waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), ended(2)),
+    troubleOf(waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), INITIALIZING, ended(2)),
+  ];
+  const text = (name: string) => `the container ${name} exited with code 2: see its log`;
+  expect(texts).toEqual([text('safekeeper'), text('safekeeper'), text('safekeeper'), text('restore')]);
+});
+
+test('a pod that no node takes', () => {
+  const conditions = [
+    { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message: '0/1 nodes are available' },
+  ];
+  const pod: Pod = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { namespace: 'neon', name: 'a' },
+    status: { conditions },
+  };
+  expect(podTrouble(pod)).toBe('the pod cannot be scheduled: 0/1 nodes are available');
+});
