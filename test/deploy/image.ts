@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { letEverybodyRead, publicDirectory } from '../support/other-user.ts';
 import { followDockerfile } from './dockerfile.ts';
 
 const REPOSITORY = resolve(import.meta.dirname, '../..');
@@ -19,23 +19,26 @@ export interface BuiltImage extends Disposable {
 }
 
 export async function buildImage(): Promise<BuiltImage> {
-  const scratch = mkdtempSync(join(tmpdir(), 'image-'));
-  chmodSync(scratch, 0o755);
+  const scratch = publicDirectory();
   const dockerfile = readFileSync(join(REPOSITORY, 'deploy/Dockerfile'), 'utf8');
-  const { root, user = '', entrypoint, command } = await followDockerfile(dockerfile, REPOSITORY, scratch);
+  const { root, user = '', entrypoint, command } = await followDockerfile(dockerfile, REPOSITORY, scratch.path);
   const [uid = '', gid = ''] = user.split(':');
   const readOnly = ['unshare', '--mount', 'sh', '-ec', 'mount -o remount,ro,bind /; exec "$@"', 'sh'];
   const nobody = ['setpriv', '--reuid', uid, '--regid', gid, '--clear-groups', '--bounding-set=-all', '--no-new-privs'];
   const confined = [...readOnly, ...nobody];
   const [prefix = '', ...rest] = confined;
   const canConfine = spawnSync(prefix, [...rest, 'true']).status === 0;
-  const [node = '', ...program] = entrypoint;
+  const [name = '', ...program] = entrypoint;
+  // The image has a Node of its own.
+  const node = join(scratch.path, name);
+  copyFileSync(process.execPath, node);
+  letEverybodyRead(scratch.path);
   return {
     entrypoint,
     command,
     user,
     program: [...(canConfine ? confined : []), node, ...program.map((path) => join(root, path))],
     lacks: canConfine ? undefined : 'a read-only root and another user, which only root can give',
-    [Symbol.dispose]: () => rmSync(scratch, { recursive: true, force: true }),
+    [Symbol.dispose]: scratch[Symbol.dispose],
   };
 }

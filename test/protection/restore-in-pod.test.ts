@@ -1,5 +1,6 @@
+import { spawn } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Roster } from '../../src/api/roster.ts';
 import { createLogger } from '../../src/base/log.ts';
@@ -9,6 +10,7 @@ import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { ended, startBuilt } from '../cli/run-built.ts';
 import { directoryOf, place, startPeer, temporaryData, TIMELINES, walOf } from '../restore/harness.ts';
 import { eventually } from '../support/eventually.ts';
+import { publicDirectory, publicProgram } from '../support/other-user.ts';
 import { tokenIssuer } from '../support/tokens.ts';
 
 const ROSTER: Roster = { peers: [], replaced: [], memberSets: [], isNew: false, isComplete: true };
@@ -70,11 +72,14 @@ test('in a cluster of four it waits for a member without a pod, and restores whe
 });
 
 test.runIf(process.getuid?.() === 0)("root restores a volume that everybody may write for Neon's user", async () => {
-  const [pod, { peers }] = [openPod(), await startPeers(1, 2)];
-  chmodSync(pod.data, 0o777);
-  pod.annotate({ id: 3, peers });
-  expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
-  expect(statSync(directoryOf(pod.data, TIMELINE)).uid).toBe(1000);
+  using program = publicProgram();
+  using data = publicDirectory();
+  const [roster, { peers }] = [join(dirname(program.path), 'roster'), await startPeers(1, 2)];
+  writeFileSync(roster, JSON.stringify({ ...ROSTER, id: 3, peers }));
+  for (const path of [data.path, roster]) chmodSync(path, 0o777);
+  const args = [program.path, 'restore', `--data-dir=${data.path}`, `--roster=${roster}`, '--on-partial=wait'];
+  expect(await ended(spawn(process.execPath, args))).toMatchObject({ code: 0 });
+  expect(statSync(directoryOf(data.path, TIMELINE)).uid).toBe(1000);
 });
 
 test('peers with tokens and TLS are reached by names that no DNS knows', async () => {
