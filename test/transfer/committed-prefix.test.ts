@@ -134,6 +134,13 @@ describe('committed WAL that was copied ahead', () => {
     expect([prefix?.sizeBytes, await setting.temp()]).toEqual([0, []]);
   });
 
+  test('is kept when a leader is elected while it is copied', async () => {
+    await using setting = await prepare();
+    const commitLsn = setting.boundaries[3]!;
+    expect(await setting.pull(await setting.copyAhead(commitLsn, { termAtEnd: 1_000n }))).toEqual([commitLsn]);
+    expect(await setting.copied()).toEqual(await setting.original());
+  });
+
   test('is not installed when the term changes during the rest, and serves the next attempt', async () => {
     await using setting = await prepare();
     const commitLsn = setting.boundaries[3]!;

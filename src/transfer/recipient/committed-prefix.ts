@@ -70,7 +70,7 @@ export async function copyCommitted(
   const temp = await map.createTempDirectory(id);
   let prefix: CommittedPrefix | undefined;
   try {
-    const walCopy = { services, zeros: memory.holeZeros, rate: options.rate, clock };
+    const walCopy = { services, zeros: memory.holeZeros, rate: options.rate, clock, isPrefix: true };
     const body = await openWalCopy(id, donor, walCopy, signal);
     if (body === undefined) return undefined;
     await using syncs = new SyncQueue();

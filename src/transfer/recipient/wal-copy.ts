@@ -6,6 +6,7 @@ import { limits } from '../../base/limits.ts';
 import type { RateLimit } from '../../base/rate-limit.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { type Lsn, maxLsn } from '../../domain/lsn.ts';
+import { continues } from '../../domain/replicas/shared-history.ts';
 import type { ByteConnection } from '../../http/start-tls.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';
@@ -33,6 +34,8 @@ export interface WalCopyOptions {
   readonly zeros: Uint8Array;
   readonly rate: RateLimit | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
+  /** Only the committed WAL is wanted, not the votes: a new leader that continues it does no harm. */
+  readonly isPrefix?: boolean;
 }
 
 /**
@@ -180,7 +183,7 @@ async function hasNewLeader({ id, donor, controlFile }: Source, signal: AbortSig
 
 async function* generate(
   source: Source,
-  { zeros, rate }: WalCopyOptions,
+  { zeros, rate, isPrefix = false }: WalCopyOptions,
   stopped: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const { reader, stream, controlFile, segments, endLsn, isListed } = source;
@@ -211,7 +214,7 @@ async function* generate(
       at += piece.length;
     }
   }
-  await requireSameHistory(source, stopped);
+  await requireSameHistory(source, isPrefix, stopped);
   if (proof !== undefined && !(await proof.isGiven(stopped))) {
     throw new Failure('SnapshotBroken', 'the WAL service at that address has other WAL than the donor');
   }
@@ -219,9 +222,16 @@ async function* generate(
 }
 
 /** A new leader's history replaces the old one as soon as WAL may be replaced. */
-async function requireSameHistory({ id, donor, controlFile }: Source, signal: AbortSignal): Promise<void> {
+async function requireSameHistory(
+  { id, donor, controlFile, endLsn }: Source,
+  isPrefix: boolean,
+  signal: AbortSignal,
+): Promise<void> {
   const now = (await donor.client.walServiceView(id, signal))?.controlFile;
-  if (now !== undefined && isSameHistory(now, controlFile)) return;
+  const logOf = ({ termHistory }: Votes) => ({ termHistory, flushLsn: endLsn });
+  const holds = (votes: Votes) =>
+    isSameHistory(votes, controlFile) || (isPrefix && continues(logOf(votes), logOf(controlFile)));
+  if (now !== undefined && holds(now)) return;
   throw new Failure('SnapshotBroken', 'the term of the donor changed during the copy');
 }
 
