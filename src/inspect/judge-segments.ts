@@ -1,6 +1,6 @@
 import { type Lsn, maxLsn } from '../domain/lsn.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
-import { isBehindEnd, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
+import { isBehindEnd, mayBeOnlyUploaded, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
 import {
   isWholeSegment,
   type SegmentNumber,
@@ -35,7 +35,7 @@ export function judgeSegments(
   const isAll = runs.length === 0;
   for (const gap of gaps) {
     const segments = describeSegments(gap, walSegmentSize);
-    const isUploaded = !isAll && isUploadedPart(gap, required?.first, controlFile);
+    const isUploaded = !isAll && gap.first === required?.first && mayBeOnlyUploaded(controlFile, gap.last);
     findings.push(isUploaded ? { kind: 'SegmentsUploaded', segments } : { kind: 'SegmentsMissing', segments, isAll });
   }
   for (const run of runs) {
@@ -52,17 +52,6 @@ export function judgeSegments(
     }
   }
   return findings;
-}
-
-/**
- * Whether these are the first segments of a timeline that Neon's API has copied from another one: the copy has everything
- * before its first backup_lsn in remote storage only. Until the pageservers have read it, its control file asks for all
- * WAL.
- */
-function isUploadedPart(gap: SegmentRange, first: SegmentNumber | undefined, controlFile: ControlFile): boolean {
-  const { remoteConsistentLsn, timelineStartLsn, backupLsn, server } = controlFile;
-  const isUnread = remoteConsistentLsn <= timelineStartLsn;
-  return isUnread && gap.first === first && gap.last < segmentNumber(backupLsn, server.walSegmentSize);
 }
 
 /** Whether the run contains neither a required segment nor one that precedes them without a gap. */

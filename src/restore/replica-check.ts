@@ -4,8 +4,8 @@ import { formatLsn, INVALID_LSN, type Lsn } from '../domain/lsn.ts';
 import { checkSegment, recordRange } from '../safekeeper/control-file/check-records.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile, findCorruption } from '../safekeeper/control-file/control-file-codec.ts';
-import { findTimelineEnd, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
-import { type SegmentNumber, segmentFileName, segmentsOf } from '../safekeeper/wal/wal-segment.ts';
+import { findTimelineEnd, mayBeOnlyUploaded, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
+import { segmentFileName, type SegmentNumber, type SegmentRange, segmentsOf } from '../safekeeper/wal/wal-segment.ts';
 import { CLUSTER_SEGMENT_BYTES, openSegment, type WalSource } from '../safekeeper/wal/wal-walk.ts';
 
 /** Why a replica has to be replaced. */
@@ -76,12 +76,22 @@ export class ReplicaCheck {
     const required = requiredSegments(controlFile, controlFile.commitLsn);
     if (required === undefined || required.first > required.last) return undefined;
     if (depth === 'Ends') return await this.probeSegment(controlFile, required.last);
-    for (const segment of segmentsOf(required)) {
+    for (const segment of segmentsOf(await this.onDisk(controlFile, required))) {
       if (segment === required.last || !(await this.options.hasTime())) break;
       const problem = await this.probeSegment(controlFile, segment);
       if (problem !== undefined) return problem;
     }
     return undefined;
+  }
+
+  /** Without the first segments of a copied timeline, which only remote storage has. */
+  private async onDisk(controlFile: ControlFile, required: SegmentRange): Promise<SegmentRange> {
+    for (const first of segmentsOf(required)) {
+      if (first === required.last || !mayBeOnlyUploaded(controlFile, first)) return { ...required, first };
+      await using file = await openSegment(this.options.source, first, controlFile.server.walSegmentSize);
+      if (file !== undefined) return { ...required, first };
+    }
+    return required;
   }
 
   /** A safekeeper creates a removed segment again, with zeros up to where it continues. */
@@ -104,7 +114,7 @@ export class ReplicaCheck {
     const { source, buffer, hasTime, signal } = this.options;
     const required = requiredSegments(controlFile, controlFile.commitLsn);
     if (required === undefined) return undefined;
-    let range = recordRange(controlFile, required.first, controlFile.commitLsn);
+    let range = recordRange(controlFile, (await this.onDisk(controlFile, required)).first, controlFile.commitLsn);
     while (range.startLsn < range.endLsn && (await hasTime())) {
       const { fault, rest } = await checkSegment(source, range, [buffer.subarray(0, CHUNK_BYTES)], signal);
       if (fault?.isReadable === false) return `its WAL is damaged at ${formatLsn(fault.fromLsn)}`;

@@ -147,3 +147,24 @@ describe('a start', () => {
     expect(result.kind).toBe('NotNeeded');
   });
 });
+
+test('a timeline that Neon has copied from another one may begin in remote storage', async () => {
+  using data = temporaryData();
+  const copied: Change = (file) => {
+    const start = lsn(0x4500028n);
+    return {
+      ...plain(file, ID),
+      timelineStartLsn: start,
+      localStartLsn: start,
+      remoteConsistentLsn: lsn(0n),
+      backupLsn: lsn(0x4700000n),
+    };
+  };
+  await place(data.path, ID, copied);
+  rmSync(join(directoryOf(data.path, ID), '000000010000000000000046'));
+  await using http = new HttpClient();
+  const start = () => restore(restoreOptions(data.path, [], http), new AbortController().signal);
+  expect(await start()).toEqual({ kind: 'NotNeeded', timelines: 1 });
+  rmSync(join(directoryOf(data.path, ID), SEGMENT));
+  expect(await start()).toMatchObject({ summary: { lacking: [{ outcome: { reason: 'ReplicaDamaged' } }] } });
+});

@@ -2,7 +2,7 @@ import { INVALID_LSN, type Lsn, lsn, minLsn } from '../../domain/lsn.ts';
 import type { ControlFile } from './control-file.ts';
 import { findWalEnd } from '../wal/wal-end.ts';
 import type { WalSource } from '../wal/wal-walk.ts';
-import { type SegmentRange, segmentNumber, snapshotSegmentRange } from '../wal/wal-segment.ts';
+import { segmentNumber, type SegmentNumber, type SegmentRange, snapshotSegmentRange } from '../wal/wal-segment.ts';
 
 /** Derives from a control file which WAL must be on the disk. All checks of a timeline's files use these functions. */
 
@@ -52,6 +52,16 @@ export function requiredSegments(controlFile: ControlFile, endLsn: Lsn): Segment
   const range = snapshotSegmentRange({ remoteConsistentLsn, backupLsn, flushLsn: endLsn, walSegmentSize });
   const isEarlier = range !== undefined && startSegment !== undefined && range.first < startSegment;
   return isEarlier ? { first: startSegment, last: range.last } : range;
+}
+
+/**
+ * Whether the required segments up to this one may all be absent. A timeline that Neon's API has copied from another one has
+ * everything before its first backup_lsn in remote storage only. Until the pageservers have read it, its control file asks
+ * for all WAL.
+ */
+export function mayBeOnlyUploaded(controlFile: ControlFile, segment: SegmentNumber): boolean {
+  const { remoteConsistentLsn, timelineStartLsn, backupLsn, server } = controlFile;
+  return remoteConsistentLsn <= timelineStartLsn && segment < segmentNumber(backupLsn, server.walSegmentSize);
 }
 
 /** Whether a segment lies behind the end of the WAL. Only the one at the end may exist already, still empty. */
