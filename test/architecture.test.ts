@@ -29,7 +29,7 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   },
   inspect: { folders: ['base', 'http', 'domain', 'safekeeper', 'disk', 'remote-storage'], packages: [] },
   restore: {
-    folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'remote-storage', 'transfer'],
+    folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'remote-storage', 'transfer', 'api'],
     packages: [],
   },
   agent: {

@@ -1,13 +1,6 @@
 import { defineConfig } from 'vitest/config';
-import type { Reporter } from 'vitest/node';
 import { COMMON } from '../vitest.config.ts';
-
-const steps: Reporter = {
-  onTestCaseResult(step) {
-    const seconds = Math.round((step.diagnostic()?.duration ?? 0) / 1_000);
-    process.stdout.write(`${step.result().state.padEnd(8)}${`${seconds} s`.padStart(6)}  ${step.name}\n`);
-  },
-};
+import { steps } from './support/step-reporter.ts';
 
 /** `make test-node`: each step goes on where the one before it ended. */
 export default defineConfig({

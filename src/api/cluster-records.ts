@@ -24,6 +24,7 @@ const groupSchema = z.object({
   holders: ids('Safekeepers that have had them since then.'),
   isConfigured: flag().describe('Whether they have a membership configuration.').optional(),
   deletedOn: ids('Members that have responded "deleted".'),
+  isDeletedAtController: flag().describe('Whether the storage controller has reported their deletion.').optional(),
   hollow: ids('Members that lack their history.'),
   damaged: ids('Members that lack WAL files.'),
   replaced: ids('Members that were replaced, or are being replaced.'),

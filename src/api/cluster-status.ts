@@ -25,6 +25,7 @@ const safekeeperStatusSchema = z.object({
   url: z.string().max(bounds.urlLengthMax).describe('Where the operator reaches it.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of its pod, if it was found by that.').optional(),
   reachable: flag().describe('Whether it responded to the last scan.'),
+  waiting: flag().describe('Set while it does not respond because restore runs first.').optional(),
   timelines: count().describe('Timelines that it listed when it last responded.').optional(),
   lost: count().describe('Timelines that it has lost.').optional(),
   lastSeen: timestamp()

@@ -11,7 +11,7 @@ import {
   TIMELINE_FORM,
   timestamp,
 } from './fields.ts';
-import { atomicList, listMap } from './lists.ts';
+import { atomicList, listMap, listSet } from './lists.ts';
 
 export type ProtectionSettings = z.output<typeof protectionSchema>;
 export type ProtectionStatus = z.output<typeof protectionStatusSchema>;
@@ -20,6 +20,9 @@ export type Identity = z.output<typeof identitySchema>;
 export type RestoreEntry = z.output<typeof restoreEntrySchema>;
 export type QuarantineEntry = z.output<typeof quarantineEntrySchema>;
 export type Repair = z.output<typeof repairSchema>;
+export type AcceptedLoss = z.output<typeof acceptedLossSchema>;
+export type RepairBackoff = z.output<typeof backoffSchema>;
+export type TimelineGroup = z.output<typeof timelineGroupSchema>;
 export type Finding = z.output<typeof findingSchema>;
 
 /** Type of the condition that says whether a lost disk would be healed. */
@@ -38,6 +41,8 @@ export const podMarks = {
 export const FINDING_COUNT_MAX = 32;
 export const REPAIR_TIMELINES_MAX = 1_000;
 export const BAD_REPLICAS_MAX = 50;
+/** Each is about 70 bytes in the status, and in the annotation of every pod. */
+export const NAMED_TIMELINES_MAX = 500;
 const PATH_LENGTH_MAX = 1024;
 
 export const protectionSchema = z
@@ -54,6 +59,24 @@ export const protectionSchema = z
   })
   .describe('Protection of pods that another chart or operator owns; needs discovery. When absent, it is off.');
 
+export const acceptedLossSchema = z.object({
+  timeline: patterned(TIMELINE_FORM).describe('As tenant/timeline.'),
+  proposal: z.string().max(64).describe('Id of the proposal that was forced.'),
+});
+
+export const timelineGroupSchema = z.object({
+  members: listSet(safekeeperId(), bounds.memberCountMax).describe('Absent while they are not known.').optional(),
+  newcomers: listSet(safekeeperId(), bounds.memberCountMax)
+    .describe('Members that were never seen to have these timelines. Absent without any.')
+    .optional(),
+  successors: listSet(safekeeperId(), bounds.memberCountMax)
+    .describe('Members that take the place of a replaced one, and get their first copy from the operator.')
+    .optional(),
+  hasGeneration: flag().describe('Set if they have a membership configuration.').optional(),
+  isDeleted: flag().describe('Set if their deletion was seen.').optional(),
+  names: atomicList(patterned(TIMELINE_FORM), NAMED_TIMELINES_MAX).describe('As tenant/timeline.'),
+});
+
 const identitySchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
   slot: z.string().max(PATH_LENGTH_MAX).describe('What outlives its pod: pod/NAME or deployment/NAME.').optional(),
@@ -62,6 +85,9 @@ const identitySchema = z.object({
   user: count().describe('The user id of its process, if the kubelet reports it.').optional(),
   badReplicas: atomicList(patterned(TIMELINE_FORM), BAD_REPLICAS_MAX)
     .describe('The first timelines that its next pod repairs. Absent when there are none.')
+    .optional(),
+  acceptedLosses: atomicList(acceptedLossSchema, NAMED_TIMELINES_MAX)
+    .describe('Sealed replicas that its next pod restores by force-donor. Absent when there are none.')
     .optional(),
   hadTimelines: flag().describe('Whether it ever listed a timeline. Absent before its first list.').optional(),
 });
@@ -90,10 +116,17 @@ const repairSchema = z.object({
       'Set until the repair ends if its safekeeper keeps crashing, so that the container has to find the bad replicas.',
     )
     .optional(),
-  restarts: count().describe(
-    'Restarts since the last two days without one. Each quadruples the pause before the next.',
-  ),
+  restarts: count().describe('Restarts of this safekeeper in a row for the same replicas, this one included.'),
   decidedAt: timestamp().describe('When the operator decided on it.'),
+});
+
+const backoffSchema = z.object({
+  safekeeper: safekeeperId().describe('The safekeeper that was restarted.'),
+  timelines: atomicList(patterned(TIMELINE_FORM), BAD_REPLICAS_MAX).describe(
+    'The first ones that it was restarted for.',
+  ),
+  restarts: count().describe('Restarts in a row for these. Each quadruples the pause before the next.'),
+  until: timestamp().describe('Before this time it is restarted only for other replicas.'),
 });
 
 const findingSchema = z.object({
@@ -110,6 +143,18 @@ export const protectionStatusSchema = z
     ),
     observedEmpty: flag().describe('Whether the operator saw the cluster before it had its first timeline.'),
     repair: repairSchema.describe('The last restart of a pod for a repair. Absent before the first.').optional(),
+    backoffs: listMap(backoffSchema, 'safekeeper', bounds.safekeeperCountMax)
+      .describe('When a repair is repeated if the same replicas are bad again. Absent without a recent repair.')
+      .optional(),
+    timelines: z
+      .object({
+        exist: flag().describe('Whether there are any. A disk does not start while it and all others are empty.'),
+        groups: atomicList(timelineGroupSchema, NAMED_TIMELINES_MAX).describe(
+          `All of them, or of more than ${NAMED_TIMELINES_MAX} the first that lack a replica or were deleted.`,
+        ),
+      })
+      .describe('What the restore container is told of the timelines. Absent while no pod reads a roster.')
+      .optional(),
     restores: atomicList(restoreEntrySchema, bounds.historyCountMax).describe(
       'The last disks that the restore container refilled, newest first.',
     ),

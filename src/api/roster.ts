@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { bounds } from './bounds.ts';
 import { count, message, safekeeperId } from './fields.ts';
+import { acceptedLossSchema, timelineGroupSchema } from './protection.ts';
 
 // What the operator and the `restore` container tell each other. Pods outlive upgrades: only add optional fields.
 
@@ -24,6 +25,9 @@ const peerSchema = z.object({
 const rosterSchema = z.object({
   /** Of this pod's safekeeper; absent when it is not known. */
   id: safekeeperId().optional(),
+  /** Of the pod that it was written for; a name that is generated is absent at first. */
+  namespace: z.string().optional(),
+  pod: z.string().optional(),
   /** The pod's address when the roster was written. With another one, those of the peers may be outdated, too. */
   podIp: z.string().optional(),
   peers: z.array(peerSchema).max(2 * bounds.safekeeperCountMax),
@@ -37,6 +41,10 @@ const rosterSchema = z.object({
   isComplete: z.boolean(),
   /** Replicas to replace, as tenant/timeline. */
   repair: z.array(z.string()).optional(),
+  /** Whether there are timelines now, and those that the operator names. */
+  hasTimelines: z.boolean().optional(),
+  timelines: z.array(timelineGroupSchema).optional(),
+  acceptedLosses: z.array(acceptedLossSchema).optional(),
   /** The name that the peers' certificates carry. */
   serverName: z.string().optional(),
 });
@@ -45,6 +53,8 @@ const reportSchema = z.object({
   restored: count(),
   bytes: count(),
   quarantine: z.object({ entries: count(), bytes: count() }).optional(),
+  /** `timelines` has the ids of the first ones. `isManaged`: the container reads a roster, so the operator may restart it. */
+  sealed: z.object({ count: count(), timelines: z.array(z.string()), isManaged: z.boolean() }).optional(),
   /** Why the container could not have refilled this disk. */
   problem: message().optional(),
 });

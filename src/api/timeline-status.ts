@@ -185,6 +185,7 @@ export const timelineStatusSchema = z
     deletedOn: memberIds()
       .describe('Members that have responded "deleted", which they forget at a restart.')
       .optional(),
+    isDeletedAtController: flag().describe('Set once the storage controller has reported the deletion.').optional(),
     remedy: z
       .string()
       .max(64)

@@ -24,6 +24,8 @@ export const limits = {
   activityItemBytesMax: 4 * 1024 * 1024,
   /** The part of a safekeeper's metrics that is searched for the start of its process. */
   metricsHeadBytesMax: 1024 * 1024,
+  /** The part that is searched for replicas which were created again: about 100,000 active timelines. */
+  metricsBytesMax: 256 * 1024 * 1024,
   /** Nesting of JSON. Safekeepers have the same limit. */
   jsonDepthMax: 128,
   /** Estimated memory for the values of one JSON text. It is checked before parsing. */

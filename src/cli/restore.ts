@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { systemClock } from '../base/clock.ts';
 import { badUsage, describeError, Failure } from '../base/failure.ts';
@@ -21,8 +22,9 @@ import { asRefusal, interrupted } from './process/refusals.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { addRestoreOptions, peerUrlsOf, type RestoreFlags } from './restore/options.ts';
 import { describeDeparted, exitCodeOf, summaryJson, summaryLines } from './restore/summary.ts';
-import { followRoster } from './restore/follow-roster.ts';
-import { BY_FLAGS, type Placement } from './restore/placement.ts';
+import { followRoster } from '../restore/follow-roster.ts';
+import { BY_FLAGS, type Placement } from '../restore/placement.ts';
+import { stoppedSafekeeper } from '../restore/stopped-safekeeper.ts';
 import { PodReport } from './restore/pod-report.ts';
 import { prepareVolume } from './restore/pod-volume.ts';
 import { startCommand } from './restore/start-command.ts';
@@ -85,7 +87,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   const { tlsCert, tlsKey } = flags;
   const ownTls = { ...(tlsCert === undefined ? {} : { tlsCert }), ...(tlsKey === undefined ? {} : { tlsKey }) };
   const connect = async ({ connection }: Placement) => {
-    const outgoing = await openOutgoing(flags, process.env, log);
+    const outgoing = connection === undefined ? {} : await openOutgoing(flags, process.env, log);
     return new HttpClient({
       ...outgoing,
       ...connection,
@@ -95,7 +97,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   };
   const restoreAs = async (placement: Placement, signal: AbortSignal): Promise<RestoreResult> => {
     await using http = await connect(placement);
-    await using controllerHttp = await openControllerHttp(flags, log);
+    await using controllerHttp = placement.connection === undefined ? undefined : await openControllerHttp(flags, log);
     await using remoteStorage =
       flags.remoteStorage === undefined ? undefined : openRemoteStorage(flags.remoteStorage, randomName);
 
@@ -110,7 +112,8 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       peerUrls,
       hasDisk: claims?.hasDisk,
       ownAddress: ownUrl === undefined ? undefined : { url: ownUrl, ...(await openIncoming(ownTls, log)).server },
-      waitsForStart: flags.onPartial === 'wait',
+      onPartial: flags.onPartial,
+      onSealed: (ids) => report.setSealed(ids, placement.options.isManaged === true),
       startCommand: startCommand(dataDirectory, process.env),
       storageController:
         controllerHttp === undefined
@@ -145,8 +148,16 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   const work = async (): Promise<RestoreResult> => {
     await report.checkId(dataDirectory, flags.id);
     if (roster === undefined) return await restoreAs(BY_FLAGS, stop);
-    const pod = { path: roster, podIp: process.env['POD_IP'], id: flags.id, hasPeerFlags: peerUrls.length > 0 };
-    const disk = { files: nodeFileSystem, dataDirectory, startCommand: startCommand(dataDirectory, process.env) };
+    const { POD_NAMESPACE: namespace, POD_NAME, POD_IP: podIp } = process.env;
+    const readAnnotation = () => readFile(roster, 'utf8').catch(() => '');
+    const pod = {
+      readAnnotation,
+      address: { namespace, pod: POD_NAME, podIp },
+      id: flags.id,
+      hasPeerFlags: peerUrls.length > 0,
+    };
+    const own = stoppedSafekeeper({ ...common, files: nodeFileSystem, dataDirectory, random: randomName });
+    const disk = { own, startCommand: startCommand(dataDirectory, process.env) };
     const steps = { connect, restore: restoreAs, onProblem: report.addProblem };
     return await followRoster({ ...common, ...pod, ...disk, ...steps, timeoutMs: flags.timeout }, stop);
   };
@@ -188,7 +199,7 @@ async function tell(
   }
   if (result.kind === 'NotNeeded') {
     const { timelines, departed } = result;
-    const text = `There are ${timelines} timelines already: nothing was looked for (--missing does).`;
+    const text = `There are ${timelines} timelines already, and none is known to be bad or missing.`;
     if (view.isTerminal) print(process.stdout, `${[text, ...describeDeparted(departed)].join('\n')}\n`);
     else printJson({ result: 'NotNeeded', timelines, departed });
     return EXIT.done;

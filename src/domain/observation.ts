@@ -36,16 +36,22 @@ export interface ReplicaStatus extends LogPosition {
  */
 export type Answer =
   | { readonly kind: 'Status'; readonly status: ReplicaStatus }
-  | { readonly kind: 'NotFound' }
+  | {
+      readonly kind: 'NotFound';
+      /** `restore` has sealed it. `Managed`: the operator can restart the safekeeper to have it replaced. */
+      readonly seal?: 'Managed' | 'Unmanaged';
+      /** The safekeeper does not run yet, and its `restore` says so. */
+      readonly isRestoring?: true;
+    }
   /** Not found over HTTP, but the disk has a directory that could not be loaded: a pull was refused because of it. */
   | { readonly kind: 'NotLoaded' }
   | { readonly kind: 'Deleted' }
-  | { readonly kind: 'Unreachable'; readonly problem: string }
+  | { readonly kind: 'Unreachable'; readonly problem: string; readonly isRestoring?: true }
   /**
    * `isBeingCreated`: the safekeeper installs a copy, or has lost the request for it in the middle. Only a restart ends the
    * latter.
    */
-  | { readonly kind: 'Unknown'; readonly problem: string; readonly isBeingCreated?: true };
+  | { readonly kind: 'Unknown'; readonly problem: string; readonly isBeingCreated?: true; readonly isRestoring?: true };
 
 /** Whether the response says anything about the replica. */
 export function hasAnswered(answer: Answer): answer is Exclude<Answer, { readonly problem: string }> {

@@ -1,4 +1,5 @@
 import { assertNever } from '../base/assert.ts';
+import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
 import { explainOfWal } from './explain-wal.ts';
@@ -62,6 +63,8 @@ function explainOfDirectory(finding: DirectoryFinding): string {
 
 function explainOfTimeline(finding: TimelineFinding): string {
   switch (finding.kind) {
+    case 'Sealed':
+      return `The replica is sealed: it does not vote, and no compute can create it again. ${SEAL_FILE_NAME} says why. Restart the safekeeper with restore once the other members are back.`;
     case 'ControlFileMissing':
     case 'ControlFileInvalid':
     case 'ControlFilePartial':

@@ -25,6 +25,7 @@ export type DirectoryFinding =
   | MoreFindings;
 
 export type TimelineFinding =
+  | { readonly kind: 'Sealed' }
   | { readonly kind: 'ControlFileMissing'; readonly hasPartial: boolean }
   | { readonly kind: 'ControlFileInvalid'; readonly problem: string }
   | { readonly kind: 'ControlFilePartial' }

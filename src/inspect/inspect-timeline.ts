@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { describeError, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
+import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
 import { readSmallFile } from '../disk/durable.ts';
 import type { DirectoryEntry, FileSystem } from '../disk/file-system.ts';
 import { openInDirectory } from '../disk/open-in-directory.ts';
@@ -87,7 +88,8 @@ async function inspectControlFile(
     const file = join(path, CONTROL_FILE_NAME);
     const bytes = entry === undefined ? undefined : await readSmallFile(files, file, limits.controlFileBytesMax);
     if (bytes === undefined) {
-      findings.add({ kind: 'ControlFileMissing', hasPartial });
+      const isSeal = entries.some(({ name }) => name === SEAL_FILE_NAME);
+      findings.add(isSeal ? { kind: 'Sealed' } : { kind: 'ControlFileMissing', hasPartial });
       return undefined;
     }
     const content = decodeControlFile(bytes);

@@ -1,5 +1,5 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
-import { FINDING_COUNT_MAX, type ProtectionStatus, type Repair, type RestoreEntry } from '../api/protection.ts';
+import { FINDING_COUNT_MAX, type ProtectionStatus, type RestoreEntry } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/failure.ts';
@@ -9,7 +9,7 @@ import { applyBudget, type BudgetState } from './disruptions/budget.ts';
 import { isLabelled, planBudget, podToRepair } from './disruptions/budget-plan.ts';
 import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
 import { mark, marksFor, releasePods } from './disruptions/marks.ts';
-import { crashingIds, planRepair } from './disruptions/repair-plan.ts';
+import { crashingIds, planRepair, type Repairs } from './disruptions/repair-plan.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
 import { type RolloutState, readRolloutStates } from './disruptions/workloads.ts';
 import { runChecks } from './findings/checks.ts';
@@ -108,7 +108,7 @@ export class ClusterProtection {
     const budget = await this.updateBudget(round, view, verifiedIn(view), mayChange !== false);
     const injects = mayChange !== undefined && (await this.updateWebhook(round, view, mayChange));
     const acting = cluster?.isPaused === false && budget !== undefined ? cluster : undefined;
-    const repair = await this.repair(round, view, injects && budget?.own !== undefined ? acting : undefined);
+    const repairs = await this.repair(round, view, injects && budget?.own !== undefined ? acting : undefined);
     const mayRoll = acting !== undefined && podToRepair(view) === undefined;
     const step = mayRoll
       ? planRollout(read, rolloutStates, verifiedIn(read), this.options.clock.wallTimeMs())
@@ -121,7 +121,8 @@ export class ClusterProtection {
       findings: sortFindings(round.findings).slice(0, FINDING_COUNT_MAX),
       identities: [...view.identities],
       observedEmpty: before.observedEmpty || (view.identities.length > 0 && isNewCluster(view)),
-      repair,
+      ...repairs,
+      timelines: view.status.protection?.timelines,
       restores: this.recordRestores(round, before.restores, view.pods),
       quarantines: quarantinesOf(view.pods),
     };
@@ -142,9 +143,13 @@ export class ClusterProtection {
     if (cluster === undefined) return view;
     this.surveys.startNext(view, cluster.clientOf, this.options.stop);
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
+    const protection = view.status.protection ?? NOTHING_YET;
+    const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
+    const timelines = isTold ? (cluster.timelines() ?? protection.timelines) : undefined;
     return {
       ...view,
-      identities: learnIdentities(view.identities, view.status, view.pods, directoryOf, cluster.badReplicas),
+      status: { ...view.status, protection: { ...protection, timelines } },
+      identities: learnIdentities(view.identities, view.status, view.pods, directoryOf, cluster.nextRepairOf),
     };
   }
 
@@ -233,15 +238,11 @@ export class ClusterProtection {
   }
 
   /** A repair is recorded in one reconcile, and carried out in a later one. Without `cluster` none may begin. */
-  private async repair(
-    round: Round,
-    view: ClusterView,
-    cluster: ScannedCluster | undefined,
-  ): Promise<Repair | undefined> {
-    const repair = planRepair(view, cluster?.repairs(crashingIds(view)) ?? new Map(), this.options.clock.wallTimeMs());
-    if (cluster !== undefined && repair === view.status.protection?.repair && podToRepair(view) !== undefined)
+  private async repair(round: Round, view: ClusterView, cluster: ScannedCluster | undefined): Promise<Repairs> {
+    const repairs = planRepair(view, cluster?.repairs(crashingIds(view)) ?? new Map(), this.options.clock.wallTimeMs());
+    if (cluster !== undefined && repairs.repair === view.status.protection?.repair && podToRepair(view) !== undefined)
       await attempt(round, 'restart a pod for a repair', () => restartForRepair(this.options, round, view, cluster));
-    return repair;
+    return repairs;
   }
 
   private async check(

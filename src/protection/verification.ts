@@ -1,3 +1,4 @@
+import type { Identity, ProtectionStatus } from '../api/protection.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import { type ClusterView, entryOf } from './pods/cluster-view.ts';
 import { isReady, isTerminating, type Pod } from './pods/pod.ts';
@@ -12,8 +13,10 @@ export interface ScannedCluster {
   readonly isVerified: (id: number) => boolean;
   /** Timelines to repair, for each safekeeper that may be restarted now. Of `crashing` ones none is known. */
   readonly repairs: (crashing: readonly number[]) => ReadonlyMap<number, readonly string[]>;
-  /** Timelines that a restart of the safekeeper would repair, whoever does it. */
-  readonly badReplicas: (id: number) => readonly string[];
+  /** What a restart of the safekeeper would repair, whoever does it. */
+  readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
+  /** Undefined before the first scan. */
+  readonly timelines: () => ProtectionStatus['timelines'];
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
 }
 

@@ -19,14 +19,15 @@ import { donorTurn, membershipToSend, type RecoveryIntent } from '../domain/reco
 import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../domain/recovery/recovery-memory.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { RECHECK_MS } from '../domain/recovery/recovery-rules.ts';
-import { judgeReplicas } from '../domain/replicas/replica-state.ts';
+import { judgeReplicas, type Replica } from '../domain/replicas/replica-state.ts';
+import { YIELD_MS, yieldsToPeer } from '../domain/start/start-rule.ts';
 import { maxTerm, type Term } from '../domain/term.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
 import { RecoveryEngine } from './engine.ts';
 import { KnownDisks } from './known-disks.ts';
 import { MemberReader, type MemberReaderOptions } from './member-reader.ts';
 import { type OpenWait, type OwnDecision, toOwnDecision, waitForWitnesses } from './own-decision.ts';
-import type { Peer } from './peers.ts';
+import { describeUnheard, type Peer } from './peers.ts';
 
 export interface OwnRecoveryOptions extends MemberReaderOptions {
   /** Monotonic time in ms at which the data directory was locked. */
@@ -39,6 +40,10 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly ownTerm: Term;
   /** Raised by an earlier attempt. The data directory must have been locked since then. */
   readonly fence?: Fence | undefined;
+  /** See {@link PlanInput.newcomer}. */
+  readonly newcomer?: PlanInput['newcomer'];
+  /** Id of a proposal that a person has accepted with `force-donor`. */
+  readonly acceptedLoss?: string | undefined;
   /** Free space on our own disk; see "Free space first" in docs/internals/safety.md. */
   readonly measureSpace: () => Promise<SpaceEvidence>;
   /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/safety.md). */
@@ -58,6 +63,8 @@ export interface ConfirmedRecovery {
   readonly membership: Membership | undefined;
   readonly commitsWait: boolean;
 }
+
+const RECHECK_MIN_MS = 1_000;
 
 /** The data directory is locked while this object exists, so no safekeeper can have run in between. */
 const OWN_PROCESS = 0 as ProcessStart;
@@ -81,6 +88,8 @@ export class OwnRecovery {
   /** Number of started pulls. */
   private attempts = 0;
   private observed: Observation = new Map();
+  private unknownTimeoutMs: number;
+  private judged: readonly Replica[] = [];
 
   constructor(options: OwnRecoveryOptions) {
     const { timeline, ownId, sinceMs } = options;
@@ -98,6 +107,7 @@ export class OwnRecovery {
     const lost = { id: ownId, startedMs: sinceMs, finishedMs: sinceMs, answer: { kind: 'NotFound' as const } };
     this.memory = remember(EMPTY_MEMORY, new Map([[ownId, lost]]), sinceMs);
     this.fence = options.fence;
+    this.unknownTimeoutMs = options.unknownTimeoutMs;
   }
 
   /** What the last decision was based on. */
@@ -105,11 +115,17 @@ export class OwnRecovery {
     return this.observed;
   }
 
+  /** The members as it judged them; empty when they were not known. */
+  get replicas(): readonly Replica[] {
+    return this.judged;
+  }
+
   /** Reads the members once and decides. Throws only the signal's reason. */
   async decide(signal: AbortSignal): Promise<OwnDecision> {
     const { clock, readOwnership, ownId, peers } = this.options;
     const observation = await this.reader.read(signal);
     this.observed = observation;
+    if (yieldsToPeer(observation, ownId)) this.unknownTimeoutMs = this.options.unknownTimeoutMs + YIELD_MS;
     this.memory = remember(this.memory, observation, clock.monotonicMs());
     const ownership = await readOwnership(signal);
     if (isElsewhere(ownership, ownId)) {
@@ -123,6 +139,7 @@ export class OwnRecovery {
       ownership: ownership === 'NotConfigured' ? ownership : new Map([[ownId, ownership]]),
     };
     const planned = await this.engine.decide(this.planInput(observation, evidence), signal);
+    this.judged = planned.members === undefined ? [] : planned.replicas;
     if (planned.missed !== undefined) await this.engine.deliver(planned.missed, signal);
     if (planned.plan.kind === 'Inspect')
       return this.limit(waitForWitnesses('Waiting for safekeepers that do not report what is on their disks.'));
@@ -139,7 +156,7 @@ export class OwnRecovery {
     signal: AbortSignal,
   ): Promise<ConfirmedRecovery | { readonly kind: 'Discarded'; readonly message: string }> {
     const { peers, ownTerm } = this.options;
-    this.fence = intent.fence;
+    if (intent.isUnfenced !== true) this.fence = intent.fence;
     const raised = await this.engine.fence(intent, signal);
     if (raised.kind === 'Election') return { kind: 'Discarded', message: 'a compute is being elected' };
     const recheck = {
@@ -168,23 +185,27 @@ export class OwnRecovery {
     };
   }
 
-  /** Whether our own replica with the status `own` is hollow, according to its peers. */
-  async hollowness(own: ReplicaStatus, signal: AbortSignal): Promise<Hollowness> {
-    const { ownId } = this.options;
+  /** Whether our own replica with the status `own` is hollow, according to its peers. Only all of them can clear one that `isAccused`. */
+  async hollowness(own: ReplicaStatus, isAccused: boolean, signal: AbortSignal): Promise<Hollowness> {
+    const { ownId, peers } = this.options;
     const observation = new Map(await this.reader.read(signal));
     const isAnybodyThere = [...observation.values()].some(({ id, answer }) => id !== ownId && hasAnswered(answer));
+    const isHeard = isAccused ? describeUnheard(peers, observation).length === 0 : isAnybodyThere;
     const nowMs = this.options.clock.monotonicMs();
     observation.set(ownId, { id: ownId, startedMs: nowMs, finishedMs: nowMs, answer: { kind: 'Status', status: own } });
     const replicas = judgeReplicas([...observation.keys()], observation, new Map(), NO_EVIDENCE);
     const judged = replicas.find(({ id }) => id === ownId);
     if (judged?.state === 'Hollow') return { kind: 'Hollow', message: judged.message };
-    return isAnybodyThere ? { kind: 'Whole' } : { kind: 'Unknown' };
+    return isHeard ? { kind: 'Whole' } : { kind: 'Unknown' };
   }
 
   private planInput(observation: Observation, evidence: Evidence): PlanInput {
-    const { timeline, ownId, ownTerm, unknownTimeoutMs, fencing, clock } = this.options;
+    const { timeline, ownId, ownTerm, fencing, newcomer, acceptedLoss, clock } = this.options;
+    const { unknownTimeoutMs } = this;
     return {
       ...NO_HISTORY,
+      newcomer,
+      decisions: { approved: undefined, forced: acceptedLoss },
       observation,
       evidence,
       memory: this.memory,
@@ -201,15 +222,17 @@ export class OwnRecovery {
 
   /** Gives up a wait that lasts too long, unless the rules end it themselves. */
   private limit({ reason, message, untilMs, isStalled }: OpenWait): OwnDecision {
-    const { clock, fencing, unknownTimeoutMs } = this.options;
+    const { clock, fencing } = this.options;
     const nowMs = clock.monotonicMs();
     if (reason === 'GracePeriod' || (reason === 'WaitingForCompute' && fencing !== 'Never')) {
       this.waitingSinceMs = undefined;
       return { kind: 'Wait', reason, message, untilMs };
     }
     this.waitingSinceMs ??= nowMs;
-    const giveUpMs = this.waitingSinceMs + unknownTimeoutMs;
+    const giveUpMs = this.waitingSinceMs + this.unknownTimeoutMs;
     if (nowMs >= giveUpMs || isStalled) return { kind: 'Refused', reason, message };
-    return { kind: 'Wait', reason, message, untilMs: Math.min(untilMs, nowMs + RECHECK_MS, giveUpMs) };
+    // A short wait must not be over before its second read.
+    const recheckMs = Math.min(RECHECK_MS, Math.max(RECHECK_MIN_MS, this.options.unknownTimeoutMs / 10));
+    return { kind: 'Wait', reason, message, untilMs: Math.min(untilMs, nowMs + recheckMs, giveUpMs) };
   }
 }

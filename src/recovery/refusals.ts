@@ -6,7 +6,7 @@ export function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replica
   const states = replicas.map(({ id, state }) => `${id} ${state}`).join(', ');
   switch (plan.reason) {
     case 'QuorumLost':
-      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or let the operator force a donor.`;
+      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or accept the loss with force-donor once the safekeeper runs.`;
     case 'AllReplicasLost':
       return 'No member has this timeline any more. Restore it from a backup, or bring a lost disk back.';
     case 'TimelineDeleted':
@@ -19,6 +19,7 @@ export function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replica
     case 'ReplicaHollow':
     case 'ReplicaDamaged':
     case 'ReplicaCorrupt':
+    case 'ReplicaSealed':
     case 'ReplicaStuck':
     case 'RecipientDiskFull':
     case 'StormBrake':

@@ -8,11 +8,14 @@ import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts'
 import type { WalSource } from '../safekeeper/wal/wal-walk.ts';
 import { ReplicaCheck, type Fault, type PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
+import { isSeal } from './seal.ts';
 
 /** Replicas that have to be replaced, by `tenant/timeline`. */
 export type Faults = Map<string, Fault & { readonly id: TenantTimelineId }>;
 
 type Options = Pick<RestoreOptions, 'files' | 'dataDirectory' | 'checkTimeoutMs' | 'clock' | 'log'>;
+
+const SEALED: Fault = { reason: 'ReplicaSealed', state: 'Sealed', problem: 'it is sealed' };
 
 /** Reads block, because Node's thread pool would cost more than they do. Signals get their turn this often. */
 const YIELD_INTERVAL_MS = 50;
@@ -57,13 +60,15 @@ export async function checkDisk(
         signal.throwIfAborted();
         const problem = describeError(error);
         // A missing permission or a newer format is no damage.
-        if (errorCode(error) === 'EIO') fault = { reason: 'ReplicaDamaged', problem };
+        if (errorCode(error) === 'EIO')
+          fault = { reason: 'ReplicaDamaged', state: depth === 'Ends' ? 'Unfit' : 'Doubted', problem };
         else log.debug({ ...names, problem }, 'replica cannot be checked');
       }
       open.delete(id);
       if (fault === undefined) continue;
-      faults.set(key, { ...fault, id });
-      log.warn({ ...names, ...fault }, 'bad replica found');
+      const isSealed = fault.reason === 'ReplicaCorrupt' && (await isSeal(files, directory));
+      faults.set(key, { ...(isSealed ? SEALED : fault), id });
+      if (!isSealed) log.warn({ ...names, reason: fault.reason, problem: fault.problem }, 'bad replica found');
     }
   }
   return faults;

@@ -3,6 +3,7 @@ import { detached } from '../base/text.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
 import { type Generation, isMember } from '../domain/membership.ts';
+import type { Hearsay } from '../domain/start/start-rule.ts';
 import { describeUnreachablePeer, type Peer, type Peers } from '../recovery/peers.ts';
 import type { TimelineActivity } from '../safekeeper/http-api/activity.ts';
 
@@ -34,8 +35,8 @@ export interface KnownTimeline extends TenantTimelineId {
 
 /** Source of the timelines that belong here. */
 export type TimelineSource =
-  /** All timelines of the peers. */
-  | { readonly kind: 'Peers' }
+  /** The timelines of the peers; with `only` no others than these. */
+  | { readonly kind: 'Peers'; readonly only?: ReadonlySet<string> }
   /** A complete list from elsewhere; it is read once. `NotOffered`: there is none, and the peers' timelines count. */
   | {
       readonly kind: 'List';
@@ -91,25 +92,25 @@ export class Inventory {
     return [...silent.map(describeUnreachablePeer), ...problems];
   }
 
-  /**
-   * Whether a timeline that belongs here may be unknown. A timeline usually has three members: while only one peer is
-   * unreachable or has no timelines, another member reports it. That is disproved when nobody reports one of `awaited`.
-   */
-  mayLackTimelines(awaited: Iterable<string>): boolean {
-    if (this.missing.length === 0) return false;
-    if ([...awaited].some((key) => !this.handedOut.has(key))) return true;
-    const holderCount = [...this.views.values()].filter(({ timelines }) => timelines.size > 0).length;
+  /** What the peers have said; a complete list from elsewhere says more. */
+  get hearsay(): Omit<Hearsay, 'expectsTimelines'> {
     const { peers } = this.options;
-    const othersCount = peers.known.length + peers.silent.length - holderCount;
-    return this.source.kind === 'List' || holderCount === 0 || othersCount > 1;
+    const sizes = this.list === undefined ? [...this.views.values()].map(({ timelines }) => timelines.size) : [1];
+    const holderCount = sizes.filter((size) => size > 0).length;
+    const otherCount = peers.known.length + peers.silent.length - holderCount;
+    return { holderCount, otherCount, isComplete: this.missing.length === 0 };
   }
 
-  /** Running safekeepers that had timelines at their scan, and have not lost them since. One that is being restored reports none. */
-  async readHolders(signal: AbortSignal): Promise<SafekeeperId[]> {
-    const holders = this.options.peers.known.filter(({ id }) => (this.views.get(id)?.activity.size ?? 0) > 0);
-    const counts = await Promise.all(holders.map(({ client }) => client.utilization(signal).catch(() => undefined)));
-    signal.throwIfAborted();
-    return holders.flatMap(({ id }, at) => ((counts[at]?.timelineCount ?? 0) > 0 ? id : []));
+  /** Gives up the list that does not come. The peers' timelines count from the next scan on. */
+  doWithoutList(): boolean {
+    if (this.source.kind === 'Peers' || this.list !== undefined) return false;
+    this.source = { kind: 'Peers' };
+    return true;
+  }
+
+  /** A timeline that is owed whether or not a peer lists it. Later scans leave it out. */
+  claim({ tenantId, timelineId }: TenantTimelineId): KnownTimeline {
+    return this.describe({ tenantId, timelineId }).known;
   }
 
   /** Number of timelines that the last scan left out. */
@@ -181,34 +182,33 @@ export class Inventory {
     const found: Array<{ readonly known: KnownTimeline; readonly rank: number }> = [];
     for (const { tenantId, timelineId } of named) {
       const key = formatTenantTimelineId({ tenantId, timelineId });
-      if (this.handedOut.has(key)) continue;
+      if (this.handedOut.has(key) || (source.kind === 'Peers' && source.only?.has(key) === false)) continue;
       const activities = views.flatMap((view) => view.activity.get(key) ?? []);
-      const listedBy = this.whoHas(key);
-      const isReportedByAll = activities.length === listedBy.length;
       // The configuration of the highest generation decides, so the timeline's status need not be read.
-      const newest = newestOf(activities);
-      const hasGeneration = newest === undefined ? undefined : newest.generation > 0;
-      if (source.kind === 'Peers' && isReportedByAll && hasGeneration === true && newest?.isOurs === false) {
-        others.add(key);
-        continue;
-      }
-      this.handedOut.add(key);
-      const isReported = isReportedByAll && activities.length > 0;
-      const isNamed = source.kind === 'List';
-      const known = {
-        tenantId,
-        timelineId,
-        listedBy,
-        isInStep: areInStep(activities),
-        isNamed,
-        isReported,
-        hasGeneration,
-        ...furthest(activities),
-      };
-      found.push({ known, rank: recency(activities) });
+      const newest = activities.length === this.whoHas(key).length ? newestOf(activities) : undefined;
+      const isOfOthers = newest !== undefined && newest.generation > 0 && !newest.isOurs;
+      if (isOfOthers && source.kind === 'Peers' && source.only === undefined) others.add(key);
+      else found.push(this.describe({ tenantId, timelineId }));
     }
     this.othersCount = others.size;
     return found.sort((a, b) => b.rank - a.rank).map(({ known }) => known);
+  }
+
+  private describe(id: TenantTimelineId): { readonly known: KnownTimeline; readonly rank: number } {
+    const key = formatTenantTimelineId(id);
+    const activities = [...this.views.values()].flatMap((view) => view.activity.get(key) ?? []);
+    const [listedBy, newest] = [this.whoHas(key), newestOf(activities)];
+    this.handedOut.add(key);
+    const known = {
+      ...id,
+      listedBy,
+      isInStep: areInStep(activities),
+      isNamed: this.source.kind === 'List',
+      isReported: activities.length === listedBy.length && activities.length > 0,
+      hasGeneration: newest === undefined ? undefined : newest.generation > 0,
+      ...furthest(activities),
+    };
+    return { known, rank: recency(activities) };
   }
 
   private whoHas(key: string): SafekeeperId[] {

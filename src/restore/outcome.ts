@@ -24,9 +24,6 @@ export interface Lacking extends TenantTimelineId {
   readonly outcome: Extract<TimelineOutcome, { kind: 'Refused' | 'Failed' }>;
 }
 
-/** Reason of a stop by a person or by the parent process. */
-export const INTERRUPTED = 'Interrupted';
-
 /** Why a restore ended early. */
 export interface Stop {
   readonly reason: string;
@@ -45,8 +42,10 @@ export interface RestoreSummary {
   readonly onDisk: number;
   /** Timelines that were not tried, because the time was up or nothing could be written. */
   readonly untried: number;
-  /** Refused and failed timelines without which the safekeeper must not start. */
+  /** Timelines that are neither complete nor sealed, and would vote. */
   readonly keepingFromStart: number;
+  /** Timelines that are sealed, if any. */
+  readonly sealed?: number;
   /** Why there may be more timelines than these; empty when there are not. */
   readonly unknown: readonly string[];
   /** Whether a timeline may be missing that no peer has reported. */
@@ -69,7 +68,7 @@ export interface RestoreSummary {
   readonly leavesMark?: true;
   /**
    * Why the safekeeper starts although timelines are missing: the operator can restore them, or a person ordered it.
-   * `Unrepaired`: bad replicas are still there, and must not keep the others from serving.
+   * `Unrepaired`: the disk was in use, and its other timelines have to serve.
    */
   readonly starts?: 'LeftToOperator' | 'Ordered' | 'Unrepaired';
 }

@@ -15,6 +15,7 @@ import { stringifyLosslessJson } from '../http/json.ts';
 import { Router } from '../http/router.ts';
 import { ALL_ADDRESSES, listen, type ListenOptions } from '../http/server.ts';
 import { membershipToJson } from '../safekeeper/control-file/shared-json.ts';
+import { BEING_RESTORED } from '../safekeeper/http-api/api.ts';
 import type { Call } from '../safekeeper/http-api/client.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
@@ -34,25 +35,9 @@ export class RestoringPeerClient extends PeerClient {
 /** Address at which the restored safekeeper will listen. */
 export type PeerServerAddress = Pick<ListenOptions, 'tls'> & { readonly url: string };
 
-export interface PeerServerOptions {
-  readonly address: PeerServerAddress;
-  readonly map: () => TimelineMap;
-  readonly log: Logger;
-}
-
 interface Answer {
   readonly status: number;
   readonly body: unknown;
-}
-
-/**
- * Serves the restores of other safekeepers at the address of our own safekeeper, which does not run: with its id and
- * the timelines on its disk. This way safekeepers that wait for each other learn whether any of them has one. The status
- * of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other requests
- * get 503, as from a safekeeper that is starting. When the address cannot be used the restore continues without this.
- */
-export async function servePeers({ address, map, log }: PeerServerOptions): Promise<AsyncDisposable | undefined> {
-  return await answerAt(address, createListener(map), log);
 }
 
 /** What the disk of a safekeeper says about its timelines, while its restore still looks for old replicas. */
@@ -66,11 +51,7 @@ export interface DiskContents {
  * Serves the same request of peers that start at the same time, for example after a power cut: nobody would respond
  * otherwise, and each would wait for the others.
  */
-export async function answerFromDisk(
-  address: PeerServerAddress,
-  contents: DiskContents,
-  log: Logger,
-): Promise<AsyncDisposable | undefined> {
+export function answerFromDisk(contents: DiskContents): RequestListener {
   let dump: Promise<unknown> | undefined;
   const none = formatLsn(INVALID_LSN);
   const readDump = async () => ({
@@ -86,7 +67,7 @@ export async function answerFromDisk(
       memory: { flush_lsn: none },
     })),
   });
-  const listener: RequestListener = ({ method, url = '', headers }, response) => {
+  return ({ method, url = '', headers }, response) => {
     const send = ({ status, body }: Answer) => {
       response.writeHead(status, { 'content-type': 'application/json', connection: 'close' });
       response.end(stringifyLosslessJson(body));
@@ -101,11 +82,10 @@ export async function answerFromDisk(
         () => send(STARTING),
       );
   };
-  return await answerAt(address, listener, log);
 }
 
 /** Undefined when the address cannot be used. */
-async function answerAt(
+export async function answerAt(
   address: PeerServerAddress,
   listener: RequestListener,
   log: Logger,
@@ -132,19 +112,29 @@ function tlsOf({ tls }: PeerServerAddress): Pick<ListenOptions, 'tls'> {
   return tls === undefined ? {} : { tls };
 }
 
-export function createListener(map: () => TimelineMap): RequestListener {
-  const onDisk = () => [...map().list(), ...map().unloaded].map(({ id }) => id);
-  const keys = new Set(onDisk().map(formatTenantTimelineId));
+/**
+ * Serves the restores of other safekeepers at the address of our own safekeeper, which does not run: with its id and
+ * the timelines on its disk. This way safekeepers that wait for each other learn whether any of them has one. The status
+ * of a timeline that this restore has copied is still "not found", so that nobody waits for it. All other requests
+ * get 503, as from a safekeeper that is starting.
+ */
+export function createListener(map: TimelineMap, isSealed: (id: TenantTimelineId) => boolean): RequestListener {
+  const onDisk = () => [...map.list(), ...map.unloaded].map(({ id }) => id);
+  const keys = new Set(
+    onDisk()
+      .filter((id) => !isSealed(id))
+      .map(formatTenantTimelineId),
+  );
   const list = () => onDisk().map(({ tenantId, timelineId }) => ({ tenant_id: tenantId, timeline_id: timelineId }));
   const router = new Router<(params: Readonly<Record<string, string>>) => Answer>()
-    .add('GET', '/v1/status', () => ({ status: 200, body: { id: map().safekeeperId } }))
+    .add('GET', '/v1/status', () => ({ status: 200, body: { id: map.safekeeperId } }))
     .add('GET', '/v1/tenant/timeline', () => ({ status: 200, body: list() }))
     .add('GET', '/v1/tenant/:tenant/timeline/:timeline', ({ tenant = '', timeline = '' }) => {
       const tenantId = parseTenantId(tenant);
       const timelineId = parseTimelineId(timeline);
       if (tenantId === undefined || timelineId === undefined) return notFound('no such path');
       const id = { tenantId, timelineId };
-      return keys.has(formatTenantTimelineId(id)) ? STARTING : timelineAnswer(map(), id);
+      return keys.has(formatTenantTimelineId(id)) ? STARTING : timelineAnswer(map, id);
     });
   return (request, response) => {
     const { status, body } = answerOf(router, request);
@@ -156,7 +146,7 @@ export function createListener(map: () => TimelineMap): RequestListener {
 
 const STARTING: Answer = {
   status: 503,
-  body: { msg: 'the disk of this safekeeper is being restored; it starts afterwards' },
+  body: { msg: BEING_RESTORED },
 };
 
 function answerOf(
@@ -171,7 +161,8 @@ function answerOf(
 /** With the messages of safekeepers. */
 function timelineAnswer(map: TimelineMap, id: TenantTimelineId): Answer {
   const isDeleted = map.find(id).kind === 'Deleted';
-  return notFound(`timeline ${formatTenantTimelineId(id)} ${isDeleted ? 'deleted' : 'not found'}`);
+  const msg = `NotFound: timeline ${formatTenantTimelineId(id)} ${isDeleted ? 'deleted' : 'not found'}`;
+  return { status: 404, body: { msg, restoring: true } };
 }
 
 function notFound(message: string): Answer {

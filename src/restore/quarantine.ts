@@ -10,6 +10,7 @@ import { INITIAL_TERM, maxTerm, type Term } from '../domain/term.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import { isSeal } from './seal.ts';
 
 /** A person may have moved a timeline there, or a whole tenant. */
 const LEVELS_MAX = 2;
@@ -19,20 +20,33 @@ const REPLACING_SUFFIX = '.replacing';
 const REPLACING = /^([0-9a-f]{32})_([0-9a-f]{32})_[0-9]+\.replacing$/;
 
 /**
- * Moves a replica to quarantine, has `install` put its successor in place, and returns the old one's path. A failure
- * moves it back. After a crash {@link settleReplacements} does.
+ * Moves a replica to quarantine, has `install` put its successor in place, and returns the old one's path; a seal is not
+ * kept. A failure moves it back. After a crash {@link settleReplacements} does.
  */
 export async function replaceReplica(
   map: TimelineMap,
   id: TenantTimelineId,
   install: () => Promise<unknown>,
-): Promise<string> {
+): Promise<string | undefined> {
   const { files, dataDirectory, clock } = map;
   {
     using mark = map.markDeletion(id);
     mark.unpublish();
   }
-  const path = await moveToQuarantine(files, dataDirectory, id, clock.wallTimeMs(), REPLACING_SUFFIX);
+  const wasSeal = await isSeal(files, map.directoryOf(id));
+  const path = await replaceDirectory(files, dataDirectory, id, clock.wallTimeMs(), install);
+  return wasSeal ? undefined : path;
+}
+
+/** The same for a directory that nobody has loaded. */
+export async function replaceDirectory(
+  files: FileSystem,
+  dataDirectory: string,
+  id: TenantTimelineId,
+  wallTimeMs: number,
+  install: () => Promise<unknown>,
+): Promise<string> {
+  const path = await moveToQuarantine(files, dataDirectory, id, wallTimeMs, REPLACING_SUFFIX);
   try {
     await install();
   } finally {
@@ -58,6 +72,7 @@ async function settle(files: FileSystem, dataDirectory: string, path: string): P
   // The successor must be durable before the mark goes.
   await files.syncDirectory(dirname(live));
   if ((await files.status(live)) === undefined) await moveDirectory(files, path, live, dirname(live));
+  else if (await isSeal(files, path)) await files.remove(path);
   else await files.rename(path, path.slice(0, -REPLACING_SUFFIX.length));
   await files.syncDirectory(dirname(path));
 }

@@ -1,6 +1,7 @@
 import { limits } from '../base/limits.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn } from '../domain/lsn.ts';
+import type { OwnState } from '../domain/start/start-rule.ts';
 import { checkSegment, recordRange } from '../safekeeper/control-file/check-records.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile, findCorruption } from '../safekeeper/control-file/control-file-codec.ts';
@@ -10,7 +11,8 @@ import { CLUSTER_SEGMENT_BYTES, openSegment, type WalSource } from '../safekeepe
 
 /** Why a replica has to be replaced. */
 export interface Fault {
-  readonly reason: 'ReplicaCorrupt' | 'ReplicaDamaged' | 'ReplicaHollow';
+  readonly reason: 'ReplicaCorrupt' | 'ReplicaDamaged' | 'ReplicaHollow' | 'ReplicaSealed';
+  readonly state: OwnState;
   readonly problem: string;
 }
 
@@ -47,14 +49,16 @@ export class ReplicaCheck {
   /** Throws errors of reading, and a Failure for an unknown format. */
   async find(depth: 'Ends' | 'Segments' | 'Records', peers: PeerPositions | undefined): Promise<Fault | undefined> {
     const controlFile = await this.readControlFile();
-    if (typeof controlFile === 'string') return { reason: 'ReplicaCorrupt', problem: controlFile };
+    if (typeof controlFile === 'string') return { reason: 'ReplicaCorrupt', state: 'Unfit', problem: controlFile };
     const problem = depth === 'Records' ? await this.readRecords(controlFile) : await this.probe(controlFile, depth);
-    if (problem !== undefined) return { reason: 'ReplicaDamaged', problem };
+    if (problem !== undefined)
+      return { reason: 'ReplicaDamaged', state: depth === 'Ends' ? 'Unfit' : 'Doubted', problem };
     if (depth !== 'Ends' || peers === undefined || !looksHollow(controlFile.commitLsn, peers)) return undefined;
     const flushLsn = await findTimelineEnd(this.options.source, controlFile, this.options.signal);
     if (!looksHollow(flushLsn, peers)) return undefined;
     return {
       reason: 'ReplicaHollow',
+      state: 'Unfit',
       problem: `its WAL ends at ${formatLsn(flushLsn)}, but its peers know that it had more`,
     };
   }

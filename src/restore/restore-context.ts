@@ -9,20 +9,22 @@ import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import type { Term } from '../domain/term.ts';
 import type { Peers } from '../recovery/peers.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
-import type { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
-import type { pullFrom } from '../transfer/recipient/pull.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { Faults } from './disk-check.ts';
 import type { KnownTimeline } from './inventory.ts';
 import type { FreeSpace } from './free-space.ts';
+import type { Told } from './restore-options.ts';
+import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
 /** Shared by all timelines of one run. */
 export interface RestoreContext {
   readonly map: TimelineMap;
   readonly peers: Peers;
-  /** The peers that run, and have timelines now. */
-  readonly readHolders: (signal: AbortSignal) => Promise<readonly SafekeeperId[]>;
+  readonly own: Pick<StoppedSafekeeper, 'pull' | 'copyAhead'>;
+  readonly told: Told;
+  /** The disk was in use, and nothing suggests that it went back in time. */
+  readonly looksCurrent?: boolean;
   readonly declared: readonly SafekeeperId[] | undefined;
   readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
   readonly replaceHollow: boolean;
@@ -48,10 +50,6 @@ export interface RestoreContext {
   readonly fences: Map<string, Fence>;
   /** Highest terms of the replicas in quarantine. */
   readonly quarantinedTerms: ReadonlyMap<string, Term>;
-  /** Copies a timeline into the data directory; by default `pullFrom`. */
-  readonly pull?: typeof pullFrom;
-  /** Copies committed WAL before the fence; by default `copyCommitted`. */
-  readonly copyAhead?: typeof copyCommitted;
   readonly transfers: TransferRegistry;
   readonly remoteStorage: RemoteStorage | undefined;
   readonly clock: Clock;

@@ -5,6 +5,7 @@ import type { DiskUsageProbe } from '../disk/disk-usage.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
+import type { OnPartial } from '../domain/start/start-rule.ts';
 import type { HttpClient } from '../http/client.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
@@ -12,12 +13,35 @@ import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { PeerServerAddress } from './peer-server.ts';
 import type { Tally } from './tally.ts';
 
+/** What the operator knows of one timeline. */
+export interface ToldTimeline {
+  readonly id: TenantTimelineId;
+  /** Undefined while they are not known. */
+  readonly members: readonly SafekeeperId[] | undefined;
+  readonly hasGeneration: boolean;
+  readonly isDeleted: boolean;
+  /** Whether it has never seen the timeline on this safekeeper. */
+  readonly isNewHere: boolean;
+  /** Whether this safekeeper gets its first copy from the operator, which makes sure that the replaced one is gone. */
+  readonly isSuccessor: boolean;
+  /** Id of the proposal for which a person has accepted the loss of WAL. */
+  readonly acceptedLoss: string | undefined;
+}
+
+export interface Told {
+  /** By `tenant/timeline`. Of a large cluster only those in trouble. */
+  readonly timelines: ReadonlyMap<string, ToldTimeline>;
+  readonly expectsTimelines: boolean;
+}
+
+export const NOTHING_TOLD: Told = { timelines: new Map(), expectsTimelines: false };
+
 export interface RestoreOptions {
   /** Absolute; the directory must exist. */
   readonly dataDirectory: string;
   /** Needed only while the data directory has no `safekeeper.id`. */
   readonly safekeeperId: SafekeeperId | undefined;
-  /** `OnlyIfEmpty` only repairs when there are timelines, unless an earlier restore was incomplete. */
+  /** With `OnlyIfEmpty` a disk that has timelines always starts, unless an earlier restore was incomplete. */
   readonly mode: 'OnlyIfEmpty' | 'Missing';
   readonly replaceHollow: boolean;
   /** URLs of all other safekeepers, with scheme, each once. */
@@ -26,10 +50,13 @@ export interface RestoreOptions {
   readonly hasDisk?: ((url: string, signal: AbortSignal) => Promise<boolean>) | undefined;
   /** Address at which the safekeeper will listen. Peers that are being restored, too, get responses there. */
   readonly ownAddress?: PeerServerAddress | undefined;
-  /**
-   * Repeats the run until the safekeeper may start, if necessary without timelines that the operator can restore later.
-   */
-  readonly waitsForStart?: boolean;
+  readonly onPartial: OnPartial;
+  /** An operator restarts the safekeeper to replace its seals. */
+  readonly isManaged?: boolean;
+  /** What that operator knows of the timelines now. */
+  readonly readTold?: () => Promise<Told>;
+  /** Gets all timelines that are sealed when the safekeeper starts. */
+  readonly onSealed?: (ids: readonly TenantTimelineId[]) => void;
   /** Command by which a user starts the safekeeper without waiting any longer. */
   readonly startCommand?: string;
   /** Restricts the restore to the timelines that it names ("No resurrection" in docs/internals/safety.md). */

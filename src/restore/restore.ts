@@ -1,27 +1,21 @@
-import { join } from 'node:path';
 import { describeError, Failure } from '../base/failure.ts';
-import { detached } from '../base/text.ts';
-import { SAFEKEEPER_ID_FILE_NAME } from '../disk/data-directory.ts';
-import { acquirePidLock } from '../disk/pid-lock.ts';
-import { sweepTempDirectories } from '../disk/temp-directory.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
-import { maxLsn } from '../domain/lsn.ts';
-import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
-import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
-import { EVERYTHING, markFinished, markUnfinished, readContents, scopeOf } from './contents.ts';
+import { startsIncomplete } from '../domain/start/start-rule.ts';
+import { type Contents, EVERYTHING, scopeOf } from './contents.ts';
+import { Debts } from './debts.ts';
+import type { Faults } from './disk-check.ts';
+import { type FirstLook, takeFirstLook } from './first-look.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
-import { setDepartedAside } from './departed.ts';
-import { servePeers } from './peer-server.ts';
-import { readQuarantinedTerms, settleReplacements } from './quarantine.ts';
-import { findFaults, prepareStart, repair } from './repair.ts';
+import { createListener } from './peer-server.ts';
 import type { PeerPositions } from './replica-check.ts';
-import type { RestoreOptions } from './restore-options.ts';
+import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
 import { RESCAN_MAX_MS, Run, type RunOptions } from './run.ts';
-import { awaitStartOrder, canBeLeftToOperator } from './start-rule.ts';
+import { awaitStartOrder } from './start-order.ts';
+import { type StoppedSafekeeper, stoppedSafekeeper } from './stopped-safekeeper.ts';
 
 export type RestoreResult =
   | { readonly kind: 'Done'; readonly summary: RestoreSummary }
-  /** There are timelines, none needs a repair, and no earlier restore was incomplete. */
+  /** There are timelines, none is bad or missing, and no earlier restore was incomplete. */
   | {
       readonly kind: 'NotNeeded';
       readonly timelines: number;
@@ -29,87 +23,178 @@ export type RestoreResult =
       readonly departed?: number;
     };
 
+type Start = RestoreOptions & { readonly own: StoppedSafekeeper; readonly debts: Debts };
+
 const NAMES_SHOWN = 5;
 const LOOK_AGAIN_MS = 10_000;
-/** Reasons of replicas on this disk that a person may move away meanwhile. */
-const BROKEN_REASONS: ReadonlySet<string> = new Set(['ReplicaCorrupt', 'ReplicaDamaged', 'ReplicaHollow']);
+/** While a disk in use waits for a peer that is down, none of its other timelines has a majority. */
+const USED_DISK_WITNESS_TIMEOUT_MS = 5_000;
+const USED_DISK_ATTEMPTS_MAX = 3;
+/** An empty disk waits no longer for witnesses where an operator replaces its seals later. */
+const MANAGED_WITNESS_TIMEOUT_MS = 15_000;
 
 /**
- * Refills the data directory of a safekeeper that is not running. The summary lists what could not be restored. Throws
- * a Failure only when nothing could be started: `DataDirectoryMissing`, `DataDirectoryLocked`, `DirectoryNotEmpty`,
- * `DiskFull`, `DiskFailed`, and those of `safekeeper.id` and of reading the list. After an interruption the next run
- * continues.
+ * Prepares the start of a safekeeper that is not running: each timeline that it owes ends complete or sealed, or the summary
+ * says that it must not start. Throws a Failure when nothing could be started, or a seal cannot be written:
+ * `DataDirectoryMissing`, `DataDirectoryLocked`, `DirectoryNotEmpty`, `DiskFull`, `DiskFailed`, and those of `safekeeper.id`
+ * and of reading the list. After an interruption the next run continues.
  */
-export async function restore(options: RestoreOptions, signal: AbortSignal): Promise<RestoreResult> {
-  const { files, dataDirectory, mode, clock, random, log, tally } = options;
-  await using _lock = await acquirePidLock(dataDirectory);
-  await settleReplacements(files, dataDirectory);
-  const { departedCount, positions } = await askPeers(options, signal);
-  // All waits of the restore are counted from here.
-  const sinceMs = clock.monotonicMs();
-  const departed = departedCount === 0 ? {} : { departed: departedCount };
-  const contents = await readContents(files, dataDirectory);
-  if (mode === 'OnlyIfEmpty' && contents.kind === 'Timelines') {
-    await removeLeftovers(options);
-    const faults = await findFaults(options, positions, signal);
-    const summary = faults.size === 0 ? undefined : await repair(options, faults, signal);
-    if (summary !== undefined) return { kind: 'Done', summary: { ...summary, ...departed } };
-    return { kind: 'NotNeeded', timelines: contents.count, ...departed };
-  }
+export async function restore(
+  options: RestoreOptions,
+  signal: AbortSignal,
+  own: StoppedSafekeeper = stoppedSafekeeper(options),
+): Promise<RestoreResult> {
+  const { mode, dataDirectory } = options;
+  const start = { ...options, own, debts: new Debts() };
+  await using _lock = await own.lock();
+  const look = await takeFirstLook(start, signal);
+  const departed = look.departedCount === 0 ? {} : { departed: look.departedCount };
+  const contents = await own.contents();
   if (mode === 'OnlyIfEmpty' && contents.kind === 'Foreign') throw notEmpty(dataDirectory, contents.names);
-  const list = await options.readList?.(signal);
-  const safekeeperId = await readSafekeeperId(files, dataDirectory, options.safekeeperId);
-  requireItself(options.declared, safekeeperId);
-  const isNewId = (await files.status(join(dataDirectory, SAFEKEEPER_ID_FILE_NAME))) === undefined;
+  if (mode === 'Missing' || contents.kind !== 'Timelines')
+    return { kind: 'Done', summary: { ...(await refill(start, contents, signal)), ...departed } };
+  const summary = await completeUsedDisk(start, look, signal);
+  if (summary === undefined) return { kind: 'NotNeeded', timelines: contents.count, ...departed };
+  return { kind: 'Done', summary: { ...summary, ...departed } };
+}
+
+/** The safekeeper starts whatever comes of it. Undefined when nothing is bad or missing, or no copy could even begin. */
+async function completeUsedDisk(
+  start: Start,
+  look: FirstLook,
+  signal: AbortSignal,
+): Promise<RestoreSummary | undefined> {
+  const { own, debts, log, onSealed } = start;
+  await own.removeLeftovers();
+  const faults = await findFaults(start, look.positions, signal);
+  const list = look.missing.length === 0 ? undefined : await start.readList?.(signal);
+  const wanted = list === undefined ? undefined : new Set(list.map(formatTenantTimelineId));
+  for (const { id, hasGeneration } of look.missing)
+    if (wanted?.has(formatTenantTimelineId(id)) !== false) debts.add(id, 'Missing', hasGeneration);
+  if (debts.size === 0) return undefined;
+  const summary = await settleDebts(start, faults, look, signal).catch((error: unknown) => {
+    signal.throwIfAborted();
+    log.error({ problem: describeError(error) }, 'bad and missing replicas cannot be restored');
+    return undefined;
+  });
+  if (signal.aborted) return summary;
+  const sealed = await debts.seal(own, { isManaged: start.isManaged === true, isOrdered: false }, log);
+  onSealed?.(sealed);
+  if (summary === undefined || isComplete(summary)) return summary;
+  return { ...summary, keepingFromStart: 0, sealed: sealed.length, starts: 'Unrepaired' };
+}
+
+async function settleDebts(
+  start: Start,
+  faults: Faults,
+  look: FirstLook,
+  signal: AbortSignal,
+): Promise<RestoreSummary> {
+  const { own, ownAddress, clock } = start;
+  const disk = await own.load(await own.readId(start.safekeeperId), signal);
+  await using _answers =
+    ownAddress === undefined ? undefined : await own.listen(ownAddress, createListener(disk.map, start.debts.isSealed));
+  await using order = awaitStartOrder(start, signal);
+  return await new Run({
+    ...start,
+    ...disk,
+    faults,
+    told: (await start.readTold?.()) ?? NOTHING_TOLD,
+    list: 'Debts',
+    looksCurrent: look.isNoneLost && [...faults.values()].every(({ reason }) => reason !== 'ReplicaHollow'),
+    replaceHollow: true,
+    unknownTimeoutMs: Math.min(start.unknownTimeoutMs, USED_DISK_WITNESS_TIMEOUT_MS),
+    attemptsMax: Math.min(start.attemptsMax, USED_DISK_ATTEMPTS_MAX),
+    isNewId: false,
+    sinceMs: clock.monotonicMs(),
+    fences: new Map(),
+  }).run(order.signal);
+}
+
+/** The bad replicas on the disk, and those whose repair was requested. They are debts from now on. */
+async function findFaults(
+  { own, debts, repair = [] }: Start,
+  peers: ReadonlyMap<string, PeerPositions>,
+  signal: AbortSignal,
+): Promise<Faults> {
+  const faults = await own.findFaults(peers, signal);
+  const onDisk = new Set(repair.length === 0 ? [] : (await own.timelineIds()).map(formatTenantTimelineId));
+  for (const id of repair) {
+    const key = formatTenantTimelineId(id);
+    const state = onDisk.has(key) ? 'Doubted' : 'Missing';
+    if (!faults.has(key) || faults.get(key)?.reason === 'ReplicaHollow')
+      faults.set(key, {
+        id,
+        state: faults.get(key)?.state ?? state,
+        reason: 'ReplicaDamaged',
+        problem: 'its repair was requested',
+      });
+  }
+  for (const { id, state } of faults.values()) debts.add(id, state);
+  return faults;
+}
+
+/** Restores everything that belongs on the disk. `--on-partial` says what follows when some of it is left. */
+async function refill(start: Start, contents: Contents, signal: AbortSignal): Promise<RestoreSummary> {
+  const { own, debts, ownAddress, onPartial, isManaged = false, clock, tally, log } = start;
+  const sinceMs = clock.monotonicMs();
+  const list = await start.readList?.(signal);
+  const safekeeperId = await own.readId(start.safekeeperId);
+  requireItself(start.declared, safekeeperId);
+  const isNewId = !(await own.hasId());
   const asked = scopeOf(list);
   // When an earlier run covered another list, only a run over everything can tell that nothing is missing.
   const scope = contents.kind === 'Unfinished' && contents.scope !== asked ? EVERYTHING : asked;
   // A directory with timelines was restored by hand: its safekeeper could start, and must still be able to afterwards.
-  if (contents.kind !== 'Timelines') await markUnfinished(files, dataDirectory, scope);
-  const read = async (requested: RestoreOptions['repair']) => ({
-    faults: await findFaults({ ...options, repair: requested }, new Map(), signal),
-    map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),
-    quarantinedTerms: await readQuarantinedTerms(files, dataDirectory),
-  });
-  let disk = await read(options.repair);
-  const load = async () =>
-    (disk = await read(options.repair?.filter((id) => disk.faults.has(formatTenantTimelineId(id)))));
-  const map = () => disk.map;
-  const { ownAddress } = options;
-  await using answers = ownAddress === undefined ? undefined : await servePeers({ address: ownAddress, map, log });
-  await using order = awaitStartOrder(options, signal);
-  const run = { ...options, ...disk, list, isNewId, sinceMs, fences: new Map() };
-  const summary: RestoreSummary = { ...(await runUntilStart(run, load, order.signal)), ...departed };
-  await prepareStart(options, disk.faults);
-  if (order.isGiven) {
-    await markFinished(files, dataDirectory);
-    return { kind: 'Done', summary: { ...summary, starts: 'Ordered' } };
+  if (contents.kind !== 'Timelines') await own.markUnfinished(scope);
+  const faults = await findFaults(start, new Map(), signal);
+  const disk = await own.load(safekeeperId, signal);
+  await using answers =
+    ownAddress === undefined ? undefined : await own.listen(ownAddress, createListener(disk.map, debts.isSealed));
+  await using order = awaitStartOrder(start, signal);
+  const unknownTimeoutMs = Math.min(start.unknownTimeoutMs, isManaged ? MANAGED_WITNESS_TIMEOUT_MS : Infinity);
+  const run = { ...start, ...disk, faults, list, isNewId, sinceMs, unknownTimeoutMs, fences: new Map() };
+  const summary = await runUntilStart(run, order.signal);
+  const seal = async (): Promise<RestoreSummary> => {
+    if (debts.countUnsealed({ isManaged, isOrdered: order.isGiven }) > 0) await own.claim(safekeeperId);
+    const sealed = await debts.seal(own, { isManaged, isOrdered: order.isGiven }, log);
+    start.onSealed?.(sealed);
+    return { ...summary, keepingFromStart: 0, ...(sealed.length === 0 ? {} : { sealed: sealed.length }) };
+  };
+  if (!order.isGiven && !isComplete(summary) && !mayStart(start, summary)) return summary;
+  const started = await seal();
+  if (order.isGiven || (!isComplete(summary) && onPartial === 'wait')) {
+    await own.markFinished();
+    return { ...started, starts: order.isGiven ? 'Ordered' : 'LeftToOperator' };
   }
-  if (options.waitsForStart === true && canBeLeftToOperator(summary)) {
-    await markFinished(files, dataDirectory);
-    return { kind: 'Done', summary: { ...summary, starts: 'LeftToOperator' } };
-  }
-  if (!isComplete(summary)) return { kind: 'Done', summary };
+  if (!isComplete(summary)) return started;
   // Gives peers with empty disks time to learn that ours is empty, too: once our safekeeper runs it may get new
   // timelines.
   if (answers !== undefined && tally.known === 0)
     await clock.sleep(2 * RESCAN_MAX_MS, order.signal).catch(() => undefined);
-  if (scope !== asked) return { kind: 'Done', summary: { ...summary, leavesMark: true } };
-  await markFinished(files, dataDirectory);
-  return { kind: 'Done', summary };
+  if (scope !== asked) return { ...started, leavesMark: true };
+  await own.markFinished();
+  return started;
 }
 
-/** One request to each peer serves both to set old replicas aside and to find hollow ones. */
-async function askPeers(options: RestoreOptions, signal: AbortSignal) {
-  const positions = new Map<string, PeerPositions>();
-  const onReport = (key: string, reported: PeerPositions) => {
-    const known = positions.get(key) ?? reported;
-    positions.set(detached(key), {
-      flushLsn: maxLsn(known.flushLsn, reported.flushLsn),
-      peerHorizonLsn: maxLsn(known.peerHorizonLsn, reported.peerHorizonLsn),
-    });
-  };
-  return { departedCount: await setDepartedAside({ ...options, onReport }, signal), positions };
+/** Runs once, or with `wait` until it is known what the safekeeper owes. */
+async function runUntilStart(options: Omit<RunOptions, 'told'>, signal: AbortSignal): Promise<RestoreSummary> {
+  const { onPartial, timeoutMs, sinceMs, clock, tally } = options;
+  const endMs = sinceMs + timeoutMs;
+  for (;;) {
+    const leftMs = Math.max(1, endMs - clock.monotonicMs());
+    const told = (await options.readTold?.()) ?? NOTHING_TOLD;
+    const summary = await new Run({ ...options, told, timeoutMs: leftMs }).run(signal);
+    const isOver = isComplete(summary) || mayStart(options, summary) || summary.stopped !== undefined;
+    if (onPartial !== 'wait' || isOver || clock.monotonicMs() + 2 * LOOK_AGAIN_MS >= endMs) return summary;
+    await clock.sleep(LOOK_AGAIN_MS, signal).catch(() => undefined);
+    tally.restart();
+  }
+}
+
+/** Whether the safekeeper starts after this incomplete restore. */
+export function mayStart({ onPartial }: Pick<RestoreOptions, 'onPartial'>, summary: RestoreSummary): boolean {
+  return startsIncomplete(onPartial, { ...summary, stopped: summary.stopped?.reason });
 }
 
 /**
@@ -124,42 +209,6 @@ function requireItself(declared: readonly SafekeeperId[] | undefined, ownId: Saf
     `--members ${declared.join(',')} lacks this safekeeper: if all of them are members, write --members ${all}`,
     { retry: 'never' },
   );
-}
-
-/**
- * A safekeeper that is killed during a pull leaves what it has received, and removes that at no later start: each time a
- * part of the disk is lost. Never throws, because the safekeeper can start all the same.
- */
-async function removeLeftovers({ files, dataDirectory, log }: RestoreOptions): Promise<void> {
-  try {
-    const directories = await sweepTempDirectories(files, dataDirectory);
-    if (directories > 0) log.info({ directories }, 'removed the leftovers of interrupted pulls');
-  } catch (error) {
-    log.warn({ problem: describeError(error) }, 'cannot remove the leftovers of interrupted pulls');
-  }
-}
-
-/**
- * Runs once, or with `waitsForStart` until the safekeeper may start: peers return, and people bring disks back or move
- * broken replicas away. Then `load` reads the data directory again.
- */
-export async function runUntilStart(
-  options: RunOptions,
-  load: () => Promise<Pick<RunOptions, 'map' | 'faults' | 'quarantinedTerms'>>,
-  signal: AbortSignal,
-): Promise<RestoreSummary> {
-  const { waitsForStart = false, timeoutMs, sinceMs, clock, tally } = options;
-  const endMs = sinceMs + timeoutMs;
-  const awaited = new Set<string>();
-  for (let disk = {}; ; ) {
-    const leftMs = Math.max(1, endMs - clock.monotonicMs());
-    const summary = await new Run({ ...options, ...disk, awaited, timeoutMs: leftMs }).run(signal);
-    const isOver = isComplete(summary) || canBeLeftToOperator(summary) || summary.stopped !== undefined;
-    if (!waitsForStart || isOver || clock.monotonicMs() + 2 * LOOK_AGAIN_MS >= endMs) return summary;
-    await clock.sleep(LOOK_AGAIN_MS, signal).catch(() => undefined);
-    if (summary.lacking.some(({ outcome }) => BROKEN_REASONS.has(outcome.reason))) disk = await load();
-    tally.restart();
-  }
 }
 
 function notEmpty(dataDirectory: string, names: readonly string[]): Failure {

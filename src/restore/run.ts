@@ -3,27 +3,30 @@ import { startDeadline } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import type { Fence } from '../domain/recovery/fence.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
-import { INVALID_LSN } from '../domain/lsn.ts';
+import { INTERRUPTED, knowsWhatIsOwed } from '../domain/start/start-rule.ts';
 import type { Term } from '../domain/term.ts';
 import { Peers } from '../recovery/peers.ts';
-import { claimDataDirectory } from '../transfer/timelines/safekeeper-identity.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import type { Debts } from './debts.ts';
 import type { Faults } from './disk-check.ts';
 import { Inventory, type KnownTimeline, type TimelineSource } from './inventory.ts';
-import { INTERRUPTED, type RestoreSummary, type Stop } from './outcome.ts';
+import type { RestoreSummary, Stop } from './outcome.ts';
 import { OwnershipList } from './ownership-list.ts';
 import { RestoringPeerClient } from './peer-server.ts';
 import type { RestoreContext } from './restore-context.ts';
 import type { RestoreOptions } from './restore-options.ts';
 import { FreeSpace } from './free-space.ts';
-import { keepsFromStart } from './start-rule.ts';
+import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 import { type Again, TaskQueue } from './task-queue.ts';
 import { TimelineRestore } from './timeline-restore.ts';
 
 export interface RunOptions
   extends Omit<RestoreOptions, 'safekeeperId' | 'mode' | 'readList'>,
-    Pick<RestoreContext, 'pull' | 'copyAhead'> {
-  readonly list: readonly TenantTimelineId[] | undefined;
+    Pick<RestoreContext, 'told' | 'looksCurrent'> {
+  readonly own: StoppedSafekeeper;
+  /** A person's list, or only what is known to be owed. Undefined for all that belongs here. */
+  readonly list: readonly TenantTimelineId[] | 'Debts' | undefined;
+  readonly debts: Debts;
   readonly map: TimelineMap;
   readonly faults: Faults;
   /** The data directory has no `safekeeper.id`, so only the command line says whose it is. */
@@ -33,19 +36,9 @@ export interface RunOptions
   readonly quarantinedTerms: ReadonlyMap<string, Term>;
   /** See {@link RestoreContext.fences}. */
   readonly fences: Map<string, Fence>;
-  /** Timelines that have kept the safekeeper from starting in earlier runs. Only an unreachable peer may have them now. */
-  readonly awaited?: Set<string>;
 }
 
-/** Defaults for a bad replica, whose timeline no peer need have reported. */
-const UNKNOWN = {
-  listedBy: [],
-  isReported: false,
-  hasGeneration: undefined,
-  flushLsn: INVALID_LSN,
-  peerHorizonLsn: INVALID_LSN,
-  walBytes: 0,
-};
+const ALL_EMPTY = 'no safekeeper has a timeline, though the operator knows that there are some: look for their volumes';
 const RESCAN_FIRST_MS = 1_000;
 /** Also the time that a peer may need to notice that this disk is empty like its own. */
 export const RESCAN_MAX_MS = 2_000;
@@ -58,22 +51,18 @@ export class Run {
   private readonly context: RestoreContext;
   /** Begun and not ended, so they may have files in `tmp`. */
   private readonly open = new Set<TimelineRestore>();
-  private readonly awaited: Set<string>;
-  private keepingFromStart = 0;
 
   constructor(options: RunOptions) {
-    const { map, http, peerUrls, clock, perDonorMax, storageController, list } = options;
+    const { map, http, peerUrls, clock, perDonorMax, storageController } = options;
     const ownId = map.safekeeperId;
     const peers = new Peers({ urls: peerUrls, ownId, clock, connect: (url) => new RestoringPeerClient({ http, url }) });
     const ownership =
       storageController === undefined ? undefined : new OwnershipList(storageController, ownId, clock, options.log);
     const readOwnership = ownership === undefined ? undefined : (signal: AbortSignal) => ownership.read(signal);
-    const read = list === undefined ? readOwnership : async () => list;
-    const source: TimelineSource = read === undefined ? { kind: 'Peers' } : { kind: 'List', read };
+    const source = sourceOf(options, readOwnership);
     const permits = new Map<SafekeeperId, Semaphore>();
     let claiming: Promise<void> | undefined;
     this.options = options;
-    this.awaited = options.awaited ?? new Set();
     this.inventory = new Inventory({ source, peers, ownId, hasDisk: options.hasDisk });
     this.queue = new TaskQueue(clock, ({ known }) => known.walBytes);
     this.context = {
@@ -81,8 +70,7 @@ export class Run {
       peers,
       space: new FreeSpace(options.diskUsage, options.dataDirectory),
       readOwnership: async (id, signal) => (ownership === undefined ? 'NotConfigured' : await ownership.of(id, signal)),
-      readHolders: (signal) => this.inventory.readHolders(signal),
-      claimDirectory: () => (claiming ??= claimDataDirectory(map.files, map.dataDirectory, ownId)),
+      claimDirectory: () => (claiming ??= options.own.claim(ownId)),
       permitsOf: (donor) => {
         const known = permits.get(donor) ?? new Semaphore(perDonorMax);
         permits.set(donor, known);
@@ -93,7 +81,7 @@ export class Run {
 
   /** Ends when every timeline is done, the time is up, or nothing can be written. Never throws. */
   async run(signal: AbortSignal): Promise<RestoreSummary> {
-    const { timeoutMs, concurrencyMax, clock, tally, transfers, map, sinceMs } = this.options;
+    const { timeoutMs, concurrencyMax, clock, tally, transfers, map, sinceMs, debts, isManaged = false } = this.options;
     using deadline = startDeadline(timeoutMs, 'restoring everything', signal);
     using scan = startDeadline(timeoutMs, 'looking for timelines', deadline.signal);
     let isOver = false;
@@ -116,15 +104,27 @@ export class Run {
       ...tally.counts,
       onDisk: map.count,
       untried: tally.known - tally.ended,
-      keepingFromStart: this.keepingFromStart,
-      unknown: this.inventory.missing,
-      mayLackMore: this.inventory.mayLackTimelines(this.awaited),
+      keepingFromStart: debts.countUnsealed({ isManaged, isOrdered: false }),
+      unknown: this.unknown,
+      mayLackMore: !this.knowsWhatIsOwed,
       stopped,
       bytes: transfers.totals('Pull').bytes,
       durationMs: clock.monotonicMs() - sinceMs,
       lacking: tally.lacking,
       ...(this.hasUnconfirmedId() ? { hasUnconfirmedId: true } : {}),
     };
+  }
+
+  private get knowsWhatIsOwed(): boolean {
+    const { list, told, map } = this.options;
+    const expectsTimelines = told.expectsTimelines && map.count === 0;
+    return list === 'Debts' || knowsWhatIsOwed({ ...this.inventory.hearsay, expectsTimelines });
+  }
+
+  /** Why there may be more timelines. */
+  private get unknown(): readonly string[] {
+    const missing = this.options.list === 'Debts' ? [] : this.inventory.missing;
+    return missing.length === 0 && !this.knowsWhatIsOwed ? [ALL_EMPTY] : missing;
   }
 
   /** True unless a configuration or a person names the members. Then the given id passes for the missing member. */
@@ -136,36 +136,52 @@ export class Run {
 
   /**
    * Repeats while a peer has not reported its timelines or its id. Timelines that wait for that peer then continue.
-   * Bad replicas count also when nobody lists their timelines.
+   * What is known to be owed counts also when nobody lists it.
    */
   private async scan(signal: AbortSignal): Promise<void> {
-    const { clock, tally, sinceMs, unknownTimeoutMs, map } = this.options;
-    const bad = new Map(
-      [...map.unloaded, ...this.options.faults.values()].map(({ id }) => [formatTenantTimelineId(id), id]),
-    );
-    const badOnes = [...bad];
+    const { clock, tally, sinceMs, unknownTimeoutMs, onPartial } = this.options;
+    const owed = this.knownToBeOwed();
     for (let pauseMs = RESCAN_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, RESCAN_MAX_MS)) {
       const found = await this.inventory.scan(signal);
       tally.ofOthers(this.inventory.ofOthers);
-      const byKey = new Map(found.map((known) => [formatTenantTimelineId(known), known]));
-      const first = badOnes.splice(0).map(([key, id]) => ({ ...id, ...UNKNOWN, ...byKey.get(key), isNamed: true }));
-      this.take([...first, ...found.filter((known) => !bad.has(formatTenantTimelineId(known)))]);
-      const { missing } = this.inventory;
-      tally.silent(missing);
+      const listed = new Set(found.map(formatTenantTimelineId));
+      const unlisted = owed.splice(0).filter((id) => !listed.has(formatTenantTimelineId(id)));
+      this.take([...found, ...unlisted.map((id) => ({ ...this.inventory.claim(id), isNamed: false }))]);
+      const missing = this.options.list === 'Debts' ? [] : this.inventory.missing;
+      tally.silent(this.unknown);
       const isTimeOver = clock.monotonicMs() - sinceMs >= unknownTimeoutMs;
+      if (isTimeOver && onPartial === 'wait' && this.inventory.doWithoutList()) continue;
       if (missing.length === 0 || isTimeOver) this.queue.close();
       if (isTimeOver || (missing.length === 0 && this.context.peers.silent.length === 0)) return;
       await clock.sleep(pauseMs, signal);
     }
   }
 
+  /** Bad replicas, what earlier runs have left, and what the operator names. */
+  private knownToBeOwed(): TenantTimelineId[] {
+    const { map, debts, told, list } = this.options;
+    for (const { id } of map.unloaded) debts.add(id, 'Unjudged');
+    for (const { id, members, hasGeneration, isDeleted } of list === undefined ? told.timelines.values() : []) {
+      const isOwed = !isDeleted && members?.includes(map.safekeeperId) !== false;
+      if (isOwed && map.find(id).kind === 'NotFound') debts.add(id, 'Missing', hasGeneration);
+    }
+    return debts.ids;
+  }
+
   private take(found: readonly KnownTimeline[]): void {
-    this.options.tally.found(found.length);
-    this.queue.add(found.map((known) => new TimelineRestore(this.context, known)));
+    const { tally, debts, map, faults } = this.options;
+    for (const known of found)
+      debts.add(known, map.find(known).kind === 'Present' ? 'Unjudged' : 'Missing', known.hasGeneration);
+    tally.found(found.length);
+    // Whoever asks for a repair has to hear why there is none.
+    const isRequested = (known: KnownTimeline) =>
+      (faults.get(formatTenantTimelineId(known))?.state ?? 'Sealed') !== 'Sealed';
+    const named = found.map((known) => (isRequested(known) ? { ...known, isNamed: true } : known));
+    this.queue.add(named.map((known) => new TimelineRestore(this.context, known)));
   }
 
   private async step(task: TimelineRestore, signal: AbortSignal): Promise<Again> {
-    const { tally } = this.options;
+    const { tally, debts } = this.options;
     this.open.add(task);
     const step = await task.step(signal);
     if (step.kind === 'Later') {
@@ -174,17 +190,19 @@ export class Run {
     }
     this.open.delete(task);
     await task[Symbol.asyncDispose]();
-    const { kind } = step.outcome;
-    const isLacking = kind === 'Refused' || kind === 'Failed';
-    const key = formatTenantTimelineId(task.known);
-    if (isLacking && step.allowsStart !== true && keepsFromStart(this.options.map, task.known)) {
-      this.keepingFromStart++;
-      this.awaited.add(key);
-    } else this.awaited.delete(key);
-    tally.end(task.known, step.outcome);
+    debts.end(task.known, step.isOwed === false ? { kind: 'NotOurs' } : step.outcome, task.others);
+    tally.end(task.known, task.explain(step.outcome));
     return undefined;
   }
 }
+
+function sourceOf({ list, debts }: RunOptions, readOwnership: ListReader | undefined): TimelineSource {
+  if (list === 'Debts') return { kind: 'Peers', only: new Set(debts.ids.map(formatTenantTimelineId)) };
+  const read = list === undefined ? readOwnership : async () => list;
+  return read === undefined ? { kind: 'Peers' } : { kind: 'List', read };
+}
+
+type ListReader = Extract<TimelineSource, { kind: 'List' }>['read'];
 
 /** A signal may be aborted with the name of a system signal. */
 function asError(error: unknown): Error {

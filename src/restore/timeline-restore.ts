@@ -7,13 +7,13 @@ import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
 import { type ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';
 import type { Peer } from '../recovery/peers.ts';
-import { type CommittedPrefix, copyCommitted } from '../transfer/recipient/committed-prefix.ts';
-import { pullFrom } from '../transfer/recipient/pull.ts';
+import type { CommittedPrefix } from '../transfer/recipient/committed-prefix.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import { walServiceRemedy } from '../transfer/wal-services.ts';
-import { judgeDeletion } from './deletion.ts';
+import { isLeftover } from '../domain/start/leftover.ts';
 import type { KnownTimeline } from './inventory.ts';
-import { knownMembers } from './known-members.ts';
+import { knownMembers } from '../domain/members/known-members.ts';
+import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
@@ -22,7 +22,8 @@ import type { RestoreContext } from './restore-context.ts';
 
 /** State of a timeline's restore after a step. */
 export type Step =
-  | { readonly kind: 'Ended'; readonly outcome: TimelineOutcome; readonly allowsStart?: boolean }
+  /** `isOwed` is false for a refusal of what somebody has asked for, but does not belong here. */
+  | { readonly kind: 'Ended'; readonly outcome: TimelineOutcome; readonly isOwed?: false }
   /** To be repeated at a monotonic time in ms. */
   | { readonly kind: 'Later'; readonly atMs: number; readonly reason: string; readonly message: string };
 
@@ -57,12 +58,17 @@ export class TimelineRestore implements AsyncDisposable {
     this.context = context;
     this.known = known;
     this.hadReplica = this.present() !== undefined || context.faults.has(key);
+    const told = context.told.timelines.get(key);
+    const toldMembers = told?.hasGeneration === false && known.hasGeneration !== true ? told.members : undefined;
+    const mayBeNew = context.looksCurrent === true && !this.hadReplica;
     this.recovery = new OwnRecovery({
       timeline: known,
       ownId: map.safekeeperId,
       peers,
       listedBy: known.listedBy,
-      declared: declared ?? knownMembers(known, context.memberSets ?? [], peers.everybody),
+      declared: declared ?? toldMembers ?? knownMembers(known, context.memberSets ?? [], peers.everybody),
+      newcomer: mayBeNew ? (told?.isNewHere === true ? 'Confirmed' : 'Possible') : undefined,
+      acceptedLoss: told?.acceptedLoss,
       sinceMs,
       unknownTimeoutMs,
       fencing,
@@ -85,12 +91,21 @@ export class TimelineRestore implements AsyncDisposable {
     // Only the peers' statuses prove that a replica is hollow.
     const isBad = fault !== undefined && fault.reason !== 'ReplicaHollow';
     const step = (isBad ? undefined : await this.keep(signal)) ?? (await this.recover(signal));
-    if (fault === undefined || step.kind !== 'Ended') return step;
-    const { outcome } = step;
-    if (outcome.kind === 'Restored') faults.delete(key);
-    if (outcome.kind !== 'Refused' && outcome.kind !== 'Failed') return step;
-    const message = `The replica needs a repair (${fault.problem}), and is left as it is. ${outcome.message}`;
-    return ended({ kind: outcome.kind, reason: fault.reason, message });
+    if (step.kind === 'Ended' && step.outcome.kind === 'Restored') faults.delete(key);
+    return step;
+  }
+
+  /** The other members as the last decision saw them. */
+  get others(): readonly ReplicaStateKind[] {
+    return this.recovery.replicas.flatMap(({ id, state }) => (id === this.context.map.safekeeperId ? [] : state));
+  }
+
+  /** Of a bad replica people first hear what is wrong with it. */
+  explain(outcome: TimelineOutcome): TimelineOutcome {
+    const fault = this.context.faults.get(formatTenantTimelineId(this.known));
+    if (fault === undefined || (outcome.kind !== 'Refused' && outcome.kind !== 'Failed')) return outcome;
+    const message = `The replica needs a repair (${fault.problem}). ${outcome.message}`;
+    return { kind: outcome.kind, reason: fault.reason, message };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -116,16 +131,28 @@ export class TimelineRestore implements AsyncDisposable {
   }
 
   private async recover(signal: AbortSignal): Promise<Step> {
+    const told = this.context.told.timelines.get(formatTenantTimelineId(this.known));
+    if (told?.isSuccessor === true && this.present() === undefined) return ended({ kind: 'NotOurs' });
     const decision = await this.recovery.decide(signal);
+    if (told?.isDeleted === true)
+      return this.refuse({
+        kind: 'Refused',
+        reason: 'TimelineDeleted',
+        message: 'The operator has seen its deletion.',
+      });
     switch (decision.kind) {
       case 'NotMember':
         if (!this.known.isNamed) return ended({ kind: 'NotOurs' });
-        return ended({ kind: 'Refused', reason: 'NotAMember', message: decision.message });
+        return {
+          kind: 'Ended',
+          outcome: { kind: 'Refused', reason: 'NotAMember', message: decision.message },
+          isOwed: false,
+        };
       case 'Wait':
         return { kind: 'Later', atMs: decision.untilMs, reason: decision.reason, message: decision.message };
       case 'Refused':
         if (decision.reason !== 'RecipientDiskFull' || (this.measured?.reservedBytes ?? 0) === 0)
-          return await this.refuse(decision, signal);
+          return this.refuse(decision);
         // Other restores have reserved some of it, and may return it.
         return this.waitForSpace(decision.message);
       case 'Act':
@@ -134,27 +161,19 @@ export class TimelineRestore implements AsyncDisposable {
     }
   }
 
-  private async refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>, signal: AbortSignal): Promise<Step> {
-    const { map, peers, readHolders, clock, sinceMs, unknownTimeoutMs, log } = this.context;
+  private refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>): Step {
+    const { map, peers, log } = this.context;
     const [holder] = this.known.listedBy;
     if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
       const message = `Safekeeper ${holder} lists the timeline but does not serve it. If it is being restored, too, it has the last replica: keep its disk.`;
       return ended({ ...outcome, message });
     }
-    const holders = outcome.reason === 'QuorumLost' ? await readHolders(signal) : [];
-    const deletion = judgeDeletion(outcome.reason, this.recovery.observation, map.safekeeperId, {
-      hasTimelines: (id) => holders.includes(id),
-      areAllReachable: peers.silent.length === 0,
-    });
-    if (deletion === undefined) return ended(outcome);
-    if (this.known.isNamed) return { kind: 'Ended', outcome, allowsStart: deletion === 'Certain' };
-    if (deletion === 'Certain') {
-      log.warn({ tenant: this.known.tenantId, timeline: this.known.timelineId }, 'deleted timeline is not restored');
-      return ended({ kind: 'NotOurs' });
-    }
-    const message = `${outcome.message} It may be the leftover of a deletion: if so, delete it on the safekeepers that still have it.`;
-    const allowsStart = clock.monotonicMs() - sinceMs >= unknownTimeoutMs;
-    return { kind: 'Ended', outcome: { ...outcome, message }, allowsStart };
+    const { observation } = this.recovery;
+    if (outcome.reason !== 'TimelineDeleted' || !isLeftover(observation, map.safekeeperId, peers.silent.length === 0))
+      return ended(outcome);
+    if (this.known.isNamed) return { kind: 'Ended', outcome, isOwed: false };
+    log.warn({ tenant: this.known.tenantId, timeline: this.known.timelineId }, 'deleted timeline is not restored');
+    return ended({ kind: 'NotOurs' });
   }
 
   private present(): Timeline | undefined {
@@ -172,8 +191,9 @@ export class TimelineRestore implements AsyncDisposable {
       const message = 'Its directory was moved away meanwhile: the next run restores it.';
       return { reason: 'ReplicaDamaged', message };
     }
-    if (mayBeHollow(present, this.known)) {
-      const hollow = await this.recovery.hollowness(ownStatus(present), signal);
+    const isAccused = this.context.faults.has(formatTenantTimelineId(this.known));
+    if (isAccused || mayBeHollow(present, this.known)) {
+      const hollow = await this.recovery.hollowness(ownStatus(present), isAccused, signal);
       if (hollow.kind === 'Hollow') {
         const message = `It is hollow: ${hollow.message}; --replace-hollow moves it to quarantine and restores it.`;
         return { reason: 'ReplicaHollow', message };
@@ -213,7 +233,7 @@ export class TimelineRestore implements AsyncDisposable {
       return undefined;
     }
     const key = formatTenantTimelineId(this.known);
-    fences.set(key, intent.fence);
+    if (intent.isUnfenced !== true) fences.set(key, intent.fence);
     const confirmed = await this.recovery.confirm(intent, signal);
     if (confirmed.kind === 'Discarded') return this.discard(confirmed.message);
     // A fence makes the terms equal, so the final read may choose another one of the most advanced peers.
@@ -232,7 +252,7 @@ export class TimelineRestore implements AsyncDisposable {
 
   /** Commits may pause from the fence until the safekeeper has started, so most of the WAL is copied before. */
   private async copyAhead({ intent, commitsWait }: Act, signal: AbortSignal): Promise<void> {
-    const { map, peers, log, claimDirectory, copyAhead = copyCommitted } = this.context;
+    const { map, peers, log, claimDirectory, own } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
     const donor = peers.get(intent.donor);
     assert(donor !== undefined, 'a donor is a peer');
@@ -241,7 +261,7 @@ export class TimelineRestore implements AsyncDisposable {
       this.prefix = await explainDiskFailures('the timeline cannot be written', async () => {
         await claimDirectory();
         const peer = { host: donor.url, client: donor.client };
-        return await copyAhead(map, peer, id, this.copyOptions(donor, commitsWait), signal);
+        return await own.copyAhead(map, peer, id, this.copyOptions(donor, commitsWait), signal);
       });
     } catch (error) {
       signal.throwIfAborted();
@@ -280,9 +300,8 @@ export class TimelineRestore implements AsyncDisposable {
     const replace = async (install: () => Promise<unknown>) => (setAside = await replaceReplica(map, id, install));
     const replacing =
       this.hadReplica && (await map.files.status(map.directoryOf(id))) !== undefined ? replace : undefined;
-    const { pull = pullFrom } = this.context;
     const options = { ...this.copyOptions(donor, confirmed.commitsWait), replacing, prefix: this.prefix };
-    await pull(map, peer, promise, rule, options, signal);
+    await this.context.own.pull(map, peer, promise, rule, options, signal);
     const { flushLsn } = map.get(id);
     return { kind: 'Restored', donor: donor.id, flushLsn, setAside };
   }

@@ -43,7 +43,7 @@ const hasTerminals = spawnSync('script', ['-qec', 'true', '/dev/null']).status =
 test.skipIf(!hasTerminals)('a second Ctrl-C leaves a terminal with its cursor', async () => {
   const code = `
     import { stopSignal } from '${PROCESS}/stop-signal.ts';
-    import { Screen } from '${PROCESS}/../terminal/screen.ts';
+    import { Screen } from '${PROCESS}/../../terminal/screen.ts';
     const interrupt = () => process.kill(process.pid, 'SIGINT');
     new Screen(process.stdout, () => '');
     stopSignal().addEventListener('abort', interrupt);

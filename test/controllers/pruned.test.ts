@@ -26,7 +26,8 @@ test('a timeline that only some safekeepers have deleted yet is no storm', async
   world.neon.deleteTimeline(world.truth(1), [1, 2]);
   const half = await world.untilTimeline(1, 'it is said', (skt) => reasonsOf(skt).startsWith('TimelineDeleted/-/'));
   expect(half.status?.message).toContain('delete the timeline on safekeeper 3, too');
-  await world.untilCluster('it tells', (skc) => reasonsOf(skc).startsWith('TimelineDeleted/'));
+  await world.until('the cluster warns', () => world.eventReasons().includes('LeftoverReplicas'));
+  expect(world.cluster().status?.state).toBe('AllReplicasPresent');
   expect(world.eventReasons()).not.toContain('StormBrake');
   world.neon.deleteTimeline(world.truth(1), [3]);
   await world.until('its object is gone', () => world.timelines().length === 2);

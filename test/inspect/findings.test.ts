@@ -9,6 +9,7 @@ import { lsn } from '../../src/domain/lsn.ts';
 import { term } from '../../src/domain/term.ts';
 import { explainFinding } from '../../src/inspect/explain-finding.ts';
 import { type Finding, severityOf } from '../../src/inspect/finding.ts';
+import { writeSeal } from '../../src/restore/seal.ts';
 import { CONTROL_FILE_NAME } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { inspect, snapshotOf, TENANT, testDirectory } from './inspected.ts';
 
@@ -32,6 +33,11 @@ const nothing = () => Promise.resolve();
 const problem: ReadonlyArray<Finding['kind']> = ['WalDamaged'];
 
 const DAMAGES: readonly Damage[] = [
+  {
+    name: 'a seal',
+    damage: (it) => rm(it, { recursive: true }).then(() => writeSeal(nodeFileSystem, it, 'a test')),
+    expected: { kind: 'Sealed' },
+  },
   {
     name: 'no control file',
     damage: (it) => rm(join(it, CONTROL_FILE_NAME)),

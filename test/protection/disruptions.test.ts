@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { Repair } from '../../src/api/protection.ts';
+import type { Repair, RepairBackoff } from '../../src/api/protection.ts';
 import { planBudget } from '../../src/protection/disruptions/budget-plan.ts';
 import { crashingIds, planRepair } from '../../src/protection/disruptions/repair-plan.ts';
 import { needsGuard, planRollout } from '../../src/protection/disruptions/rollout-plan.ts';
@@ -128,15 +128,18 @@ describe('a rollout', () => {
 
 describe('a repair', () => {
   const wanted = new Map([[1, ['a/b']]]);
-  const recorded = (repair: Repair | undefined, pods = [first, second, third]) => {
-    const protection = { findings: [], identities: [], observedEmpty: false, restores: [], repair };
+  const recorded = (repair: Repair | undefined, pods = [first, second, third], backoffs?: RepairBackoff[]) => {
+    const protection = { findings: [], identities: [], observedEmpty: false, restores: [], repair, backoffs };
     return { ...viewOf(), pods, status: { ...viewOf().status, protection } };
   };
-  const begun = planRepair(recorded(undefined), wanted, 0)!;
+  const begun = planRepair(recorded(undefined), wanted, 0).repair!;
 
   test('closes the budget, and is called off when another pod goes', () => {
     expect(planBudget(recorded(begun), SELECTOR, new Set(), true)?.spec.minAvailable).toBe(3);
-    expect(planRepair(recorded(begun, [first, second]), wanted, 0)).toMatchObject({ timelines: [], restarts: 0 });
+    expect(planRepair(recorded(begun, [first, second]), wanted, 0)).toMatchObject({
+      repair: { timelines: [], restarts: 0 },
+      backoffs: undefined,
+    });
   });
 
   test('spares a pod that nothing recreates, or whose data goes with it', () => {
@@ -144,7 +147,7 @@ describe('a repair', () => {
       { metadata: { ownerReferences: [] } },
       { spec: { volumes: [{ name: 'data', emptyDir: {} }] } },
     ])
-      expect(planRepair(recorded(undefined, [pod(1, changes), second, third]), wanted, 0)).toBeUndefined();
+      expect(planRepair(recorded(undefined, [pod(1, changes), second, third]), wanted, 0).repair).toBeUndefined();
   });
 
   test('of a safekeeper that crashes at each start names no timeline, and lasts until it is back', () => {
@@ -173,15 +176,25 @@ describe('a repair', () => {
       withState(2, looping, true),
     ];
     expect(others.flatMap(crashingIds)).toEqual([]);
-    const repair = planRepair(view, new Map([[id!, []]]), 0)!;
+    const repair = planRepair(view, new Map([[id!, []]]), 0).repair!;
     expect(repair).toMatchObject({ podUid: first.metadata.uid, timelines: [], isCrashing: true });
-    expect(planRepair(recorded(repair, [second, third]), new Map(), 0)).toBe(repair);
-    expect(planRepair(recorded({ ...repair, podUid: 'old' }), new Map(), 0)?.isCrashing).toBeUndefined();
+    expect(planRepair(recorded(repair, [second, third]), new Map(), 0).repair).toBe(repair);
+    expect(planRepair(recorded({ ...repair, podUid: 'old' }), new Map(), 0).repair?.isCrashing).toBeUndefined();
   });
 
-  test('that has not helped is repeated ever more rarely', () => {
-    const after = (minutes: number) =>
-      planRepair(recorded({ ...begun, timelines: [], restarts: 3 }), wanted, minutes * 60_000)?.restarts;
-    expect([after(79), after(80), after(3 * 24 * 60)]).toEqual([3, 4, 1]);
+  describe('that has ended', () => {
+    const { repair: ended, backoffs } = planRepair(recorded({ ...begun, podUid: 'old', restarts: 3 }), new Map(), 0);
+    const next = (minutes: number, bad = wanted) => {
+      const { repair } = planRepair(recorded(ended, undefined, backoffs), bad, minutes * 60_000);
+      return repair === ended ? 'None' : repair?.restarts;
+    };
+
+    test('is repeated ever more rarely for the same replica', () => {
+      expect([next(79), next(80), next(3 * 24 * 60)]).toEqual(['None', 4, 1]);
+    });
+
+    test('delays no other replica, here or elsewhere', () => {
+      expect([next(0, new Map([[1, ['a/b', 'a/c']]])), next(0, new Map([[2, ['a/b']]]))]).toEqual([1, 1]);
+    });
   });
 });

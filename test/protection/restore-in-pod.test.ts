@@ -1,14 +1,17 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chmodSync, existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Roster } from '../../src/api/roster.ts';
 import { createLogger } from '../../src/base/log.ts';
-import { type EmptyDisk, planEmptyDisk } from '../../src/cli/restore/empty-disk.ts';
+import { planPodStart, type PodStart } from '../../src/domain/start/pod-start.ts';
 import { openIncoming } from '../../src/cli/options/agent-credentials.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { ended, startBuilt } from '../cli/run-built.ts';
-import { directoryOf, place, startPeer, temporaryData, TIMELINES, walOf } from '../restore/harness.ts';
+import { directoryOf, place, startPeer, temporaryData, TENANT, TIMELINES, walOf } from '../restore/harness.ts';
 import { eventually } from '../support/eventually.ts';
 import { publicDirectory, publicProgram } from '../support/other-user.ts';
 import { tokenIssuer } from '../support/tokens.ts';
@@ -19,7 +22,7 @@ const [TIMELINE = ''] = TIMELINES;
 const up = (id: number, isEmpty = false) => ({ id, response: { id, isEmpty } });
 const down = (id: number) => ({ id, response: undefined });
 
-test.each<[string, string, Partial<EmptyDisk>]>([
+test.each<[string, string, Partial<PodStart>]>([
   ['a known id', 'Restore', { id: 3, peers: [up(1), down(2)] }],
   ['all members elsewhere', 'Start', { peers: [up(1), up(2), up(3), { ...down(4), isSpare: true }] }],
   ['a member that it might be', 'Wait', { peers: [up(1), up(2), down(3)] }],
@@ -33,7 +36,15 @@ test.each<[string, string, Partial<EmptyDisk>]>([
   ['a roster from before a reboot', 'Wait', { id: 3, roster: { ...ROSTER, podIp: '10.0.0.9' } }],
 ])('an empty disk with %s: %s', (_, kind, changes) => {
   expect(
-    planEmptyDisk({ roster: ROSTER, peers: [], id: undefined, podIp: '10.0.0.1', waitedMs: 60_000, ...changes }).kind,
+    planPodStart({
+      isUsed: false,
+      roster: ROSTER,
+      peers: [],
+      id: undefined,
+      podIp: '10.0.0.1',
+      waitedMs: 60_000,
+      ...changes,
+    }).kind,
   ).toBe(kind);
 });
 
@@ -133,4 +144,20 @@ test('a whole disk starts despite a missing token and a wrong id, and both are n
   pod.annotate({});
   const ran = await pod.restore(pod.roster, '--id=2', `--auth-token-path=${pod.data}/none`);
   expect(ran).toMatchObject({ code: 0, errors: expect.stringMatching(/belongs to safekeeper 3[^]*--auth-token-path/) });
+});
+
+test('a pod that was copied into another namespace asks none of the peers in its roster', async () => {
+  const pod = openPod();
+  await place(pod.data, TIMELINE);
+  writeFileSync(join(pod.data, 'safekeeper.id'), '3');
+  let requestCount = 0;
+  await using original = createServer((_, response) => (requestCount++, response.end())).listen(0, '127.0.0.1');
+  await once(original, 'listening');
+  const url = `http://127.0.0.1:${(original.address() as AddressInfo).port}`;
+  pod.annotate({ id: 3, namespace: 'production', peers: [{ id: 1, url }], repair: [`${TENANT}/${TIMELINE}`] });
+  const before = walOf(pod.data, TIMELINE);
+  const ran = await ended(
+    startBuilt(['restore', `--data-dir=${pod.data}`, '--on-partial=wait', pod.roster], { POD_NAMESPACE: 'drill' }),
+  );
+  expect([ran.code, requestCount, walOf(pod.data, TIMELINE)], ran.errors).toEqual([0, 0, before]);
 });

@@ -21,16 +21,16 @@ describe('a timeline that only one peer still has', () => {
     expect(readdirSync(join(data.path, TENANT))).toEqual([LIVE]);
   });
 
-  test('is reported, and only delays the start, when the other one has kept its disk', async () => {
+  test('is sealed when the other one has kept its disk: it may have been down at the creation', async () => {
     using data = temporaryData();
     await using first = await startPeer(1, [LIVE], plain);
     await using second = await startPeer(2, [LIVE, OTHER], plain);
-    const { summary } = await run(data.path, [first, second], { waitsForStart: true, timeoutMs: 600_000 });
-    expect(summary).toMatchObject({ onDisk: 1, starts: 'LeftToOperator' });
+    const { summary } = await run(data.path, [first, second], { onPartial: 'wait' as const, timeoutMs: 600_000 });
+    expect(summary).toMatchObject({ onDisk: 1, sealed: 1, starts: 'LeftToOperator' });
     expect(summary.lacking).toMatchObject([{ timelineId: OTHER, outcome: { reason: 'QuorumLost' } }]);
   });
 
-  test('prevents the start when the other one has lost its disk', async () => {
+  test('keeps a safekeeper from starting that must not start incomplete', async () => {
     using data = temporaryData();
     await using first = await startPeer(1, [], plain);
     await using second = await startPeer(2, [OTHER], plain);

@@ -6,6 +6,8 @@ import { INVALID_LSN } from '../../src/domain/lsn.ts';
 import { HttpClient } from '../../src/http/client.ts';
 import { Peers } from '../../src/recovery/peers.ts';
 import { FreeSpace } from '../../src/restore/free-space.ts';
+import { NOTHING_TOLD } from '../../src/restore/restore-options.ts';
+import { stoppedSafekeeper } from '../../src/restore/stopped-safekeeper.ts';
 import { type RestoreContext, TimelineRestore } from '../../src/restore/timeline-restore.ts';
 import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
 import { TimelineMap } from '../../src/transfer/timelines/timeline-map.ts';
@@ -46,6 +48,8 @@ beforeEach(async () => {
     ...options,
     map: await TimelineMap.open(options, never),
     peers,
+    own: stoppedSafekeeper(options),
+    told: NOTHING_TOLD,
     sinceMs: clock.monotonicMs(),
     space: new FreeSpace(async () => SPACE_FOR_ONE, data.path),
     readOwnership: async () => 'NotConfigured',

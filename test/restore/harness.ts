@@ -88,6 +88,7 @@ export function restoreOptions(dataDirectory: string, urls: readonly string[], h
     dataDirectory,
     safekeeperId: safekeeperId(OWN_ID),
     mode: 'OnlyIfEmpty',
+    onPartial: 'fail',
     replaceHollow: false,
     fencing: 'Always',
     peerUrls: urls,

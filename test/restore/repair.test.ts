@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileS
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { exitCodeOf } from '../../src/cli/restore/summary.ts';
+import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
@@ -111,8 +112,8 @@ describe('a start', () => {
 
   test('replaces a requested replica that looks sound, and restores a requested one that is missing', async () => {
     using data = temporaryData();
-    await using first = await startPeer(1, TIMELINES, plain);
-    await using second = await startPeer(2, TIMELINES, plain);
+    await using first = await startPeer(1, TIMELINES.slice(0, 2), plain);
+    await using second = await startPeer(2, TIMELINES.slice(0, 2), plain);
     await place(data.path, ID, plain);
     const repair = TIMELINES.slice(0, 2).map((id) => ({
       tenantId: parseTenantId(TENANT)!,
@@ -122,17 +123,19 @@ describe('a start', () => {
     expect(readdirSync(join(data.path, 'quarantine'))).toHaveLength(1);
   });
 
-  test('without enough witnesses goes ahead, without the control file that would crash the safekeeper', async () => {
+  test('without enough witnesses goes ahead, and seals the replica whose control file would crash the safekeeper', async () => {
     using data = temporaryData();
     await using first = await startPeer(1, [ID], plain);
     await using second = await startPeer(2, [], plain);
     await place(data.path, ID, plain);
     const wal = walOf(data.path, ID);
     cut(CONTROL)(data.path);
-    const { summary } = await run(data.path, [first, second], { waitsForStart: true });
+    const { summary } = await run(data.path, [first, second], { onPartial: 'wait' as const });
     expect(summary).toMatchObject({ starts: 'Unrepaired', lacking: [{ outcome: { reason: 'ReplicaCorrupt' } }] });
     expect(exitCodeOf(summary, 'fail')).toBe(0);
-    expect(filesOf(data.path, ID)).toEqual(new Map([...wal, [`${CONTROL}.corrupt`, '']]));
+    expect([...filesOf(data.path, ID).keys()]).toEqual([SEAL_FILE_NAME]);
+    const [name] = readdirSync(join(data.path, 'quarantine'));
+    expect(walOf(data.path, `../quarantine/${name}`)).toEqual(wal);
   });
 
   test('leaves the control file of a newer safekeeper alone', async () => {

@@ -173,23 +173,21 @@ describe('a directory that is not empty', () => {
     expect(readdirSync(join(data.path, 'tmp'))).toEqual([]);
   });
 
-  test('is unchanged unless missing timelines are requested', async () => {
-    using data = temporaryData();
-    await place(data.path, FIRST);
-    await using first = await startPeer(1);
-    await using second = await startPeer(2);
-    await using http = new HttpClient();
-    const options = restoreOptions(data.path, [first.url, second.url], http);
-    const never = new AbortController().signal;
-    expect(await restore(options, never)).toEqual({ kind: 'NotNeeded', timelines: 1 });
-    expect(readdirSync(join(data.path, TENANT))).toEqual([FIRST]);
-
-    const before = filesOf(data.path, FIRST);
-    const { summary, outcomes } = await run(data.path, [first, second], { mode: 'Missing' });
-    expect(summary).toMatchObject({ restored: 3, kept: 1 });
-    expect(outcomes.get(FIRST)).toEqual({ kind: 'Kept' });
-    expect(filesOf(data.path, FIRST)).toEqual(before);
-  });
+  test.each(['OnlyIfEmpty', 'Missing'] as const)(
+    'gets the timelines that it lacks, and keeps its own: %s',
+    async (mode) => {
+      using data = temporaryData();
+      await place(data.path, FIRST);
+      await using first = await startPeer(1);
+      await using second = await startPeer(2);
+      const before = filesOf(data.path, FIRST);
+      expect((await run(data.path, [first, second], { mode })).summary).toMatchObject({ restored: 3, onDisk: 4 });
+      await using http = new HttpClient();
+      const options = restoreOptions(data.path, [first.url, second.url], http);
+      expect(await restore(options, new AbortController().signal)).toEqual({ kind: 'NotNeeded', timelines: 4 });
+      expect(filesOf(data.path, FIRST)).toEqual(before);
+    },
+  );
 
   // Generation 0: a compute without generations has created it again.
   test.each([MEMBERS, NO_MEMBERSHIP])('with a hollow replica reports it, or restores it: $generation', async (had) => {
@@ -411,7 +409,10 @@ describe('a list', () => {
     controller.managed.set(fourth, { generation: 1, members: [1, 2, OWN_ID] });
     await using http = new HttpClient();
     const storageController = new StorageControllerClient({ http, url: controller.url });
-    const { summary, outcomes } = await run(data.path, [first, second], { storageController, waitsForStart: true });
+    const { summary, outcomes } = await run(data.path, [first, second], {
+      storageController,
+      onPartial: 'wait' as const,
+    });
     expect(verdictOf(summary)).toBe('Everything');
     const kinds = [FIRST, SECOND, third, fourth].map((id) => outcomes.get(id)?.kind);
     expect(kinds).toEqual(['Restored', 'Restored', 'NotOurs', 'NotOurs']);

@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type RunningAgent, startAgent } from '../../src/agent/agent.ts';
 import { createLogger } from '../../src/base/log.ts';
-import { START_NOW_FILE_NAME, UNFINISHED_FILE_NAME } from '../../src/disk/data-directory.ts';
+import { SEAL_FILE_NAME, START_NOW_FILE_NAME, UNFINISHED_FILE_NAME } from '../../src/disk/data-directory.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { verdictOf } from '../../src/restore/outcome.ts';
+import { NOTHING_TOLD } from '../../src/restore/restore-options.ts';
 import { NO_LISTENER, Tally } from '../../src/restore/tally.ts';
 import { agentOptions, safekeeperId } from '../agent/test-agent.ts';
 import { onRequest, startProxy } from '../controllers/sockets/proxy.ts';
@@ -16,6 +17,7 @@ import {
   type Changes,
   configuration,
   directoryOf,
+  filesOf,
   place,
   run,
   startPeer,
@@ -92,16 +94,26 @@ describe('safekeepers that are restored at the same time', () => {
   test('start without timelines that the operator can restore and no compute can create again', async () => {
     await using survivor = await startPeer(1);
     const disks = await emptyDisks(2, 3);
-    for (const { summary } of await restoreTogether(disks, [survivor], { waitsForStart: true })) {
+    for (const { summary } of await restoreTogether(disks, [survivor], { onPartial: 'wait' as const })) {
       expect(summary).toMatchObject({ restored: 0, refused: 4, keepingFromStart: 0, starts: 'LeftToOperator' });
     }
     for (const { data } of disks) expect(existsSync(join(data.path, UNFINISHED_FILE_NAME))).toBe(false);
     remove(disks);
   });
 
-  test('wait for a person when a compute would create a timeline again, and say how to end the wait', async () => {
+  test('seal the timelines that a compute would create again, and start', async () => {
     await using survivor = await startPeer(1, TIMELINES, withoutGeneration);
     const disks = await emptyDisks(2, 3);
+    for (const { summary } of await restoreTogether(disks, [survivor], { onPartial: 'wait' })) {
+      expect(summary).toMatchObject({ restored: 0, sealed: 4, keepingFromStart: 0, starts: 'LeftToOperator' });
+    }
+    for (const { data } of disks) expect([...filesOf(data.path, FIRST).keys()]).toEqual([SEAL_FILE_NAME]);
+    remove(disks);
+  });
+
+  test('wait for a person when all are empty though there are timelines, and say how to end the wait', async () => {
+    const disks = await emptyDisks(1, 2, 3);
+    const readTold = async () => ({ ...NOTHING_TOLD, expectsTimelines: true });
     const reminders: Array<Record<string, unknown>> = [];
     const log = createLogger('silent');
     log.warn = (fields: Record<string, unknown>) => {
@@ -109,13 +121,13 @@ describe('safekeepers that are restored at the same time', () => {
       if (reminders.length < 4) return;
       for (const { data } of disks) writeFileSync(join(data.path, START_NOW_FILE_NAME), '');
     };
-    const changes = { waitsForStart: true, startCommand: 'touch it', log, timeoutMs: 1_000_000 };
-    for (const { summary } of await restoreTogether(disks, [survivor], changes)) {
+    const changes = { onPartial: 'wait' as const, startCommand: 'touch it', readTold, log, timeoutMs: 1_000_000 };
+    for (const { summary } of await restoreTogether(disks, [], changes)) {
       expect(summary).toMatchObject({ restored: 0, starts: 'Ordered' });
     }
     expect(reminders.at(-1)).toMatchObject({ startAnyway: 'touch it' });
     expect(reminders).not.toContainEqual(expect.objectContaining({ waitsFor: [] }));
-    expect(JSON.stringify(reminders.at(-1))).toContain('4 timelines: ');
+    expect(JSON.stringify(reminders.at(-1))).toContain('look for their volumes');
     // The order is valid for one start.
     for (const { data } of disks) expect(existsSync(join(data.path, START_NOW_FILE_NAME))).toBe(false);
     remove(disks);
@@ -134,7 +146,7 @@ test('repair replicas that were damaged while the restore was interrupted', asyn
   const [segment = ''] = walOf(data.path, second).keys();
   truncateSync(join(directoryOf(data.path, second), segment), 10);
   writeFileSync(join(data.path, UNFINISHED_FILE_NAME), '');
-  const { summary } = await run(data.path, [first, other], { waitsForStart: true, timeoutMs: 1_000_000 });
+  const { summary } = await run(data.path, [first, other], { onPartial: 'wait' as const, timeoutMs: 1_000_000 });
   expect(summary).toMatchObject({ refused: 0, failed: 0, stopped: undefined });
   expect(verdictOf(summary)).toBe('Everything');
   for (const id of [FIRST, second]) expect(walOf(data.path, id)).toEqual(walOf(first.dataDirectory, id));
@@ -150,12 +162,12 @@ test('interrupt computes once, however long copies keep failing', async () => {
   toSecond.target = second.url;
   const proxies = [toFirst, toSecond];
   for (const proxy of proxies) proxy.react = onRequest(/\/snapshot\//, { kind: 'Answer', status: 500, body: {} });
-  const changes = { waitsForStart: true, attemptsMax: 2, timeoutMs: 60_000 };
+  const changes = { onPartial: 'wait' as const, attemptsMax: 4, timeoutMs: 60_000 };
   const { summary } = await run(data.path, proxies, changes);
-  expect(summary).toMatchObject({ failed: 1, restored: 0 });
+  expect(summary).toMatchObject({ failed: 1, restored: 0, sealed: 1 });
   const requests = proxies.flatMap((proxy) => proxy.requests);
   const copies = requests.filter(({ path }) => path.includes('/snapshot/'));
-  expect(copies.length).toBeGreaterThan(2 * changes.attemptsMax);
+  expect(copies.length).toBe(changes.attemptsMax);
   const raised = requests.filter(({ path }) => path.endsWith('/term_bump')).map(({ body }) => body);
   expect(new Set(raised).size).toBe(1);
 });
@@ -163,7 +175,7 @@ test('interrupt computes once, however long copies keep failing', async () => {
 test('do not treat the cluster as new while one peer is silent', async () => {
   const disks = await emptyDisks(1, 2);
   const silent = { url: `http://127.0.0.1:${await freePort()}` };
-  const changes = { waitsForStart: true, unknownTimeoutMs: 1_000, timeoutMs: 30_000 };
+  const changes = { onPartial: 'wait' as const, unknownTimeoutMs: 1_000, timeoutMs: 30_000 };
   for (const { summary } of await restoreTogether(disks, [silent], changes)) {
     expect(summary.unknown.join()).toContain(silent.url);
     expect(summary.starts).toBeUndefined();
@@ -179,7 +191,7 @@ test('start without one silent peer when the others have reported everything', a
   await using second = await startPeer(2, TIMELINES, change);
   const disks = await emptyDisks(3);
   const silent = { url: `http://127.0.0.1:${await freePort()}` };
-  const changes = { waitsForStart: true, unknownTimeoutMs: 1_000, timeoutMs: 1_000_000 };
+  const changes = { onPartial: 'wait' as const, unknownTimeoutMs: 1_000, timeoutMs: 1_000_000 };
   const [result] = await restoreTogether(disks, [first, second, silent], changes);
   expect(result?.summary.unknown).toEqual([expect.stringContaining(silent.url)]);
   expect(result?.summary.starts).toBe('LeftToOperator');

@@ -1,5 +1,5 @@
 import { Random } from './machine/random.ts';
-import { randomSetup, type Setup } from './setup.ts';
+import { randomSetup, type Setup, TYPICAL_SETUP } from './setup.ts';
 import { DECISION_ACTIONS } from './steps/decisions.ts';
 import { DISK_ACTIONS } from './steps/disks.ts';
 import { MEMBER_ACTIONS } from './steps/members.ts';
@@ -33,15 +33,22 @@ export interface History {
 
 const KINDS = Object.keys(ACTIONS) as Kind[];
 const LOSSES: readonly Kind[] = ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'];
+const STARTS: readonly Kind[] = ['branch', 'branch', 'rollBack', 'rollBack', 'stop', 'wipeTwo'];
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
 
 /** Each history draws from only a few kinds of steps ("swarm testing"), so that rare combinations come up. */
 export function historyOf(seed: number): History {
   const random = new Random(seed);
-  const setup = randomSetup(random);
+  const isTypical = random.chance(0.5);
+  const setup = { ...randomSetup(random), ...(isTypical && { ...TYPICAL_SETUP, busy: random.between(1, 2) }) };
   const kinds = Array.from({ length: random.between(2, 9) }, () => random.pick(KINDS));
   if (random.chance(0.75)) kinds.push(random.pick(LOSSES));
+  if (isTypical) kinds.push(random.pick(STARTS), random.pick(STARTS));
   const step = (): Step => [random.pick(kinds), random.between(0, 999), random.pick(PAUSES)];
   const steps = Array.from({ length: random.between(3, 10) }, step);
-  return { seed, setup: { ...setup, isProtected: setup.source === 'Pods' && random.chance(0.6) }, steps };
+  return {
+    seed,
+    setup: { ...setup, isProtected: isTypical || (setup.source === 'Pods' && random.chance(0.6)) },
+    steps,
+  };
 }

@@ -21,6 +21,10 @@ function stub(file: string, name: string, result: string): Edit {
   ];
 }
 
+const VOTES = 'restore lets a replica vote without its history';
+const TAKEN_AWAY = 'a pod that a timeline needs is taken away';
+const isTypical = ({ isProtected, generations, busy }: Setup) => isProtected && generations === 'None' && busy > 0;
+
 export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'The witness bound': {
     edits: [stub('membership', 'witnessBound', '1'), stub('recovery/storm-brake', 'stormBrake', 'undefined')],
@@ -114,5 +118,72 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     edits: [stub('recovery/recovery-rules', 'grace', 'undefined')],
     fails: 'a copy does not wait for the grace period',
     needs: ['wipe'],
+  },
+  "A compute's survivor": {
+    edits: [
+      ['domain/recovery/unfenced-copy.ts', "return compute === 'Streaming' && lastLogTerm === term", 'return true'],
+    ],
+    fails: 'a copy lacks commits',
+    needs: ['wipeWhileOneLags', 'wipeTwo'],
+    suits: isTypical,
+  },
+  'A newcomer': {
+    edits: [
+      ['domain/recovery/unfenced-copy.ts', 'if (neverHadIt(input, replicas, own))', 'if (replicas.some(isWitness))'],
+    ],
+    fails: 'a compute counts WAL that a copy lacks',
+    needs: ['wipeAhead'],
+    suits: isTypical,
+  },
+  'Starts in pods': {
+    edits: [stub('start/pod-start', 'planPodStart', "{ kind: 'Start', why: '' }")],
+    fails: VOTES,
+    needs: ['wipeWhileOneLags'],
+    suits: isTypical,
+  },
+  'Complete or sealed': {
+    edits: [stub('start/start-rule', 'mustSeal', 'false')],
+    fails: VOTES,
+    needs: ['wipeTwo'],
+    suits: isTypical,
+  },
+  'A used disk gets what it lacks': {
+    edits: [['restore/restore.ts', 'of look.missing)', 'of [])']],
+    fails: VOTES,
+    needs: ['branch', 'rollBack'],
+    suits: isTypical,
+  },
+  'A hollow replica is sealed': {
+    edits: [['domain/start/start-rule.ts', "if (own === 'Unfit') return true", "if (own === 'Unfit') return false"]],
+    fails: VOTES,
+    needs: ['stop', 'rollBack'],
+    suits: isTypical,
+  },
+  'An empty disk waits': {
+    edits: [
+      stub('start/start-rule', 'knowsWhatIsOwed', 'true'),
+      ['restore/placement.ts', 'roster.timelines ?? []', '[]'],
+    ],
+    fails: VOTES,
+    needs: ['stop', 'wipeTwo'],
+    suits: isTypical,
+  },
+  'The budget': {
+    edits: [['protection/disruptions/budget-plan.ts', 'minAvailable: possiblePodCount(view)', 'minAvailable: 0']],
+    fails: TAKEN_AWAY,
+    needs: ['evict', 'wipeTwo'],
+    suits: isTypical,
+  },
+  'A repair leaves a majority': {
+    edits: [['controllers/state/repairs.ts', 'canSpare(record, id)', 'true']],
+    fails: TAKEN_AWAY,
+    needs: ['rollBack', 'loseReplica'],
+    suits: (setup) => isTypical(setup) && setup.timelines > 1,
+  },
+  'Seals are repaired': {
+    edits: [['domain/replicas/sealed-replica.ts', 'const repair = { id, acceptedLoss }', 'const repair = undefined']],
+    fails: 'a lost replica is not restored',
+    needs: ['stop', 'wipe'],
+    suits: isTypical,
   },
 };

@@ -124,6 +124,8 @@ class Game {
     while (withLostQuorum(world).includes(timeline)) {
       resources.agreed.delete(timeline);
       resources.edit({ recovery: { maxLost: '100%', maxUnavailable: '100%' } });
+      await world.within(HEALING_S, () => world.protection?.isRepairDue() !== true);
+      if (!withLostQuorum(world).includes(timeline)) break;
       this.tell(await acceptLoss(world, timeline));
       const recipient = resources.agreed.get(timeline);
       if (recipient === undefined) return;

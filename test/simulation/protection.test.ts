@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { isHealthy, witnessesOf } from './checks/truth.ts';
 import { Random } from './machine/random.ts';
+import type { Copy } from './neon/neon.ts';
 import { emptyReplica } from './neon/safekeeper.ts';
 import { scenario } from './play.ts';
 import { INVENTORIES } from './setup.ts';
@@ -94,7 +95,12 @@ test.each([
       world.resources.edit({ inventory: { verifyInterval: '10s' } });
       spoil(world, 2, index, how);
       referee.noteDisturbance();
-      if (crash === 'copying') world.neon.once('copy', () => world.time.after(0, () => world.restart(bad)));
+      const crashPod = ({ by }: Copy) => {
+        if (by !== 'restore') return;
+        world.neon.off('copy', crashPod);
+        world.time.after(0, () => world.restart(bad));
+      };
+      if (crash === 'copying') world.neon.on('copy', crashPod);
       expect(
         await world.within(400, () => world.resources.status.protection?.repair !== undefined),
         world.resources.describe(),

@@ -39,6 +39,9 @@ export const PLAIN_SETUP: Setup = {
   isProtected: false,
 };
 
+/** Three safekeepers without generations, in pods. Half of all histories have it, with protection and a compute. */
+export const TYPICAL_SETUP = { safekeepers: 3, members: 3, generations: 'None', source: 'Pods' } as const;
+
 export function randomSetup(random: Random): Omit<Setup, 'isProtected'> {
   const generations = random.pick(['None', 'None', 'None', 'Everywhere', 'Everywhere', 'Everywhere', 'OnSafekeepers']);
   const safekeepers = random.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5]);

@@ -5,14 +5,14 @@ import { Random } from './machine/random.ts';
 import { Time } from './machine/time.ts';
 import { Neon } from './neon/neon.ts';
 import { SafekeeperApi } from './neon/safekeeper-api.ts';
-import { type Disk, type Safekeeper, snapshotOf } from './neon/safekeeper.ts';
+import { type Disk, marksOf, type Safekeeper, snapshotOf } from './neon/safekeeper.ts';
 import { STORAGE_CONTROLLER_URL, StorageController } from './neon/storage-controller.ts';
 import type { Timeline } from './neon/timeline.ts';
 import type { Host } from './product/host.ts';
 import { KUBERNETES_URL, Operator } from './product/operator.ts';
 import { Protection } from './product/protection.ts';
 import { Resources } from './product/resources.ts';
-import { Restore } from './product/restore.ts';
+import { Restore, type RestoreFlags } from './product/restore.ts';
 import type { Setup } from './setup.ts';
 
 /** Neon on Kubernetes, and the product that looks after it. */
@@ -38,7 +38,7 @@ export class World {
   readonly bugs: string[] = [];
   readonly trace: ((line: string) => void) | undefined;
   private readonly random: Random;
-  /** Safekeepers whose `restore` has not finished, so that it runs again before their next start. */
+  /** Unprotected safekeepers that run `restore` before their starts, until their disks are complete. */
   private readonly restoring = new Set<Safekeeper>();
   private readonly pods = new Pods(this.kubernetes);
 
@@ -51,7 +51,7 @@ export class World {
     this.storageController = new StorageController(this.neon);
     this.operator = new Operator(this.hostOf('operator'), 'operator', setup.isProtected);
     this.rival = new Operator(this.hostOf('rival'), 'rival');
-    this.protection = setup.isProtected ? new Protection(this, this.hostOf('restore')) : undefined;
+    this.protection = setup.isProtected ? new Protection(this) : undefined;
     for (let count = 0; count < setup.safekeepers; count++) this.restart(this.neon.addSafekeeper());
     for (let count = 0; count < setup.timelines; count++) this.neon.createTimeline(this.placement(count));
     for (const timeline of this.neon.timelines.slice(0, setup.busy)) this.neon.startCompute(timeline);
@@ -125,9 +125,12 @@ export class World {
         this.protection?.admit,
         podUrl && new URL(podUrl).hostname,
       );
-    if (this.protection) void this.protection.start(safekeeper);
-    else if (this.restoring.has(safekeeper)) void this.runRestore(safekeeper);
-    else safekeeper.start(this.time.wallMs);
+    const pod = this.protection?.annotationOf(safekeeper);
+    if (pod || (!this.protection && this.restoring.has(safekeeper))) void this.runRestore(safekeeper, pod);
+    else {
+      this.neon.emit('unguardedStart', safekeeper);
+      safekeeper.start(this.time.wallMs);
+    }
     this.neon.emit('pod');
   }
 
@@ -143,13 +146,18 @@ export class World {
     this.restart(safekeeper);
   }
 
-  /** Ends the wait of its `restore`. */
   isInitializing(safekeeper: Safekeeper): boolean {
-    return safekeeper.initContainer !== undefined || this.protection?.isWaiting(safekeeper) === true;
+    return safekeeper.initContainer !== undefined;
+  }
+
+  /** A person ends the wait of its `restore`. */
+  orderStart(safekeeper: Safekeeper): void {
+    this.neon.emit('ordered', safekeeper);
+    marksOf(safekeeper.disk).isOrdered = true;
   }
 
   letStart(safekeeper: Safekeeper): void {
-    this.restoring.delete(safekeeper);
+    if (safekeeper.seals.size === 0) this.restoring.delete(safekeeper);
     safekeeper.start(this.time.wallMs);
   }
 
@@ -175,18 +183,19 @@ export class World {
     this.neon.emit('pod');
   }
 
-  private async runRestore(safekeeper: Safekeeper): Promise<void> {
-    const restore = new Restore(this.neon, safekeeper);
+  private async runRestore(safekeeper: Safekeeper, pod: RestoreFlags['pod']): Promise<void> {
+    const restore = new Restore(this.neon, safekeeper, this.hostOf('restore'));
     const { members } = this.neon.liveTimelines[0]!;
-    safekeeper.initContainer = restore;
-    const mayStart = await restore.run(this.hostOf('restore'), {
+    const byFlags = {
       peerUrls: this.inService.filter((peer) => peer !== safekeeper).map(({ url }) => url),
       // Other numbers than three have to be declared.
       members: this.setup.generations === 'None' && members.length !== 3 ? members : undefined,
-      storageControllerUrl: this.setup.storageController ? STORAGE_CONTROLLER_URL : undefined,
-    });
-    if (!mayStart) return;
-    this.neon.emit('restored', safekeeper);
+    };
+    const storageControllerUrl = this.setup.storageController ? STORAGE_CONTROLLER_URL : undefined;
+    safekeeper.initContainer = restore;
+    const flags = pod ? { peerUrls: [], members: undefined, pod } : byFlags;
+    if (!(await restore.run({ ...flags, storageControllerUrl }))) return;
+    if (pod) this.pods.endInitContainer(safekeeper.id, JSON.stringify(restore.report));
     this.letStart(safekeeper);
   }
 

@@ -804,6 +804,47 @@ spec:
                 protection:
                   description: Whether a lost disk would be healed, and what the restore container has done.
                   properties:
+                    backoffs:
+                      description: When a repair is repeated if the same replicas are bad again. Absent without a recent repair.
+                      items:
+                        properties:
+                          restarts:
+                            description: Restarts in a row for these. Each quadruples the pause before the next.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          safekeeper:
+                            description: The safekeeper that was restarted.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          timelines:
+                            description: The first ones that it was restarted for.
+                            items:
+                              maxLength: 128
+                              pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
+                              type: string
+                            maxItems: 50
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          until:
+                            description: Before this time it is restarted only for other replicas.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                        required:
+                          - safekeeper
+                          - timelines
+                          - restarts
+                          - until
+                        type: object
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - safekeeper
+                      x-kubernetes-list-type: map
                     findings:
                       description: Why the condition Protected is not True.
                       items:
@@ -832,6 +873,26 @@ spec:
                       description: Which safekeeper belongs to which pod and disk, learned while they ran.
                       items:
                         properties:
+                          acceptedLosses:
+                            description: Sealed replicas that its next pod restores by force-donor. Absent when there are none.
+                            items:
+                              properties:
+                                proposal:
+                                  description: Id of the proposal that was forced.
+                                  maxLength: 64
+                                  type: string
+                                timeline:
+                                  description: As tenant/timeline.
+                                  maxLength: 128
+                                  pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
+                                  type: string
+                              required:
+                                - timeline
+                                - proposal
+                              type: object
+                            maxItems: 500
+                            type: array
+                            x-kubernetes-list-type: atomic
                           badReplicas:
                             description: The first timelines that its next pod repairs. Absent when there are none.
                             items:
@@ -927,7 +988,7 @@ spec:
                           pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                           type: string
                         restarts:
-                          description: Restarts since the last two days without one. Each quadruples the pause before the next.
+                          description: Restarts of this safekeeper in a row for the same replicas, this one included.
                           format: int64
                           maximum: 9007199254740991
                           minimum: 0
@@ -989,6 +1050,71 @@ spec:
                       maxItems: 10
                       type: array
                       x-kubernetes-list-type: atomic
+                    timelines:
+                      description: What the restore container is told of the timelines. Absent while no pod reads a roster.
+                      properties:
+                        exist:
+                          description: Whether there are any. A disk does not start while it and all others are empty.
+                          type: boolean
+                        groups:
+                          description: All of them, or of more than 500 the first that lack a replica or were deleted.
+                          items:
+                            properties:
+                              hasGeneration:
+                                description: Set if they have a membership configuration.
+                                type: boolean
+                              isDeleted:
+                                description: Set if their deletion was seen.
+                                type: boolean
+                              members:
+                                description: Absent while they are not known.
+                                items:
+                                  format: int64
+                                  maximum: 9007199254740991
+                                  minimum: 0
+                                  type: integer
+                                maxItems: 32
+                                type: array
+                                x-kubernetes-list-type: set
+                              names:
+                                description: As tenant/timeline.
+                                items:
+                                  maxLength: 128
+                                  pattern: ^[0-9a-f]{32}/[0-9a-f]{32}$
+                                  type: string
+                                maxItems: 500
+                                type: array
+                                x-kubernetes-list-type: atomic
+                              newcomers:
+                                description: Members that were never seen to have these timelines. Absent without any.
+                                items:
+                                  format: int64
+                                  maximum: 9007199254740991
+                                  minimum: 0
+                                  type: integer
+                                maxItems: 32
+                                type: array
+                                x-kubernetes-list-type: set
+                              successors:
+                                description: Members that take the place of a replaced one, and get their first copy from the operator.
+                                items:
+                                  format: int64
+                                  maximum: 9007199254740991
+                                  minimum: 0
+                                  type: integer
+                                maxItems: 32
+                                type: array
+                                x-kubernetes-list-type: set
+                            required:
+                              - names
+                            type: object
+                          maxItems: 500
+                          type: array
+                          x-kubernetes-list-type: atomic
+                      required:
+                        - exist
+                        - groups
+                      type: object
                   required:
                     - findings
                     - identities
@@ -1050,6 +1176,9 @@ spec:
                             x-kubernetes-list-type: atomic
                           isConfigured:
                             description: Whether they have a membership configuration.
+                            type: boolean
+                          isDeletedAtController:
+                            description: Whether the storage controller has reported their deletion.
                             type: boolean
                           lost:
                             description: Lost replicas, which the storm brake counts.
@@ -1220,6 +1349,9 @@ spec:
                         description: Where the operator reaches it.
                         maxLength: 512
                         type: string
+                      waiting:
+                        description: Set while it does not respond because restore runs first.
+                        type: boolean
                     required:
                       - id
                       - url

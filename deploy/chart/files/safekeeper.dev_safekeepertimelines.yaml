@@ -437,6 +437,9 @@ spec:
                   maxItems: 32
                   type: array
                   x-kubernetes-list-type: atomic
+                isDeletedAtController:
+                  description: Set once the storage controller has reported the deletion.
+                  type: boolean
                 lastHandledApprove:
                   description: The last value of the annotation safekeeper.dev/approve that was carried out or refused.
                   maxLength: 256

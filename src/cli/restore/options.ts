@@ -12,8 +12,8 @@ import { remoteStorageOption } from '../options/remote-storage.ts';
 import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
 import { parseTimelineArgument } from '../options/timeline-argument.ts';
 import { parseUrlArgument } from '../options/url-argument.ts';
-import type { OnPartial } from './summary.ts';
 import { badUsage } from '../../base/failure.ts';
+import type { OnPartial } from '../../domain/start/start-rule.ts';
 import { type Example, withExamples } from '../process/help.ts';
 
 export interface RestoreFlags extends OutgoingFlags {
@@ -125,12 +125,12 @@ export function addRestoreOptions(command: Command): Command {
         'name them',
     )
     .addOption(
-      new Option('--only-if-empty', 'if there are timelines, only repair bad replicas (the default)').conflicts([
-        'missing',
-        'replaceHollow',
-      ]),
+      new Option(
+        '--only-if-empty',
+        'a disk with timelines always starts, with bad and missing replicas restored or sealed (the default)',
+      ).conflicts(['missing', 'replaceHollow']),
     )
-    .option('--missing', 'restore missing timelines, even if there are others')
+    .option('--missing', 'treat a disk with timelines like an empty one: wait for all peers, and follow --on-partial')
     .option(
       '--replace-hollow',
       'move replicas that lack their WAL to <data-dir>/quarantine and restore them; implies --missing',
@@ -160,7 +160,7 @@ function addBounds(command: Command): Command {
     .addOption(
       new Option(
         '--on-partial <what>',
-        'after an incomplete restore: fail (exit code 4), continue (0), or wait until the safekeeper may start (0)',
+        'after an incomplete restore: fail (exit code 4), or seal the rest and continue (0); wait does that once all timelines are known',
       )
         .choices(['fail', 'continue', 'wait'])
         .default('fail'),

@@ -1,34 +1,15 @@
 import { formatTenantTimelineId } from '../../domain/ids.ts';
-import {
-  INTERRUPTED,
-  isComplete,
-  type Lacking,
-  type RestoreSummary,
-  type Verdict,
-  verdictOf,
-} from '../../restore/outcome.ts';
-import { canBeLeftToOperator } from '../../restore/start-rule.ts';
+import type { OnPartial } from '../../domain/start/start-rule.ts';
+import { isComplete, type Lacking, type RestoreSummary, type Verdict, verdictOf } from '../../restore/outcome.ts';
+import { mayStart } from '../../restore/restore.ts';
 import { formatBytes, formatSeconds } from '../../terminal/quantities.ts';
 import { EXIT } from '../process/errors.ts';
 
 const LACKING_SHOWN = 20;
 
-/** `--on-partial`: what to do after an incomplete restore. `wait` ends when the operator can restore the rest. */
-export type OnPartial = 'fail' | 'continue' | 'wait';
-
-/** With these the safekeeper must not start, whatever is on its disk. */
-const PREVENTING: ReadonlySet<string | undefined> = new Set([INTERRUPTED, 'SafekeeperIdConflict']);
-
-/**
- * A safekeeper with timelines may start without a response of its peers: after a power cut they may all wait for each
- * other.
- */
 export function exitCodeOf(summary: RestoreSummary, onPartial: OnPartial): number {
-  if (summary.starts !== undefined) return EXIT.done;
-  const verdict = verdictOf(summary);
-  const isEnough = verdict === 'Part' || summary.onDisk > 0 || canBeLeftToOperator(summary);
-  const goesOn = onPartial === 'continue' && !PREVENTING.has(summary.stopped?.reason);
-  return goesOn && isEnough ? EXIT.done : EXIT_OF[verdict];
+  const starts = summary.starts !== undefined || (onPartial === 'continue' && mayStart({ onPartial }, summary));
+  return starts ? EXIT.done : EXIT_OF[verdictOf(summary)];
 }
 
 const EXIT_OF: Readonly<Record<Verdict, number>> = {
@@ -98,9 +79,15 @@ function groupLacking(lacking: readonly Lacking[]): Array<{ readonly why: string
 
 /** Remarks that the numbers do not show. */
 function explain(summary: RestoreSummary): string[] {
-  const { notOurs, safekeeperId, restored, kept, starts } = summary;
+  const { notOurs, safekeeperId, restored, kept, starts, sealed = 0 } = summary;
+  if (sealed > 0) {
+    const which = sealed === 1 ? '1 replica is sealed, and does' : `${sealed} replicas are sealed, and do`;
+    return [
+      `The safekeeper can start. ${which} not vote until a later start has restored ${sealed === 1 ? 'it' : 'them'}.`,
+    ];
+  }
   if (starts === 'Unrepaired')
-    return ['The safekeeper can start with its bad replicas as they are. The next start tries again.'];
+    return ['The safekeeper can start: what is left cannot vote without its history. The next start tries again.'];
   if (starts === 'Ordered')
     return ['A user has ordered the start. The operator restores what is missing, as far as it can.'];
   if (starts === 'LeftToOperator')

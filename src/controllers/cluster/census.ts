@@ -16,6 +16,8 @@ export interface Census {
   readonly troubles: readonly Assessment[];
   readonly quorumLostCount: number;
   readonly commitsWaitingCount: number;
+  /** Deleted timelines of which a safekeeper still has a replica. */
+  readonly leftoverCount: number;
   readonly lostOn: ReadonlyMap<SafekeeperId, number>;
   readonly maintenance: Maintenance;
   readonly missing: SafekeeperClusterStatus['missing'];
@@ -37,8 +39,10 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
   const holding: TimelineRecord[] = [];
   const missing: string[] = [];
   let aheadOfClock: string | undefined;
+  let leftoverCount = 0;
   for (const record of table.values()) {
     const assessment = assess(record);
+    if (record.verdict?.isLeftover === true) leftoverCount++;
     if (assessment.state === 'Uncounted') continue;
     tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
@@ -70,6 +74,7 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
     troubles: [...tally.keys()].filter(({ state }) => state === 'Degraded'),
     quorumLostCount: count(({ redundancy }) => redundancy === 'below') + unnamedCount,
     commitsWaitingCount: count(({ commitsWait }) => commitsWait),
+    leftoverCount,
     lostOn,
     maintenance: {
       allowed: holding.length + outsideCount === 0,

@@ -12,6 +12,7 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 export const NOTICE_REASONS = [
   'AnotherOperator',
   'DefinitionsOutdated',
+  'LeftoverReplicas',
   'ObjectsRefused',
   'RecordsIncomplete',
   'StorageControllerSilent',
@@ -66,7 +67,7 @@ export class Notices {
 /** Problems that would otherwise only be noticed when a disk is lost. */
 export function noticesOf(
   { creations, ownership }: Pick<ClusterRuntime, 'creations' | 'ownership'>,
-  { aheadOfClock }: Pick<Census, 'aheadOfClock'>,
+  { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,
   unstoredCount: number,
 ): Notice[] {
   const when = (detail: string | number | undefined, reason: NoticeReason, text: string) =>
@@ -86,6 +87,11 @@ export function noticesOf(
       aheadOfClock,
       'TermAheadOfClock',
       `${REASONS.TermAheadOfClock} Check the clocks of the nodes. The first such timeline`,
+    ),
+    ...when(
+      leftoverCount || undefined,
+      'LeftoverReplicas',
+      `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines`,
     ),
     ...when(
       unstoredCount || undefined,

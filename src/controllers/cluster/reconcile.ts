@@ -27,6 +27,7 @@ import type { Place } from '../access/discovery/pod-directory.ts';
 import { recheckMs } from '../access/inventory/recheck.ts';
 import { findOlderCluster } from './older-cluster.ts';
 import type { ClusterRegistry } from '../state/registry.ts';
+import { describeRecreated, findRecreated } from './recreated.ts';
 import type { ClusterReporter } from './report.ts';
 import { type Circumstances, circumstancesOf, dispatch, scan } from './scan.ts';
 import { buildClusterStatus, buildProblemStatus } from './status.ts';
@@ -86,6 +87,7 @@ export class ClusterReconciler {
     const pause = readPause(spec.paused, object.metadata, clock.wallTimeMs());
     cluster.paused = describePause(pause, 'cluster');
     cluster.fault = undefined;
+    const lastScan = cluster.inventory;
     const voided = await this.attempt(cluster, 'lost replicas may be noticed late', () => scan(cluster, clock, signal));
     this.adopt(cluster);
     dispatch(cluster, voided, this.circumstances.get(cluster), clock.monotonicMs());
@@ -95,6 +97,8 @@ export class ClusterReconciler {
     cluster.updateBrake();
     const latest = this.latest(object);
     await this.options.reporter.report(latest, buildClusterStatus(latest, cluster, clock.wallTimeMs()), signal);
+    for (const recreated of await findRecreated(cluster, lastScan, signal))
+      this.options.reporter.warn(latest, 'ReplicaRecreated', describeRecreated(recreated));
     const { intervalMs } = spec.inventory;
     const awaitedMs = recheckMs(cluster.inventory.views.values(), clock.wallTimeMs());
     const pausedMs = endsAfterMs(pause, clock.wallTimeMs());

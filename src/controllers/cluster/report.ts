@@ -65,6 +65,7 @@ export class ClusterReporter {
   /** For what no status can say. */
   warn(object: SafekeeperCluster, reason: Reason, message: string): void {
     this.options.events.record(object, { type: 'Warning', reason, message });
+    this.options.log.warn({ cluster: keyOf(object), reason }, message);
   }
 
   forget(key: ObjectKey): void {

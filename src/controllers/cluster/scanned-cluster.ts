@@ -1,7 +1,8 @@
 import { toSafekeeperId } from '../../api/fields.ts';
 import type { ScannedCluster } from '../../protection/verification.ts';
-import { badReplicas, findRepairs } from '../state/repairs.ts';
+import { acceptedLosses, badReplicas, findRepairs } from '../state/repairs.ts';
 import type { ClusterEntry } from '../state/registry.ts';
+import { toldTimelines } from '../state/told-timelines.ts';
 
 /** What the protection controller may know of a cluster. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
@@ -15,10 +16,14 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
     isVerified: (id) => cluster.timelines.isVerified(toSafekeeperId(id)),
     repairs: (crashing) =>
-      cluster.brake === undefined && cluster.spec.recovery.mode === 'Automatic' && !isMigrating()
-        ? findRepairs([...cluster.timelines.values()], crashing.map(toSafekeeperId))
+      cluster.spec.recovery.mode === 'Automatic' && !isMigrating()
+        ? findRepairs([...cluster.timelines.values()], crashing.map(toSafekeeperId), cluster.brake !== undefined)
         : new Map(),
-    badReplicas: (id) => badReplicas(cluster.timelines.values(), toSafekeeperId(id)),
+    nextRepairOf: (id) => ({
+      badReplicas: badReplicas(cluster.timelines.values(), toSafekeeperId(id)),
+      acceptedLosses: acceptedLosses(cluster.timelines.values(), toSafekeeperId(id)),
+    }),
+    timelines: () => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines)),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
   };
 }

@@ -56,6 +56,7 @@ export function buildClusterStatus(
       url: view.url,
       podUid: podUids.get(view.id),
       reachable: view.state.kind === 'Reachable',
+      waiting: cluster.isWaiting(view.id) || undefined,
       timelines: timelines.listedCounts.get(view.id),
       lost: census.lostOn.get(view.id) ?? 0,
       lastSeen: view.lastSeenMs === undefined ? undefined : formatTimestamp(view.lastSeenMs),
@@ -115,8 +116,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       ]),
       [missing?.count, missing?.names],
       [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
-      safekeepers?.map(({ id, url, podUid, reachable, timelines: count, lost }) => {
-        return [id, url, podUid, reachable, count, lost];
+      safekeepers?.map(({ id, url, podUid, reachable, waiting, timelines: count, lost }) => {
+        return [id, url, podUid, reachable, waiting, count, lost];
       }),
       ownConditions(status.conditions, [...CONDITION_TYPES, ...NOTICE_REASONS])?.map(
         ({ type, status, reason, observedGeneration: of, message }) => [
@@ -124,7 +125,12 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
           status,
           reason,
           of,
-          type === 'Paused' || SEVERAL_CAUSES.has(reason) || reason === 'ReplicaUnreachable' ? message : undefined,
+          type === 'Paused' ||
+          SEVERAL_CAUSES.has(reason) ||
+          reason === 'ReplicaUnreachable' ||
+          reason === 'LeftoverReplicas'
+            ? message
+            : undefined,
         ],
       ),
     ]);

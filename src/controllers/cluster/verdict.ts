@@ -43,7 +43,7 @@ export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Cens
   if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake);
   if (unnamedCount > 0) return needsYou('AllReplicasLost', describeAllDisksEmpty(unnamedCount));
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
-  const unreachable = describeUnreachable(cluster, views);
+  const unreachable = describeAbsent(cluster, views);
   if (unreachable !== undefined) {
     const lead = counts.unavailable === undefined ? 'At risk' : describeUnavailable(counts.unavailable);
     return {
@@ -94,15 +94,31 @@ function describeAllDisksEmpty(count: number): string {
   );
 }
 
-/** Names the unreachable safekeepers and the first problem; undefined when all respond. */
-function describeUnreachable({ discovery }: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
+/** Names the safekeepers that do not respond, and the first problem; undefined when all respond. */
+function describeAbsent(cluster: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
+  const ids = views.flatMap(({ id }) => (cluster.isWaiting(id) ? [id] : []));
+  const pods = cluster.podSearch?.pods?.filter(({ waitingId }) => ids.some((id) => Number(id) === waitingId)) ?? [];
+  const others = views.filter(({ id }) => !ids.includes(id));
+  const unreachable = describeUnreachable(cluster, others, new Set(pods.map(({ name }) => name)));
+  if (ids.length === 0) return unreachable;
+  const waiting = `${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for restore, whose log says what it does`;
+  return unreachable === undefined ? waiting : `${unreachable}, and ${waiting}`;
+}
+
+function describeUnreachable(
+  { discovery }: ClusterRuntime,
+  views: readonly SafekeeperView[],
+  waitingPods: ReadonlySet<string>,
+): string | undefined {
   const troubles = new Map(discovery?.safekeepers.map(({ id, trouble }) => [id, trouble]));
   const unreachable = views.flatMap(({ id, state }) =>
     state.kind === 'Unreachable'
       ? [{ kind: 'safekeeper', name: `${id}`, problem: troubles.get(id) ?? state.problem }]
       : [],
   );
-  const unidentified = (discovery?.unidentified ?? []).map(({ pod, problem }) => ({ kind: 'pod', name: pod, problem }));
+  const unidentified = (discovery?.unidentified ?? [])
+    .filter(({ pod }) => !waitingPods.has(pod))
+    .map(({ pod, problem }) => ({ kind: 'pod', name: pod, problem }));
   // A pod that does not respond says more than its safekeeper, as which then no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {

@@ -2,7 +2,8 @@ import { abortLater, startDeadline } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
-import { membershipToSend, type RecoveryIntent } from '../../domain/recovery/recovery-intent.ts';
+import { isUnwritten, membershipToSend, type RecoveryIntent } from '../../domain/recovery/recovery-intent.ts';
+import type { Term } from '../../domain/term.ts';
 import type { PullResult } from '../../safekeeper/http-api/pull-result.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import { watchPull } from './pull-progress.ts';
@@ -48,6 +49,27 @@ export async function pull(
     watching.abort();
     await watch;
   }
+}
+
+/**
+ * Creates the replica of a timeline that never had a compute. Its donor has no WAL file, and cannot send a snapshot without one.
+ * Undefined when the donor has been written to by now. The new replica can vote before it has its term, but no leader is elected
+ * without one of the fenced witnesses.
+ */
+export async function createUnwritten(
+  { timeline, intent }: PullOrder,
+  recipient: SafekeeperHandle,
+  donor: SafekeeperHandle,
+  floor: Term,
+  signal: AbortSignal,
+): Promise<PullResult | undefined> {
+  const answer = await donor.client.timelineStatus(timeline, signal);
+  if (answer.kind !== 'Status' || !isUnwritten(answer.status)) return undefined;
+  const { server, timelineStartLsn: startLsn } = answer.status;
+  const { membership } = intent.members;
+  await recipient.client.createTimeline({ timeline, membership, server, startLsn, commitLsn: startLsn }, signal);
+  await recipient.client.termBump(timeline, floor, signal);
+  return { kind: 'AlreadyExists' };
 }
 
 /** At once, because the recipient may upload its own partial segment at any time, and then deletes the others. */

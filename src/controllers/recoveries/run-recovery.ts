@@ -5,6 +5,7 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import type { MemberSources } from '../../domain/members/members.ts';
 import type { Observation, Reading, RecordedReplica } from '../../domain/observation.ts';
 import type { Recheck } from '../../domain/recovery/recovery-confirm.ts';
+import { isUnwritten } from '../../domain/recovery/recovery-intent.ts';
 import type { RecoveryMemory } from '../../domain/recovery/recovery-memory.ts';
 import { statusOf } from '../../domain/replicas/replica-state.ts';
 import type { Comparison } from '../../recovery/compare-wal.ts';
@@ -21,7 +22,7 @@ import {
   residentMembers,
   suspectSegment,
 } from './copy-check.ts';
-import { pull, type PullOrder } from './pull.ts';
+import { createUnwritten, pull, type PullOrder } from './pull.ts';
 import { type Observer, readLast } from './replica-reads.ts';
 
 /** Input of one recovery, fixed when it starts. */
@@ -213,7 +214,10 @@ async function confirmAndPull(
   }
   // A process that was frozen after the reads does not know what another operator has restored meanwhile.
   if (!order.isLeading()) return NOT_LEADING;
-  const pulled = await pull(order, recipient, donor, (bytes) => (progress.bytesDone = bytes), signal);
+  const sent = await pull(order, recipient, donor, (bytes) => (progress.bytesDone = bytes), signal);
+  const hasNoFile = sent.kind === 'DonorStreamBroke' && isUnwritten(confirmed.donor.status);
+  const pulled =
+    (hasNoFile ? await createUnwritten(order, recipient, donor, confirmed.floor, signal) : undefined) ?? sent;
   if (pulled.kind === 'Pulled') pulling.succeed();
   return { kind: 'Copied', reads: finalRead.reads, confirmed, pulled };
 }

@@ -8,7 +8,7 @@ import { memoized } from './shared.ts';
 
 /** What a timeline means for its cluster's counts, budget and metrics. */
 export interface Assessment {
-  /** `Uncounted`: it is being deleted, or an object has a wrong id. */
+  /** `Uncounted`: it is being deleted or the leftover of a deletion, or an object has a wrong id. */
   readonly state: 'Redundant' | 'Degraded' | 'Unread' | 'Uncounted';
   /** Reasons of Ready, and of Reconciling and Stalled when they are True. */
   readonly ready: Reason;
@@ -56,7 +56,8 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
   const { status, reason } = isAway ? AWAY : (find('Ready') ?? AWAY);
   // A stuck replica is there, but no commit reaches it.
   const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
-  const isCounted = reason !== 'TimelineNotFound' && !(isObsolete && status === 'Unknown');
+  const isCounted =
+    reason !== 'TimelineNotFound' && verdict.isLeftover !== true && !(isObsolete && status === 'Unknown');
   const isJudged = !isObsolete && sets.length > 0 && status !== 'Unknown';
   const isLostEverywhere = reason === 'MembersUnknown' && verdict.having.length + verdict.unanswered.length === 0;
   const serving = verdict.serving.filter((id) => stateOf(id) !== 'Unreachable');

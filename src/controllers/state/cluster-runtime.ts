@@ -1,10 +1,11 @@
 import type { ClusterSpec, SafekeeperAddress } from '../../api/cluster-spec.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Logger } from '../../base/log.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import { stormBrake } from '../../domain/recovery/storm-brake.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
+import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
 import { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 import type { TimelineRecord } from './record.ts';
 import { CheckSchedule } from './schedule.ts';
@@ -129,6 +130,25 @@ export class ClusterRuntime {
       maxLost: recovery.maxLostPercent / 100,
     });
     if (wasBraked !== (this.lastBrake !== undefined)) this.schedule.prioritize(this.trackings.records());
+  }
+
+  /** Whether the safekeeper does not run yet because `restore` does. */
+  isWaiting(id: SafekeeperId): boolean {
+    const state = this.inventory.views.get(id)?.state;
+    if (state?.kind !== 'Unreachable') return false;
+    return (
+      state.problem.includes(BEING_RESTORED) ||
+      this.podSearch?.pods?.some(({ waitingId }) => waitingId === Number(id)) === true
+    );
+  }
+
+  /** Whether a replica that the safekeeper does not find is sealed. Of many seals its pod names only the first. */
+  sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
+    const url = this.safekeepers.get(id)?.url;
+    const sealed = this.podSearch?.pods?.find((pod) => pod.url === url)?.sealed;
+    if (sealed === undefined || (sealed.count === sealed.timelines.length && !sealed.timelines.includes(timelineId)))
+      return undefined;
+    return sealed.isManaged && this.spec.protection?.injectRestore === true ? 'Managed' : 'Unmanaged';
   }
 
   enqueue({ name }: TimelineRecord, priority: Priority): void {

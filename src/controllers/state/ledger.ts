@@ -172,7 +172,7 @@ function fingerprint(key: string): string {
 }
 
 const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
-const FLAGS = ['isConfigured', 'hasMoved', 'computeHasList'] as const;
+const FLAGS = ['isConfigured', 'isDeletedAtController', 'hasMoved', 'computeHasList'] as const;
 
 function groupEntry(standing: Standing, losses: Losses): Omit<RecordGroup, 'timelines'> {
   return {

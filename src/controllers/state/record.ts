@@ -29,8 +29,11 @@ export interface TimelineVerdict {
   /** Safekeepers that have shown a replica, and those that gave no usable response. Lists have to agree with that. */
   readonly having: Ids;
   readonly unanswered: Ids;
+  readonly sealed?: Ids | undefined;
   /** Whether it was deleted or never existed, so that it needs no safekeeper. */
   readonly isObsolete: boolean;
+  /** Its deletion is beyond doubt: the storage controller has said so, or only a minority still has it. */
+  readonly isLeftover?: boolean;
   /** Whether there is more to say than its cluster says, which reports unreachable safekeepers. */
   readonly isRemarkable: boolean;
   /** Whether it has to be read again before its next periodic check. */
@@ -38,6 +41,10 @@ export interface TimelineVerdict {
   /** The member that takes no WAL, and the one whose restart would repair its replica. */
   readonly stuck?: SafekeeperId | undefined;
   readonly repair?: SafekeeperId | undefined;
+  /** The member that its next `restore` should replace, even while too few witnesses respond. */
+  readonly bad?: SafekeeperId | undefined;
+  /** Id of the proposal by which a person has allowed that repair. */
+  readonly acceptedLoss?: string | undefined;
   /** Whether the timeline's settings let the operator restart that one. */
   readonly allowsRestart?: boolean;
   readonly isTermAhead: boolean;
@@ -109,8 +116,12 @@ export class TimelineRecord {
   }
 
   /** The timeline was reported to be deleted on these safekeepers, which lack it. */
-  learnDeletion(ids: readonly SafekeeperId[]): void {
-    this.learn({ standing: { ...this.standing, deletedOn: sortedIds([...this.standing.deletedOn, ...ids]) } });
+  learnDeletion(ids: readonly SafekeeperId[], by: 'Safekeeper' | 'Controller'): void {
+    const { standing } = this;
+    const isDeletedAtController = standing.isDeletedAtController || by === 'Controller';
+    this.learn({
+      standing: { ...standing, isDeletedAtController, deletedOn: sortedIds([...standing.deletedOn, ...ids]) },
+    });
   }
 
   judge(verdict: TimelineVerdict, readAtMs: number): void {

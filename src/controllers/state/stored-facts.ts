@@ -31,6 +31,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
     isConfigured: replicas.some((entry) => (entry.generation ?? '0') !== '0'),
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
+    isDeletedAtController: parsed.value.isDeletedAtController ?? false,
     hollow: parseIds(idsOf(({ state, wasHollow }) => state === 'Hollow' || wasHollow === true)),
     damaged: parseIds(idsOf(({ state, wasDamaged }) => state === 'Damaged' || wasDamaged === true)),
     replaced: parseIds(replacement?.safekeepers),
@@ -55,6 +56,7 @@ export function factEntries({ standing, positions: { baseline } }: Facts, isRead
     membersWhenWhole: isReady || standing.isConfigured ? undefined : entry(standing.membersWhenWhole),
     holders: isReady && standing.holders.length === standing.members.length ? undefined : entry(standing.holders),
     deletedOn: entry(standing.deletedOn),
+    isDeletedAtController: standing.isDeletedAtController || undefined,
     baseline:
       baseline === undefined
         ? undefined

@@ -4,7 +4,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Decisions, Plan } from '../../domain/recovery/plan.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
-import type { Replica } from '../../domain/replicas/replica-state.ts';
+import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
 import type { Subject } from './steps.ts';
 
 type Handled = Pick<
@@ -53,13 +53,15 @@ export function handledDecisions(
   // When it still waits for a person although there is a value, that value was refused.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
   const decided = plan?.kind === 'Settled' || isRefused || isRestored(before, replicas);
-  const handled = (name: string, earlier: string | undefined) => {
+  // `restore` carries out a forced recovery of a sealed replica, which shows in no entry of the status.
+  const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
+  const handled = (name: string, earlier: string | undefined, isOver = false) => {
     const value = valueOf(object, name);
-    return value === undefined || decided ? value : earlier;
+    return value === undefined || decided || isOver ? value : earlier;
   };
   return {
     lastHandledApprove: handled(annotations.approve, before.lastHandledApprove),
-    lastHandledForceDonor: handled(annotations.forceDonor, before.lastHandledForceDonor),
+    lastHandledForceDonor: handled(annotations.forceDonor, before.lastHandledForceDonor, hasQuorum),
     lastHandledReconcileAt: valueOf(object, annotations.reconcileAt),
   };
 }

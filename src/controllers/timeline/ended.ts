@@ -59,7 +59,8 @@ export function takeRecoveryResult({
         const { baseline, replicas } = record.positions;
         record.learn({ positions: { baseline, replicas: new Map(replicas).set(recipient, result.promised) } });
       }
-      if (result.kind === 'Failed' && result.reason === 'TimelineDeleted') record.learnDeletion([recipient]);
+      if (result.kind === 'Failed' && result.reason === 'TimelineDeleted')
+        record.learnDeletion([recipient], 'Safekeeper');
       // The cause may be on the donor's disk.
       tracking.disks.expire();
       // A discarded plan waits, too: the cause may repeat itself, and each new fence raises terms.

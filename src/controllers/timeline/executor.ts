@@ -248,7 +248,7 @@ function engineOf(subject: Subject): RecoveryEngine {
       const sinceMs = record.losses.get(id)?.reportedSinceMs ?? clock.monotonicMs();
       const answer = (await cluster.ownership?.of(id, timeline, sinceMs, signal)) ?? 'NoAnswer';
       // It cannot say so any more once the tenant is detached.
-      if (answer === 'Deleted') record.learnDeletion([id]);
+      if (answer === 'Deleted') record.learnDeletion([id], 'Controller');
       return answer;
     },
   });

@@ -8,11 +8,12 @@ import { answersOf, hasAnswered, type Reading } from '../../domain/observation.t
 import type { Condition } from '../../domain/conditions/reasons.ts';
 import { highestTerm, witnessesOf } from '../../domain/recovery/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
-import { repairTarget } from '../../domain/replicas/repair.ts';
+import { findBad, repairTarget } from '../../domain/replicas/repair.ts';
 import { mayServe, type Replica } from '../../domain/replicas/replica-state.ts';
 import { learnPositions, learnStanding } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineVerdict } from '../state/record.ts';
 import { cut } from '../../api/bounds.ts';
+import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
 import { learnReplacement } from './replacement.ts';
@@ -84,19 +85,28 @@ function verdictOf(
   const isInDoubt = record.standing.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
   const problem = record.standing.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
+  const isDeleted = reason === 'TimelineDeleted' && !isInUse && !isInDoubt;
+  const having = idsOf(answersOf(observation));
+  const mayHaveIt = idsOf(replicas.filter(({ state }) => state !== 'Lost' && state !== 'Deleted'));
+  const sealed = [...sealsOf(observed).keys()];
+  const isOfMinority = members !== undefined && !areMajority(mayHaveIt, members.sets);
   return {
     conditions: conditions.map(({ type, status, reason }) => ({ type, status, reason })),
     sets: members?.sets ?? [],
     memberCount: members?.all.length ?? Math.max(USUAL_MEMBER_COUNT, possible.size) | 1,
     witnesses: idsOf(witnesses),
     serving: idsOf(replicas.filter(mayServe)),
-    having: idsOf(answersOf(observation)),
+    having,
     unanswered: idsOf([...observation.values()].filter(({ answer }) => !hasAnswered(answer))),
-    isObsolete: reason === 'TimelineNotFound' || (reason === 'TimelineDeleted' && !isInUse && !isInDoubt),
+    sealed: sealed.length > 0 ? sealed : undefined,
+    isObsolete: reason === 'TimelineNotFound' || isDeleted,
+    isLeftover: isDeleted && having.length > 0 && (record.standing.isDeletedAtController || isOfMinority),
     isRemarkable,
     needsAttention: isRemarkable || isUnderWay(observed, replicas, outcome),
     stuck: planned.plan.kind === 'Blocked' ? planned.plan.stuck : undefined,
     repair: outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined,
+    bad: outcome.kind === planned.plan.kind ? findBad(planned) : undefined,
+    acceptedLoss: 'repair' in planned.plan ? planned.plan.repair?.acceptedLoss : undefined,
     allowsRestart: allowsRestart(observed),
     isTermAhead: isAheadOfClock(highestTerm(replicas), clock.wallTimeMs()),
     migrationProblem: problem === undefined ? undefined : cut(problem),

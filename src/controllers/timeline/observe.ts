@@ -76,18 +76,23 @@ function withSuccessors(ids: readonly SafekeeperId[], { spec }: ClusterRuntime):
   return sortedIds([...ids, ...ids.flatMap((id) => moves.get(id) ?? [])]);
 }
 
-/** Before a lost majority is an alarm: safekeepers forget deletions, a storage controller does not. */
+/**
+ * Asks before a loss is an alarm: safekeepers forget deletions, a storage controller does not. Without generations it never even
+ * tells them.
+ */
 async function askWhetherDeleted(
   { cluster, record, timeline, clock }: Subject,
   reads: Observation,
   signal: AbortSignal,
 ): Promise<void> {
   const { ownership, safekeepers } = cluster;
-  const { holders, deletedOn } = record.standing;
+  const { holders, deletedOn, isConfigured } = record.standing;
   const lacking = [...reads.values()].flatMap(({ id, answer }) => (answer.kind === 'NotFound' ? [id] : []));
   const left = answersOf(reads);
-  if (ownership === undefined || deletedOn.length > 0 || left.length >= Math.min(lacking.length, USUAL_MEMBER_COUNT))
-    return;
+  const hasNoMajority = left.length < Math.min(lacking.length, USUAL_MEMBER_COUNT);
+  const isNewLoss = lacking.some((id) => holders.includes(id) && !record.losses.has(id));
+  const isIdle = !isConfigured && left.length > 0 && left.every(({ status }) => status.computes === 0);
+  if (ownership === undefined || deletedOn.length > 0 || !(hasNoMajority || (isIdle && isNewLoss))) return;
   const sinceMs = Math.min(clock.monotonicMs(), ...[...record.losses.values()].map((loss) => loss.sinceMs));
   // It does not name a timeline that is still being created either.
   const isOld =
@@ -100,12 +105,12 @@ async function askWhetherDeleted(
     left[0] === undefined
       ? await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)
       : (await ownership.of(left[0].id, timeline, sinceMs, signal)) === 'Deleted';
-  if (isDeleted) record.learnDeletion(lacking);
+  if (isDeleted) record.learnDeletion(lacking, 'Controller');
 }
 
 /** Records which process reports each loss. A safekeeper that does not respond may return with the same one. */
 async function followLosses(
-  { cluster, record, tracking, clock }: Subject,
+  { cluster, record, timeline, tracking, clock }: Subject,
   reads: Observation,
   signal: AbortSignal,
 ): Promise<Observation> {
@@ -115,6 +120,8 @@ async function followLosses(
     const { id, answer } = reading;
     const known = record.losses.get(id);
     if (known !== undefined && !hasAnswered(answer)) losses.set(id, known);
+    if (!hasAnswered(answer) && cluster.isWaiting(id))
+      observation.set(id, { ...reading, answer: { ...answer, problem: 'it waits for restore', isRestoring: true } });
     if (answer.kind !== 'NotFound') continue;
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
     // Most others are no members, and the scan's reading is good enough for them.
@@ -125,7 +132,9 @@ async function followLosses(
     const loss = withCorrectedDate(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
     const isUnloadable = clock.monotonicMs() < (loss.unloadableUntilMs ?? Number.NEGATIVE_INFINITY);
     losses.set(id, isUnloadable ? loss : { ...loss, unloadableUntilMs: undefined });
-    if (isUnloadable) observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });
+    const seal = cluster.sealOf(id, timeline);
+    if (isUnloadable && seal !== 'Managed') observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });
+    else if (seal !== undefined) observation.set(id, { ...reading, answer: { kind: 'NotFound', seal } });
   }
   signal.throwIfAborted();
   record.learn({ losses });

@@ -144,13 +144,15 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     status.observedGeneration,
     isTransientProgress ? undefined : status.state,
     status.redundancy,
-    [status.members, status.holders, status.deletedOn, status.remedy],
+    [status.members, status.holders, status.deletedOn, status.isDeletedAtController, status.remedy],
     // Absent in statuses of earlier versions, and 0/0 until a compute has written.
     [status.baseline?.startLsn, status.baseline?.generation],
-    status.replicas?.map(({ safekeeperId, state, generation, processStartedAt }) => [
+    status.replicas?.map(({ safekeeperId, state, generation, lostSince, processStartedAt }) => [
       safekeeperId,
       state,
       generation,
+      // It changes when the clock is set, and tells the next operator which losses came together.
+      lostSince,
       state === 'Corrupt' && processStartedAt,
     ]),
     status.proposal?.id,

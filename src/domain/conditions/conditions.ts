@@ -71,6 +71,7 @@ const WAIT_EVENTS: Readonly<Record<WaitReason, Reason | undefined>> = {
   GracePeriod: 'ReplicaLost',
   WaitingForWitnesses: 'ReplicaUnreachable',
   WaitingForCompute: 'ReplicaLost',
+  ReplicaSealed: 'ReplicaSealed',
   RetryBackoff: undefined,
   Migrating: 'ReplicaUnreachable',
 };

@@ -164,6 +164,18 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer. Until then a timeline is healed as if it had no object, and in a cluster nothing is restored. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
     commands: ['kubectl get skc,skt -o custom-columns="NAME:.metadata.name,FINALIZERS:.metadata.finalizers"'],
   },
+  LeftoverReplicas: {
+    todo: 'Nothing is urgent: they only take space. Without generations Neon leaves them after every deletion. To remove one, send `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true` to each safekeeper that still has it. Its object goes by itself then, and comes back if you delete it earlier.',
+    commands: ['kubectl get skt'],
+  },
+  ReplicaRecreated: {
+    todo: 'Protect the cluster, so that the next lost disk is refilled before its safekeeper starts. If no compute was started meanwhile, no commit is lost.',
+    commands: ['kubectl safekeepers check'],
+  },
+  ReplicaSealed: {
+    todo: 'In a protected cluster nothing: the operator restarts the pod, and `restore` replaces the seal. Otherwise restart the safekeeper with `restore`.',
+    commands: ['kubectl safekeepers repair ID'],
+  },
   ReplicaStuck: {
     todo: 'Look at the log and the disk of that safekeeper, and restart it: after a full disk it writes nothing until then. Leave the others alone meanwhile, because every commit needs them.',
     commands: ['kubectl logs POD --tail=50', 'kubectl delete pod POD'],

@@ -19,6 +19,7 @@ export const REASONS = {
   GracePeriod: 'A replica is lost; recovery waits in case it returns by itself.',
   WaitingForWitnesses: 'Recovery waits for unreachable members.',
   WaitingForCompute: "Recovery waits for a moment in which it may restart the connected compute's walproposer.",
+  ReplicaSealed: 'A replica is sealed, so that it does not vote; a restart of its safekeeper restores it.',
   Queued: 'Recovery waits for a free slot.',
   Migrating: 'The storage controller is migrating the timeline to another safekeeper.',
   Pulling: 'A replica is being copied from the donor.',
@@ -60,6 +61,8 @@ export const REASONS = {
   StorageControllerSilent: 'The storage controller gives no usable response, so no lost replica is restored.',
   TermAheadOfClock:
     "A timeline's term is ahead of the operator's clock, which then cannot order concurrent recoveries.",
+  LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
+  ReplicaRecreated: 'A compute has created a lost replica again, which could vote before it had its WAL.',
   RecordsIncomplete: "The cluster's status cannot store all that is known of timelines without an object.",
   AnotherOperator: 'Another operator manages the same cluster.',
   RecoveryDisabled: 'Recovery is disabled in the spec.',

@@ -41,7 +41,7 @@ export function planDeletion(
   if (left.length === 0) return blocked('TimelineDeleted', `${what} You can delete this object.`, 'DeleteObject');
   return blocked(
     'TimelineDeleted',
-    `${what} If that was meant, delete the timeline on safekeeper ${left.join(' and ')}, too. Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.`,
+    `${what} If that was meant, delete the timeline on safekeeper ${left.join(' and ')}, too (DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true). Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.`,
   );
 }
 

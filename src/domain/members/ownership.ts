@@ -38,8 +38,7 @@ export function controllerObjection(
     case 'Deleted':
       return blocked(
         'TimelineDeleted',
-        'The storage controller reports that the tenant does not have this timeline any more. It is being deleted, so it is not restored. When the other safekeepers have deleted it too, delete this object.',
-        'DeleteObject',
+        'The storage controller reports that the tenant does not have this timeline any more. It is not restored. If the other safekeepers keep it, send them DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true.',
       );
     case 'NoAnswer':
       return wait(

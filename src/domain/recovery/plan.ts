@@ -49,6 +49,11 @@ export interface PlanInput {
    * grace period, because nothing can return to a locked data directory.
    */
   readonly ownRecipient: SafekeeperId | undefined;
+  /**
+   * The timeline may have been created while that safekeeper was down: its disk is in use and looks current. `Confirmed`: the
+   * operator has never seen it there either.
+   */
+  readonly newcomer?: 'Possible' | 'Confirmed' | undefined;
   /** Result of `donorTurn`. */
   readonly donorTurn: number;
   /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/safety.md). */
@@ -82,6 +87,7 @@ export type BlockedReason = Extract<
   | 'ReplicaHollow'
   | 'ReplicaDamaged'
   | 'ReplicaCorrupt'
+  | 'ReplicaSealed'
   | 'ReplicaStuck'
   | 'GenerationConflict'
   | 'ReplacedSafekeeperRuns'
@@ -93,7 +99,7 @@ export type BlockedReason = Extract<
 
 export type WaitReason = Extract<
   Reason,
-  'GracePeriod' | 'WaitingForWitnesses' | 'WaitingForCompute' | 'RetryBackoff' | 'Migrating'
+  'GracePeriod' | 'WaitingForWitnesses' | 'WaitingForCompute' | 'RetryBackoff' | 'Migrating' | 'ReplicaSealed'
 >;
 
 /** How a replica that neither votes nor gets WAL takes part again. */
@@ -114,6 +120,13 @@ export interface Refill {
   readonly message: string;
 }
 
+/** A sealed replica that `restore` would replace now. */
+export interface SealRepair {
+  readonly id: SafekeeperId;
+  /** Id of the proposal that a person has accepted, if the quorum is lost. */
+  readonly acceptedLoss: string | undefined;
+}
+
 /**
  * What to do about a timeline now. `message` says in one sentence what is wrong, what happens and what to do.
  */
@@ -132,6 +145,7 @@ export type Plan =
         | Extract<Reason, 'ReplicaUnreachable' | 'RecoveryKeepsFailing' | 'DonorAtSegmentBoundary'>
         | undefined;
       readonly untilMs: number;
+      readonly repair?: SealRepair;
       readonly message: string;
     }
   /**
@@ -157,6 +171,7 @@ export type Plan =
       readonly kind: 'Blocked';
       /** The member that takes no WAL. */
       readonly stuck?: SafekeeperId;
+      readonly repair?: SealRepair;
       readonly reason: BlockedReason;
       readonly message: string;
       /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/internals/safety.md). */

@@ -75,9 +75,10 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   // A replica that a compute refills may look whole here, because what was committed before the plan is not known any more.
   const planned = witnesses.filter(({ id }) => intent.witnesses.includes(id));
   // After a lost quorum there may be no member left that an old leader could use.
-  const enough = intent.forced
-    ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
-    : hasWitnessBound(resolution.members, planned.filter(isRaised));
+  const enough =
+    intent.forced || intent.isUnfenced === true
+      ? replicas.every(({ status }) => status === undefined || isRaised({ status }))
+      : hasWitnessBound(resolution.members, planned.filter(isRaised));
   if (!enough) return discarded(`too few witnesses reached term ${fence.term}`);
   // The new term begins with the WAL of the most advanced witness, so a lagging one cannot replace it.
   const best = possibleDonors(witnesses).filter(isRaised);

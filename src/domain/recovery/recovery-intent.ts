@@ -32,6 +32,8 @@ export interface RecoveryIntent {
   readonly snapshotSizeBytes: number;
   /** Whether a person accepted the loss of WAL ("A lost quorum" in docs/internals/safety.md). */
   readonly forced: boolean;
+  /** The fence is a term that all witnesses have, so it raises nobody and must not be remembered. */
+  readonly isUnfenced?: true;
 }
 
 /** A recovery that a person may approve. Its id covers everything except LSNs, which always move. */
@@ -108,6 +110,21 @@ function ifAny(witnesses: Witness[], fits: (witness: Witness) => boolean): Witne
  */
 export function sendsWal({ horizonLsn, flushLsn, timelineStartLsn }: ReplicaStatus): boolean {
   return horizonLsn !== INVALID_LSN || flushLsn <= timelineStartLsn;
+}
+
+/** Whether a storage controller has created the timeline, and no compute was ever elected. */
+export function isUnwritten({
+  lastLogTerm,
+  flushLsn,
+  timelineStartLsn,
+  membership,
+}: Pick<ReplicaStatus, 'lastLogTerm' | 'flushLsn' | 'timelineStartLsn' | 'membership'>): boolean {
+  return (
+    membership.generation > 0 &&
+    lastLogTerm === INITIAL_TERM &&
+    flushLsn === timelineStartLsn &&
+    flushLsn !== INVALID_LSN
+  );
 }
 
 /** Among equals it is the turn of one of them. */

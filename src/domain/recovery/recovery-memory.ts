@@ -13,7 +13,9 @@ export const GRACE_PERIOD_MIN_MS = 15_000;
 interface Position extends LogPosition {
   /** Monotonic time in ms since when its WAL has ended there. */
   readonly unmovedSinceMs: number;
-  /** The same, but since when others have also committed more than a segment beyond it; undefined when they have not. */
+  /** The same for its commit_lsn. */
+  readonly committedSinceMs: number;
+  /** Like the first, but since when others have also committed more than a segment beyond it; undefined when they have not. */
   readonly stuckSinceMs: number | undefined;
 }
 
@@ -80,7 +82,8 @@ function positionOf(
   const unmoved = earlier?.flushLsn === flushLsn ? earlier : undefined;
   const unmovedSinceMs = unmoved?.unmovedSinceMs ?? nowMs;
   const stuckSinceMs = isBehind ? (unmoved?.stuckSinceMs ?? nowMs) : undefined;
-  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, stuckSinceMs };
+  const committedSinceMs = earlier?.commitLsn === commitLsn ? earlier.committedSinceMs : nowMs;
+  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, committedSinceMs, stuckSinceMs };
 }
 
 function committedIn(observation: Observation): Lsn {
@@ -110,6 +113,11 @@ export function isStillMissing({ since }: RecoveryMemory, id: SafekeeperId): boo
 /** How long the replica's WAL has ended at the same position; 0 when that is not known. */
 export function unmovedForMs({ positions }: RecoveryMemory, id: SafekeeperId, nowMs: number): number {
   return nowMs - (positions.get(id)?.unmovedSinceMs ?? nowMs);
+}
+
+/** The same for the end of what it knows to be committed. */
+export function commitUnmovedForMs({ positions }: RecoveryMemory, id: SafekeeperId, nowMs: number): number {
+  return nowMs - (positions.get(id)?.committedSinceMs ?? nowMs);
 }
 
 function lostGround(before: LogPosition, now: LogPosition): boolean {

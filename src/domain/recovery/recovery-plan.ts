@@ -34,8 +34,10 @@ import {
 import { stillHollow } from '../replicas/refill.ts';
 import { findReturned } from '../members/replacement.ts';
 import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '../replicas/replica-state.ts';
+import { describeLifting, describeSeals, planSealed, planSealedBesideSurvivor } from '../replicas/sealed-replica.ts';
 import { planStuck } from '../replicas/stuck-replica.ts';
 import { planHalfway, planUnusable } from '../replicas/unusable-replica.ts';
+import { planUnfencedCopy } from './unfenced-copy.ts';
 
 export interface Planned {
   readonly plan: Plan;
@@ -112,7 +114,10 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   }
   const deleted = planDeletion(input, members, replicas);
   if (deleted !== undefined) return deleted;
-  if (isQuorumLost(members, replicas)) return planQuorumLost(input, members, replicas);
+  const unfenced = planWithoutFence(input, members, replicas);
+  if (unfenced !== undefined) return unfenced;
+  if (isQuorumLost(members, replicas))
+    return planSealedBesideSurvivor(input, members, replicas) ?? planQuorumLost(input, members, replicas);
   if (members.sets.length > 1 && !hasWitnessBound(members, witnessesOf(replicas))) {
     return planPendingMembership(
       input,
@@ -141,7 +146,9 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
  */
 function planLost(input: PlanInput, members: Members, replicas: readonly Replica[], lost: Replica): Plan {
   const obstacle =
-    waitForWitnesses(input, members, replicas, 'ReplicaLost') ?? obstacleTo(input, members, replicas, lost);
+    waitForWitnesses(input, members, replicas, 'ReplicaLost') ??
+    planRestart(input, lost) ??
+    obstacleTo(input, members, replicas, lost);
   if (obstacle !== undefined) return obstacle;
   const intent = makeIntent(input, members, replicas, lost.id, false);
   if (intent === undefined) return blocked('QuorumLost', 'No member is left to copy from.');
@@ -156,6 +163,36 @@ function planLost(input: PlanInput, members: Members, replicas: readonly Replica
     message:
       `Restore safekeeper ${proposal.recipient} from safekeeper ${proposal.donor}? Approve with the annotation safekeeper.dev/approve: "${proposal.id}".` +
       describeInterruption(proposal),
+  };
+}
+
+/** Undefined unless the replica is sealed. It does not return by itself, so there is no grace period. */
+function planRestart(input: PlanInput, lost: Replica, acceptedLoss?: string): Plan | undefined {
+  const sealed = planSealed(input, lost, acceptedLoss);
+  return sealed === undefined ? undefined : (refusal(input, lost) ?? sealed);
+}
+
+/** Undefined unless a stopped safekeeper can copy its own replica without a fence. */
+function planWithoutFence(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
+  const own = replicas.find(({ id, state }) => id === input.ownRecipient && state === 'Lost');
+  if (own === undefined) return undefined;
+  const plan = planUnfencedCopy(input, members, replicas, own);
+  if (plan !== 'Copy') return plan;
+  const witnesses = witnessesOf(replicas);
+  const obstacle =
+    controllerObjection(input, members, replicas, own) ??
+    inspectRecipient(input, replicas, own) ??
+    inspectDisks(input, replicas, own) ??
+    lacksSpace(input, witnesses, own) ??
+    withoutWal(input, witnesses) ??
+    askController(input, own);
+  const intent = makeIntent(input, members, replicas, own.id, false);
+  if (obstacle !== undefined || intent === undefined) return obstacle;
+  const term = witnesses.map(({ status }) => status.term).reduce((one, other) => (other < one ? other : one));
+  return {
+    kind: 'Pull',
+    intent: { ...intent, fence: { ...intent.fence, term }, isUnfenced: true },
+    approvedBy: undefined,
   };
 }
 
@@ -182,7 +219,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (replicas.every(({ state }) => state === 'Lost')) {
     return blocked(
       'AllReplicasLost',
-      'No member has this timeline any more. Bring a lost disk back, or restore it from a backup. If it was moved or deleted on purpose, delete this object.',
+      `No member has this timeline any more. Bring a lost disk back, or restore it from a backup. If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`,
       'DeleteObject',
     );
   }
@@ -207,6 +244,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (input.decisions.forced === proposal.id) {
     return (
       stillRunning(input, replicas) ??
+      planRestart(input, lost, proposal.id) ??
       obstacleTo(input, members, replicas, lost) ??
       interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: proposal.id }
     );
@@ -223,6 +261,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     message:
       `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them. Bring a lost disk back, ` +
       `or accept the loss of ${loss} with the annotation safekeeper.dev/force-donor: "${proposal.id}".` +
+      describeLifting(input, lost.id) +
       describeUploaded(replicas, intent) +
       describeUnreachable(unreachable) +
       describeInterruption(proposal),

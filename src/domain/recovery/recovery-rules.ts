@@ -33,8 +33,12 @@ export function waitForWitnesses(
     ({ id }) => sameAnswerForMs(input.memory, input.observation, id, input.nowMs) >= input.policy.unknownTimeoutMs,
   );
   if (bound && (timedOut || input.policy.witnesses === 'Quorum')) return undefined;
+  const isWaiting = ({ id }: Replica) => 'isRestoring' in (input.observation.get(id)?.answer ?? {});
+  const remedy = unreachable.every(isWaiting) ? 'See the log of restore.' : 'Bring them back.';
   const who = unreachable
-    .map(({ id, state, message }) => {
+    .map((replica) => {
+      const { id, state, message } = replica;
+      if (isWaiting(replica)) return `safekeeper ${id} waits for restore`;
       const does = state === 'Unreachable' ? 'is unreachable' : 'gives no usable response';
       return `safekeeper ${id} ${does} (${message})`;
     })
@@ -48,7 +52,7 @@ export function waitForWitnesses(
     stalled: timedOut ? 'ReplicaUnreachable' : undefined,
     untilMs: input.nowMs + RECHECK_MS,
     message: timedOut
-      ? `${stopped}Too few members are reachable to restore anything safely: ${who}. Bring them back.`
+      ? `${stopped}Too few members are reachable to restore anything safely: ${who}. ${remedy}`
       : `${stopped}Waiting for every member: ${who}.`,
   };
 }

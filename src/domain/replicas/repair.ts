@@ -7,7 +7,8 @@ import type { Planned } from '../recovery/recovery-plan.ts';
  * that safekeepers cannot pull. Undefined unless the others are enough witnesses without it.
  */
 export function repairTarget(planned: Planned): SafekeeperId | undefined {
-  const { members, replicas } = planned;
+  const { members, replicas, plan } = planned;
+  if ('repair' in plan && plan.repair !== undefined) return plan.repair.id;
   const id = findBad(planned);
   if (id === undefined || members?.sets.length !== 1) return undefined;
   return hasWitnessBound(
@@ -18,7 +19,8 @@ export function repairTarget(planned: Planned): SafekeeperId | undefined {
     : undefined;
 }
 
-function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
+/** The member that its next `restore` should replace, whether or not it could now. */
+export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
     return replicas.find(({ state }) => state === 'Lost')?.id;
   if (plan.kind !== 'Blocked') return undefined;

@@ -57,7 +57,12 @@ function judge(
   const absent = (state: ReplicaStateKind, message: string): Replica => ({ id, state, status: undefined, message });
   switch (answer.kind) {
     case 'NotFound':
-      return absent('Lost', 'the safekeeper reports that it has no such timeline');
+      return absent(
+        'Lost',
+        answer.seal === undefined
+          ? 'the safekeeper reports that it has no such timeline'
+          : 'it is sealed, so it does not vote',
+      );
     case 'NotLoaded':
       return absent('Corrupt', 'a directory of this timeline is on its disk but could not be loaded');
     case 'Deleted':

@@ -25,6 +25,8 @@ export interface Standing {
   /** Whether it has a membership configuration. */
   readonly isConfigured: boolean;
   readonly deletedOn: Ids;
+  /** Whether the storage controller has reported the deletion. It cannot once the tenant is detached. */
+  readonly isDeletedAtController: boolean;
   /** Replicas that lacked their history, or WAL files, when that was last known. */
   readonly hollow: Ids;
   readonly damaged: Ids;
@@ -51,6 +53,7 @@ export const NO_STANDING: Standing = {
   holders: [],
   isConfigured: false,
   deletedOn: [],
+  isDeletedAtController: false,
   hollow: [],
   damaged: [],
   replaced: [],
@@ -103,6 +106,7 @@ export function learnStanding(before: Standing, { plan, members, replicas }: Pla
     holders: isWhole ? members.all : sortedIds(holders),
     isConfigured: hasGeneration || (before.isConfigured && !isWhole),
     deletedOn,
+    isDeletedAtController: before.isDeletedAtController && deletedOn.length > 0,
     hollow: still('Hollow', before.hollow),
     damaged: still('Damaged', before.damaged),
   };

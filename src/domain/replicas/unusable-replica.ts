@@ -30,7 +30,7 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
   if (corrupt !== undefined) {
     return blocked(
       'ReplicaCorrupt',
-      `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it. Restart the safekeeper, which loads it if only a copy was interrupted. Otherwise run ${repairAdvice(corrupt)}.`,
+      `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it. Restart the safekeeper, which loads it if only a copy was interrupted. Otherwise, and if it is sealed, run ${repairAdvice(corrupt)}.`,
     );
   }
   const damaged = first('Damaged');

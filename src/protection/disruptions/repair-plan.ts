@@ -1,4 +1,11 @@
-import { type Repair, REPAIR_TIMELINES_MAX } from '../../api/protection.ts';
+import { bounds } from '../../api/bounds.ts';
+import {
+  BAD_REPLICAS_MAX,
+  type ProtectionStatus,
+  type Repair,
+  REPAIR_TIMELINES_MAX,
+  type RepairBackoff,
+} from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { type ClusterView, entryOf, idOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
@@ -10,32 +17,48 @@ const FIRST_PAUSE_MS = 5 * 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 const CRASHES_MIN = 2;
 
+export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;
+
 /**
  * The cluster's one repair as it should be recorded now. `wanted` has the timelines of each safekeeper that may be
- * restarted. A repair that has ended keeps its time and its count, which delay the next one.
+ * restarted. Only a safekeeper whose same replicas are bad again has to wait.
  */
-export function planRepair(
-  view: ClusterView,
-  wanted: ReadonlyMap<number, readonly string[]>,
-  nowMs: number,
-): Repair | undefined {
-  const last = view.status.protection?.repair;
-  if (last !== undefined && isUnderWay(last)) return advanceRepair(view, last, wanted.has(last.safekeeper));
-  // After a step of the clock the record may be from the future.
-  const ageMs = last === undefined ? Infinity : Math.abs(nowMs - Date.parse(last.decidedAt));
-  const restarts = ageMs > 2 * PAUSE_MAX_MS ? 0 : (last?.restarts ?? 0);
-  if (restarts > 0 && ageMs < Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1))) return last;
-  // One that cannot be repaired must not take every turn.
-  const turns = [...wanted].sort(([a], [b]) => Number(a === last?.safekeeper) - Number(b === last?.safekeeper));
-  for (const [safekeeper, names] of turns) {
+export function planRepair(view: ClusterView, wanted: ReadonlyMap<number, readonly string[]>, nowMs: number): Repairs {
+  const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
+  // After a step of the clock a time may be far in the future.
+  const backoffs = stored.filter(({ until }) => Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS);
+  const result = (repair: Repair | undefined, all = backoffs) => ({
+    repair,
+    backoffs: all.length > 0 ? all : undefined,
+  });
+  const othersThan = (id: number) => backoffs.filter(({ safekeeper }) => safekeeper !== id);
+  if (last !== undefined && isUnderWay(last)) {
+    const repair = advanceRepair(view, last, wanted.has(last.safekeeper));
+    // Only a restart that took place delays the next one.
+    if (isUnderWay(repair) || podToRepair(view) !== undefined) return result(repair);
+    return result(
+      repair,
+      [...othersThan(last.safekeeper), backoffAfter(last, nowMs)].slice(-bounds.safekeeperCountMax),
+    );
+  }
+  for (const [safekeeper, names] of wanted) {
+    const timelines = names.toSorted().slice(0, REPAIR_TIMELINES_MAX);
+    const earlier = backoffs.find((each) => each.safekeeper === safekeeper);
+    const isRepeated = timelines.slice(0, BAD_REPLICAS_MAX).every((name) => earlier?.timelines.includes(name) === true);
+    const repeats = isRepeated ? earlier : undefined;
+    if (repeats !== undefined && nowMs < Date.parse(repeats.until)) continue;
     const podUid = view.pods.find((pod) => entryOf(view, pod)?.id === safekeeper && mayRestart(view, pod))?.metadata
       .uid;
     if (podUid === undefined) continue;
-    const timelines = names.slice(0, REPAIR_TIMELINES_MAX);
-    const isCrashing = names.length === 0 || undefined;
-    return { safekeeper, podUid, timelines, isCrashing, restarts: restarts + 1, decidedAt: formatTimestamp(nowMs) };
+    const [isCrashing, restarts] = [names.length === 0 || undefined, (repeats?.restarts ?? 0) + 1];
+    return result({ safekeeper, podUid, timelines, isCrashing, restarts, decidedAt: formatTimestamp(nowMs) });
   }
-  return last;
+  return result(last);
+}
+
+function backoffAfter({ safekeeper, timelines, restarts }: Repair, nowMs: number): RepairBackoff {
+  const until = formatTimestamp(nowMs + Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1)));
+  return { safekeeper, timelines: timelines.slice(0, BAD_REPLICAS_MAX), restarts, until };
 }
 
 function advanceRepair(view: ClusterView, repair: Repair, isWanted: boolean): Repair {

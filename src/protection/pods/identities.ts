@@ -1,6 +1,6 @@
 import { bounds } from '../../api/bounds.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
-import { BAD_REPLICAS_MAX, type Identity } from '../../api/protection.ts';
+import { BAD_REPLICAS_MAX, type Identity, NAMED_TIMELINES_MAX } from '../../api/protection.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf } from './pod.ts';
@@ -11,7 +11,7 @@ export function learnIdentities(
   { safekeepers = [], conditions }: SafekeeperClusterStatus,
   pods: readonly Pod[],
   directoryOf: (id: number) => string | undefined,
-  badReplicasOf: (id: number) => readonly string[] = () => [],
+  nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'> = () => ({}),
 ): Identity[] {
   const running = new Set<Identity>();
   const current = safekeepers.map(({ id, podUid, reachable, timelines, lost = 0 }): Identity => {
@@ -20,11 +20,12 @@ export function learnIdentities(
     const identity = { ...known, id, hadTimelines: known?.hadTimelines === true || hasTimelines };
     const pod = pods.find(({ metadata }) => metadata.uid === podUid);
     if (pod === undefined || !reachable || isTerminating(pod)) return identity;
-    const bad = badReplicasOf(id).slice(0, BAD_REPLICAS_MAX);
+    const { badReplicas = [], acceptedLosses = [] } = nextRepairOf(id);
     const learned = {
       ...identity,
       ...describe(pod, directoryOf(id) ?? known?.dataDirectory),
-      badReplicas: bad.length > 0 ? bad : undefined,
+      badReplicas: badReplicas.length > 0 ? badReplicas.slice(0, BAD_REPLICAS_MAX) : undefined,
+      acceptedLosses: acceptedLosses.length > 0 ? acceptedLosses.slice(0, NAMED_TIMELINES_MAX) : undefined,
     };
     running.add(learned);
     return learned;

@@ -10,6 +10,7 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
   const { identities, status, spec, namespace } = view;
   const repair = status.protection?.repair;
   const ownId = idOf(view, pod);
+  const own = identities.find(({ id }) => id === ownId);
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
   // With fewer holders the operator may have come after a loss.
   const hasAllHolders = holderCount >= USUAL_MEMBER_COUNT;
@@ -33,6 +34,8 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
     .map((other) => ({ id: idOf(view, other), ...addressOf(other), isSpare: hasAllHolders }));
   return {
     id: ownId,
+    namespace,
+    pod: pod.metadata.name === '' ? undefined : pod.metadata.name,
     podIp: pod.status?.podIP,
     peers: [...known, ...unknown].filter(({ id }) => !isReplaced(view, id)),
     replaced: [...spec.replace.keys()].map(Number),
@@ -42,7 +45,10 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
     repair:
       repair !== undefined && repair.safekeeper === ownId && repair.timelines.length > 0
         ? repair.timelines
-        : identities.find(({ id }) => id === ownId)?.badReplicas,
+        : own?.badReplicas,
+    acceptedLosses: own?.acceptedLosses,
+    hasTimelines: status.protection?.timelines?.exist,
+    timelines: status.protection?.timelines?.groups,
     serverName: spec.tls?.serverName,
   };
 }

@@ -50,18 +50,22 @@ const controlFile = record((field) => ({
   peerHorizonLsn: field('peer_horizon_lsn', lsn),
   horizonLsn: minLsn(field('backup_lsn', lsn), field('remote_consistent_lsn', lsn)),
 }));
+const current = record((field) => field('peer_horizon_lsn', optional(lsn, INVALID_LSN)));
 const memory = record((field) => ({
+  // The control file has it only minutes later.
+  currentHorizonLsn: field('mem_state', optional(current, INVALID_LSN)),
   flushLsn: field('flush_lsn', lsn),
   computes: field('num_computes', optional(u32, 0)),
 }));
 const activity = record((field): TimelineActivity => {
   const { horizonLsn, segmentBytes, startLsn, ...stored } = field('control_file', controlFile);
-  const { flushLsn, computes } = field('memory', memory);
+  const { flushLsn, computes, currentHorizonLsn } = field('memory', memory);
   const modifiedMs = Date.parse(field('wal_last_modified', optional(text, '')));
   return {
     tenantId: field('tenant_id', tenantId),
     timelineId: field('timeline_id', timelineId),
     ...stored,
+    peerHorizonLsn: maxLsn(stored.peerHorizonLsn, currentHorizonLsn),
     segmentBytes,
     flushLsn,
     computes,

@@ -66,7 +66,8 @@ export interface TimelineStatus extends TenantTimelineId {
 /** A safekeeper's response about one timeline. Only a well-formed "not found" of its own counts as a loss. */
 export type TimelineAnswer =
   | { readonly kind: 'Status'; readonly status: TimelineStatus }
-  | { readonly kind: 'NotFound' }
+  /** `isRestoring`: `restore` responds in place of the safekeeper. */
+  | { readonly kind: 'NotFound'; readonly isRestoring?: true }
   | { readonly kind: 'Deleted' }
   | { readonly kind: 'Unreachable'; readonly problem: string }
   /** No usable response: an error, an unreadable body, or another timeline's status. */
@@ -74,6 +75,7 @@ export type TimelineAnswer =
       readonly kind: 'Unknown';
       readonly problem: string;
       readonly isBeingCreated?: true;
+      readonly isRestoring?: true;
       /** Also after a deletion that failed halfway. */
       readonly isBeingDeleted?: true;
     };
@@ -195,3 +197,6 @@ export function parseErrorMessage(text: string): string | undefined {
     return undefined;
   }
 }
+
+/** What `restore` responds, with 503, at the address of its safekeeper. */
+export const BEING_RESTORED = 'the disk of this safekeeper is being restored; it starts afterwards';

@@ -11,6 +11,7 @@ import { stringifyLosslessJson } from '../../http/json.ts';
 import { membershipToJson } from '../control-file/shared-json.ts';
 import { activityQuery, readActivity, type TimelineActivity } from './activity.ts';
 import {
+  BEING_RESTORED,
   type FilesystemUsage,
   type NodeStatus,
   parseErrorMessage,
@@ -32,6 +33,10 @@ import { type PullRequest, type PullResult, parsePullResult, pullRequestToJson }
 import { readTimelineList } from './timeline-list.ts';
 import { parseRunningTransfers, type RunningTransfer } from './transfers.ts';
 import { parseWalDigest, type WalDigest, walDigestQuery, type WalRange } from './wal-digest.ts';
+import { readWrittenWal, type WrittenWal } from './written-wal.ts';
+
+/** Without the parameter a safekeeper may return metrics that are half a minute old, and none right after its start. */
+const METRICS_PATH = '/metrics?use_latest=true';
 
 export type Call = Pick<HttpRequest, 'method'> & {
   readonly path: string;
@@ -87,8 +92,7 @@ export class SafekeeperClient {
    * metric.
    */
   async processStart(signal: AbortSignal): Promise<ProcessStart | 'NotOffered'> {
-    // Without the parameter a safekeeper may return metrics that are half a minute old, and none right after its start.
-    const path = '/metrics?use_latest=true';
+    const path = METRICS_PATH;
     using deadline = startDeadline(limits.probeTimeoutMs, `GET ${this.url}${path}`, signal);
     const stream = await this.http.stream(this.toRequest({ method: 'GET', path }), deadline.signal);
     try {
@@ -113,6 +117,10 @@ export class SafekeeperClient {
   /** Yields the activity of all timelines in batches as they arrive, like {@link listTimelines}. */
   listActivity(signal: AbortSignal, { withTimes = true } = {}): AsyncGenerator<readonly TimelineActivity[]> {
     return this.list(`/v1/debug_dump?${activityQuery(withTimes)}`, readActivity, signal);
+  }
+
+  listWrittenWal(signal: AbortSignal): AsyncGenerator<readonly WrittenWal[]> {
+    return this.list(METRICS_PATH, readWrittenWal, signal);
   }
 
   /** Throws only the signal's reason. Any other problem is a response of the kind `Unknown`. */
@@ -284,7 +292,8 @@ function readTimelineAnswer(timeline: TenantTimelineId, response: HttpResponse):
   }
   const message = parseErrorMessage(response.text);
   const name = formatTenantTimelineId(timeline);
-  if (response.status === 404 && message === `NotFound: timeline ${name} not found`) return { kind: 'NotFound' };
+  if (response.status === 404 && message === `NotFound: timeline ${name} not found`)
+    return response.text.includes('"restoring":true') ? { kind: 'NotFound', isRestoring: true } : { kind: 'NotFound' };
   // The message identifies a tombstone: its status is 404 today, and was 500 in June and July 2025.
   if (message === `NotFound: timeline ${name} deleted` || message === `Timeline ${name} has been deleted`) {
     return { kind: 'Deleted' };
@@ -293,6 +302,7 @@ function readTimelineAnswer(timeline: TenantTimelineId, response: HttpResponse):
   if (message === `Timeline ${name} was cancelled and cannot be used anymore`) {
     return { kind: 'Unknown', problem, isBeingDeleted: true };
   }
+  if (message === BEING_RESTORED) return { kind: 'Unknown', problem, isRestoring: true };
   if (message !== `Timeline ${name} creation is in progress`) return { kind: 'Unknown', problem };
   return { kind: 'Unknown', problem: `${problem}; if this lasts, restart the safekeeper`, isBeingCreated: true };
 }

@@ -32,5 +32,12 @@ export function answer(style: Style, verdict: string, ...texts: readonly string[
 /** Safekeepers that should respond and do not. A replaced one is gone for good. */
 export function unreachableIds({ spec, status }: SafekeeperCluster): number[] {
   const isGone = (id: number) => spec.replace?.some(({ safekeeper }) => safekeeper === id) === true;
-  return (status?.safekeepers ?? []).filter(({ id, reachable }) => !reachable && !isGone(id)).map(({ id }) => id);
+  return (status?.safekeepers ?? [])
+    .filter(({ id, reachable, waiting }) => !reachable && waiting !== true && !isGone(id))
+    .map(({ id }) => id);
+}
+
+/** Safekeepers that do not run yet, because `restore` does. */
+export function waitingIds({ status }: SafekeeperCluster): number[] {
+  return (status?.safekeepers ?? []).filter(({ waiting }) => waiting === true).map(({ id }) => id);
 }

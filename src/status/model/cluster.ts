@@ -101,12 +101,15 @@ type SafekeeperEntry = NonNullable<SafekeeperClusterStatus['safekeepers']>[numbe
 type Counts = NonNullable<SafekeeperClusterStatus['timelines']>;
 
 function viewSafekeeper(
-  { id, url, timelines, reachable, lost = 0, lastSeen }: SafekeeperEntry,
+  { id, url, timelines, reachable, waiting, lost = 0, lastSeen }: SafekeeperEntry,
   nowMs: number,
 ): SafekeeperView {
   const age = ageOf(lastSeen, nowMs);
   const unreachable = age === undefined ? 'unreachable' : `unreachable, seen ${age} ago`;
-  const faults = [...(reachable ? [] : [unreachable]), ...(lost > 0 ? [`${formatCount(lost)} lost`] : [])];
+  const faults = [
+    ...(reachable ? [] : [waiting === true ? 'waits for restore' : unreachable]),
+    ...(lost > 0 ? [`${formatCount(lost)} lost`] : []),
+  ];
   return {
     id,
     url,

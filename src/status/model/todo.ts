@@ -6,7 +6,7 @@ import { findCondition } from '../../kube/reporting/conditions.ts';
 import { adviceOf, commandFor, isPausedItself } from './advice.ts';
 import { isUnavailable } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
-import { type Answer, answer, type ClusterFacts, type Note, unreachableIds } from './answer.ts';
+import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, waitingIds } from './answer.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { needsNewList } from './timeline.ts';
 import { countOf, nameSafekeepers } from './words.ts';
@@ -28,6 +28,7 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
             command: kubectl(cluster, 'get pods -o wide', context),
           },
         ]),
+    ...restoreSteps(facts, context),
     ...decisions,
     ...pauseSteps(facts, context),
     ...newListSteps(facts),
@@ -41,6 +42,12 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   return notes.length === 0
     ? answer('green', 'Nothing')
     : { style: 'yellow', verdict: countOf(notes.length, 'step'), notes };
+}
+
+function restoreSteps({ cluster }: ClusterFacts, context: ViewContext): Note[] {
+  const ids = waitingIds(cluster);
+  const text = `The log of restore says what ${nameSafekeepers(ids)} ${ids.length === 1 ? 'waits' : 'wait'} for.`;
+  return ids.length === 0 ? [] : [{ text, command: kubectl(cluster, 'logs POD -c restore', context) }];
 }
 
 /** Problems of the cluster itself, and of timelines that are not among the groups. */

@@ -21,6 +21,7 @@ const WAITS_FOR: Readonly<Record<string, string>> = {
   WaitingForWitnesses: 'unreachable safekeepers',
   WaitingForCompute: 'the compute',
   Migrating: 'the storage controller',
+  ReplicaSealed: 'the restart of a pod',
   Observing: 'the first check',
 } satisfies Record<WaitReason | 'Observing', string>;
 

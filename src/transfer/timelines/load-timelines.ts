@@ -3,6 +3,7 @@ import { mapBounded } from '../../base/concurrency.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import type { Logger } from '../../base/log.ts';
+import { SEAL_FILE_NAME } from '../../disk/data-directory.ts';
 import { readSmallFile } from '../../disk/durable.ts';
 import type { FileSystem } from '../../disk/file-system.ts';
 import { type FollowedEntry, followLinks } from '../../disk/follow-links.ts';
@@ -61,7 +62,9 @@ export async function loadTimelines(
     } catch (error) {
       signal.throwIfAborted();
       const problem = describeError(error);
-      log.error({ tenant: id.tenantId, timeline: id.timelineId, problem }, 'a timeline directory cannot be loaded');
+      const seal = join(dataDirectory, id.tenantId, id.timelineId, SEAL_FILE_NAME);
+      if ((await files.status(seal).catch(() => undefined)) === undefined)
+        log.error({ tenant: id.tenantId, timeline: id.timelineId, problem }, 'a timeline directory cannot be loaded');
       unloaded.push({ id, problem });
       return undefined;
     }

@@ -5,7 +5,6 @@ export const ASSUMPTIONS = [
   'A timeline was seen',
   'Members were seen',
   'A deletion was seen',
-  'A disk is lost as a whole',
   'A donor lasts for its copy',
   'Clocks agree',
 ] as const;

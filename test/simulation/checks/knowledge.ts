@@ -221,7 +221,7 @@ export function showsDeletion(world: World, timeline: Timeline): boolean {
   return isAsked ? timeline.isDeleted : memberShowsDeletion(world, timeline);
 }
 
-export function memberShowsDeletion({ neon, setup }: World, timeline: Timeline): boolean {
+function memberShowsDeletion({ neon, setup }: World, timeline: Timeline): boolean {
   const saysSo = (id: number) => neon.isReachable(id) && neon.safekeeper(id).hasTombstone(timeline, Infinity);
   return !setup.oldSafekeepers && timeline.members.some(saysSo);
 }

@@ -13,6 +13,7 @@ import {
   isHealthy,
   revenantsOf,
   waitsForCompute,
+  witnessesOf,
 } from './truth.ts';
 
 /** What the product still owes, in a world without outages. */
@@ -22,7 +23,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   const assuming = premisesOfCalm(world, knowledge);
   const restoring = world.inService.find((each) => world.isInitializing(each));
   if (restoring !== undefined) {
-    if (!neon.liveTimelines.every((timeline) => canHeal(world, timeline))) return;
+    if (!neon.liveTimelines.every((timeline) => canHeal(world, knowledge, timeline))) return;
     // It has no memory, and no --members here.
     // Beside fewer than three, a new pod may be a member that nobody has seen, so it waits for a person.
     const hasUnseen = world.protection && world.setup.safekeepers < Math.min(3, neon.safekeepers.length);
@@ -39,7 +40,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   }
 
   for (const timeline of neon.liveTimelines.filter(
-    (each) => canHeal(world, each) && !isStillHollow(world, knowledge, each),
+    (each) => canHeal(world, knowledge, each) && !isStillHollow(world, knowledge, each),
   )) {
     const found = (kind: string): Finding => ({
       kind,
@@ -60,17 +61,29 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
 }
 
-/** The product never overwrites a replica, accepts a loss, or takes back a migration to members that are mostly gone. */
-function canHeal(world: World, timeline: Timeline): boolean {
+/** The product never overwrites a replica, restarts an unprotected pod, accepts a loss, or takes back a migration to members that are mostly gone. */
+function canHeal(world: World, knowledge: Knowledge, timeline: Timeline): boolean {
   const { newMembers } = timeline.membership;
   return (
     (newMembers === undefined || isMajority(newMembers, (id) => !world.retired.has(id))) &&
     hasEnoughWitnesses(world, timeline) &&
     !waitsForCompute(world, timeline) &&
+    world.inService.every((each) => !each.seals.has(timeline) || mayBeRestarted(world, knowledge, each.id)) &&
     !timeline.computeList
       .concat(timeline.members)
       .some((id) => !world.retired.has(id) && hasGoneBack(world, timeline, id))
   );
+}
+
+/** Not while a timeline that waits for a person has unknown members, or needs it to outvote a bad or empty replica. */
+function mayBeRestarted(world: World, knowledge: Knowledge, id: number): boolean {
+  const isOpen = (each: Timeline) =>
+    each.members.some(
+      (other) => !witnessesOf(world, each).includes(other) && !world.neon.safekeeper(other).seals.has(each),
+    );
+  const isNeeded = (each: Timeline) =>
+    !isAbsent(world, each, id) && (!knowledge.knowsMembers(each) || (!hasEnoughWitnesses(world, each) && isOpen(each)));
+  return world.protection !== undefined && !world.neon.liveTimelines.some(isNeeded);
 }
 
 /** A member that was refilled unseen, and lags now, cannot show that it has all that it had acknowledged. */

@@ -80,7 +80,7 @@ export class Referee {
       findings.add(safety.ofCopy(copy));
     });
     neon.on('exclusion', (timeline, safekeeper) => findings.add(safety.ofExclusion(timeline, safekeeper)));
-    neon.on('restored', (safekeeper) => findings.add(safety.ofRestoredStart(safekeeper)));
+    neon.on('restored', (safekeeper, heard) => findings.add(safety.ofRestoredStart(safekeeper, heard)));
     neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));
     network.observers.add(() => counts.requests++);
     kubernetes.observers.add(({ plural, type, object }) => {

@@ -80,6 +80,9 @@ export class Reports {
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
+      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed replicas.
+      const isRepair = world.resources.status.protection?.repair?.safekeeper === id;
+      if (isRepair && lacking.every((other) => world.neon.safekeeper(other).seals.has(timeline))) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
       yield {

@@ -1,14 +1,14 @@
 import { commonLength } from '../neon/log.ts';
 import { allOf, isQuorum } from '../neon/membership.ts';
 import type { Copy } from '../neon/neon.ts';
-import type { Safekeeper } from '../neon/safekeeper.ts';
+import type { Disk, Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
-import { GRACE_S, type Knowledge, memberShowsDeletion, SCAN_S, showsDeletion } from './knowledge.ts';
+import { GRACE_S, type Knowledge, SCAN_S, showsDeletion } from './knowledge.ts';
 import { Lately, Spells } from './spell.ts';
 import { Storm } from './storm.ts';
-import { describeReplicas, hasAllData, hasGoneBack, isAbsent } from './truth.ts';
+import { describeReplicas, hasAllData, hasGoneBack } from './truth.ts';
 
 /** From a decision to its effect: a final read and a request, both of which the network may delay. */
 const IN_FLIGHT_S = 30;
@@ -22,6 +22,9 @@ export class Safety {
   private readonly spells: Spells;
   private readonly lately: Lately;
   private readonly storm: Storm;
+  /** Disks whose safekeeper has started behind `restore`, with what it let through. */
+  private readonly starts = new WeakMap<Disk, Map<Timeline, Premises>>();
+  private readonly ordered = new WeakSet<Disk>();
 
   constructor(world: World, knowledge: Knowledge) {
     this.world = world;
@@ -29,6 +32,8 @@ export class Safety {
     this.storm = new Storm(world, knowledge);
     this.lately = new Lately(world.time);
     this.spells = new Spells(world.time);
+    world.neon.on('ordered', ({ disk }) => this.ordered.add(disk));
+    world.neon.on('unguardedStart', ({ disk }) => this.starts.delete(disk));
   }
 
   update(): void {
@@ -79,11 +84,9 @@ export class Safety {
     this.storm.update();
     if (by === 'operator' && this.storm.isKnown) yield { kind: 'a copy ignores the storm brake', detail };
     if (timeline.isDeleted) {
-      // The injected container asks only peers.
-      const canAsk = by === 'operator' || world.protection === undefined || memberShowsDeletion(world, timeline);
       const wasSeen =
-        (canAsk && hasLasted(`${timeline.name} shows its deletion`)) ||
-        (by === 'operator' && knowledge.of(timeline).deletion);
+        hasLasted(`${timeline.name} shows its deletion`) ||
+        ((by === 'operator' || world.protection !== undefined) && knowledge.of(timeline).deletion);
       return yield { kind: 'a deleted timeline returns', detail, assuming: { 'A deletion was seen': wasSeen } };
     }
     if (timeline.hasLostCommits) return;
@@ -119,38 +122,49 @@ export class Safety {
     yield { kind: 'the replica of a member is deleted', detail: `${timeline.name} on ${id}` };
   }
 
-  /** Without generations a compute would create what is missing, and that would vote. */
-  *ofRestoredStart({ id, initContainer }: Safekeeper): Generator<Finding> {
-    const { world } = this;
+  /** Each timeline is complete or sealed. Without generations a compute would create what is missing, and that would vote. */
+  *ofRestoredStart(safekeeper: Safekeeper, heard: readonly Safekeeper[]): Generator<Finding> {
+    const { world, knowledge } = this;
+    const { id, disk, seals } = safekeeper;
+    const vouched = new Map<Timeline, Premises>();
+    this.starts.set(disk, vouched);
     for (const timeline of world.neon.liveTimelines) {
-      const isOwed = timeline.computeList.includes(id) && timeline.promiseOf(id).stored > 0;
-      if (timeline.membership.generation > 0 || !isOwed || !isAbsent(world, timeline, id)) continue;
-      const holders = world.inService.filter((peer) => peer.replica(timeline));
-      const isListed =
-        holders.length > 1 ||
-        (holders[0]?.isReachable === true && world.network.isReliable) ||
-        (holders.length > 0 && initContainer?.tried.has(timeline.id) === true);
-      const looksDeleted =
-        !timeline.compute?.connections.size &&
-        world.inService.some((peer) => peer.process && peer.disk.size > 0 && !peer.replica(timeline));
-      yield {
-        kind: 'restore lets a safekeeper start without a timeline',
-        detail: `safekeeper ${id}: ${describeReplicas(world, timeline)}`,
-        assuming: {
-          'A timeline was seen': isListed && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S),
-          'A disk is lost as a whole': !looksDeleted,
-          'Members were seen': this.knowledge.knowsMembers(timeline),
-        },
+      const replica = safekeeper.replica(timeline);
+      const isOwed = timeline.computeList.includes(id) && !timeline.hasLostCommits;
+      const lacksCommits = (replica ? timeline.heldIn(replica.log) : 0) < timeline.promiseOf(id).stored;
+      if (!isOwed || !lacksCommits || seals.has(timeline) || (!replica && timeline.membership.generation > 0)) continue;
+      const replicas = heard.flatMap((peer) => (timeline.members.includes(peer.id) && peer.replica(timeline)) || []);
+      const isListed = replicas.length > 0 && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S);
+      const isShown = (end: number) => replicas.some(({ horizon, log }) => horizon > end || (end === 0 && log.end > 0));
+      const assuming = {
+        'No vote without history': !this.ordered.has(disk),
+        'A timeline was seen': isListed || (world.protection !== undefined && knowledge.of(timeline).exists),
+        'A rollback shows': !replica || isShown(replica.log.end),
+        'Members were seen': knowledge.knowsMembers(timeline) && !knowledge.misleadsRestore(timeline),
       };
+      vouched.set(timeline, assuming);
+      const detail = `safekeeper ${id}: ${describeReplicas(world, timeline)}`;
+      yield { kind: 'restore lets a replica vote without its history', detail, assuming };
     }
   }
 
-  /** Copies were judged when they were made, so a voter without its history is none of the product's making. */
+  /** Copies and starts were judged when they were made. What excused a start excuses its vote. */
   *ofLostCommits(timeline: Timeline, voters: readonly number[]): Generator<Finding> {
+    const { world } = this;
+    const premises = voters
+      .filter((id) => !world.isIntact(timeline, id))
+      .map((id): Premises => {
+        const { disk } = world.neon.safekeeper(id);
+        const start = this.ordered.has(disk) ? undefined : this.starts.get(disk);
+        return (
+          start?.get(timeline) ?? { 'No vote without history': start !== undefined && world.protection !== undefined }
+        );
+      });
+    const broken = premises.flatMap((each) => Object.entries(each).filter(([, holds]) => !holds));
     yield {
       kind: 'acknowledged commits are lost',
-      detail: `${voters.join()} elect a leader of ${describeReplicas(this.world, timeline)}`,
-      assuming: { 'No vote without history': voters.every((id) => this.world.isIntact(timeline, id)) },
+      detail: `${voters.join()} elect a leader of ${describeReplicas(world, timeline)}`,
+      assuming: Object.fromEntries(broken),
     };
   }
 

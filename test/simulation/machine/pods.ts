@@ -44,13 +44,17 @@ export class Pods {
     this.kubernetes.delete('pods', nameOf(ordinal));
   }
 
+  endInitContainer(ordinal: number, message: string): void {
+    const terminated = { exitCode: 0, message, finishedAt: new Date(this.kubernetes.time.wallMs).toISOString() };
+    const status = initStatus(this.kubernetes.get('pods', nameOf(ordinal))!, { terminated });
+    this.kubernetes.patch('pods', nameOf(ordinal), { status });
+  }
+
   private probe(): void {
     for (const pod of this.kubernetes.list('pods')) {
       const responds = this.probes.get(pod.metadata.name)?.();
       if (responds === undefined || responds === isReady(pod)) continue;
-      const terminated = { exitCode: 0, finishedAt: new Date(this.kubernetes.time.wallMs).toISOString() };
-      const status = isInitializing(pod) ? initStatus(pod, { terminated }) : readiness(responds);
-      this.kubernetes.patch('pods', pod.metadata.name, { status });
+      this.kubernetes.patch('pods', pod.metadata.name, { status: readiness(responds) });
     }
   }
 }
@@ -74,11 +78,6 @@ function readiness(responds: boolean) {
 function initStatus({ spec }: Stored, state: object) {
   const { initContainers } = spec as { initContainers?: Array<{ name: string }> };
   return initContainers && { initContainerStatuses: initContainers.map(({ name }) => ({ name, state })) };
-}
-
-function isInitializing({ status }: Stored): boolean {
-  const [first] = (status as ReturnType<typeof initStatus>)?.initContainerStatuses ?? [];
-  return first !== undefined && 'running' in first.state;
 }
 
 function isReady({ status }: Stored): boolean {

@@ -77,7 +77,8 @@ export class Compute {
     const safekeeper = neon.safekeeper(id);
     const usesGenerations = neon.options.generations === 'Everywhere';
     const isMissing = !safekeeper.disk.has(timeline) && !safekeeper.hasTombstone(timeline);
-    if (isMissing && !usesGenerations) safekeeper.disk.set(timeline, emptyReplica());
+    if (isMissing && !usesGenerations && !safekeeper.seals.has(timeline))
+      safekeeper.disk.set(timeline, { ...emptyReplica(), createdAtMs: neon.time.wallMs });
     const replica = safekeeper.replica(timeline);
     if (replica === undefined) return;
     if (usesGenerations && allOf(membership).includes(id)) adopt(replica, membership);

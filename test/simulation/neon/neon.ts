@@ -33,8 +33,11 @@ interface Events {
   copyAhead: [Timeline];
   prefixRemoved: [];
   exclusion: [Timeline, Safekeeper];
-  /** `restore` lets the safekeeper start. */
-  restored: [Safekeeper];
+  /** `restore` lets the safekeeper start. `heard` are the peers that it could ask all the while. */
+  restored: [Safekeeper, heard: readonly Safekeeper[]];
+  /** It starts without `restore`, or a person tells that to give up. */
+  unguardedStart: [Safekeeper];
+  ordered: [Safekeeper];
   commitsLost: [Timeline, voters: readonly number[]];
 }
 

@@ -182,7 +182,8 @@ export class SafekeeperApi {
     if (recipient.process !== this.process || !recipient.isReachable || request.isAbandoned) return 'Reset';
     if (!hasArrived) return refusal(500, BROKEN_SNAPSHOT);
     if (recipient.replica(timeline)) return json({ safekeeper_host: null });
-    if (recipient.disk.has(timeline)) return refusal(500, `${name} exists on disk, but wasn't loaded on startup`);
+    if (recipient.disk.has(timeline) || recipient.seals.has(timeline))
+      return refusal(500, `${name} exists on disk, but wasn't loaded on startup`);
     if (this.saysDeleted(timeline, membership.generation)) return refusal(409, `Conflict: ${name} deleted`);
     recipient.install(timeline, replica);
     return json({ safekeeper_host: host });

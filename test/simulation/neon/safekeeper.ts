@@ -13,6 +13,8 @@ export interface Replica {
   membership: Membership;
   /** Where its timeline begins, if a compute has created that again. */
   start?: number;
+  /** Wall time at which a compute has created it. */
+  createdAtMs?: number;
   /** When it lost WAL files, which its safekeeper does not notice. */
   damage?: { readonly atMs: number; readonly position: number };
   /** Its control file cannot be loaded. */
@@ -21,12 +23,28 @@ export interface Replica {
 
 export type Disk = Map<Timeline, Replica>;
 
+/** What `restore` keeps on a disk beside the replicas. */
+interface Marks {
+  readonly seals: Set<Timeline>;
+  isUnfinished: boolean;
+  isOrdered: boolean;
+}
+
+const marks = new WeakMap<Disk, Marks>();
+
+export function marksOf(disk: Disk): Marks {
+  if (!marks.has(disk)) marks.set(disk, { seals: new Set(), isUnfinished: false, isOrdered: false });
+  return marks.get(disk)!;
+}
+
 export function emptyReplica(): Replica {
   return { term: 0, log: EMPTY_LOG, commit: 0, horizon: 0, membership: NO_MEMBERSHIP };
 }
 
 export function snapshotOf(disk: Disk): Disk {
-  return new Map([...disk].map(([timeline, replica]) => [timeline, { ...replica }]));
+  const copy = new Map([...disk].map(([timeline, replica]) => [timeline, { ...replica }]));
+  marks.set(copy, { ...marksOf(disk), seals: new Set(marksOf(disk).seals) });
+  return copy;
 }
 
 export function adopt(replica: Replica, membership: Membership): void {
@@ -48,7 +66,7 @@ export class Safekeeper {
   disk: Disk = new Map();
   process: Process | undefined;
   /** Runs before the process, and listens at its address. */
-  initContainer: { readonly serve: Server; readonly tried: ReadonlySet<string>; kill(): void } | undefined;
+  initContainer: { readonly serve: Server; kill(): void } | undefined;
   /** Who cannot reach it. Without `Http` computes still write to it. */
   partition: 'None' | 'Http' | 'All' = 'None';
   /** What a broken proxy responds in its place during a partition. */
@@ -66,6 +84,11 @@ export class Safekeeper {
 
   get isReachable(): boolean {
     return this.process !== undefined && this.partition === 'None';
+  }
+
+  /** Directories that it neither loads nor replaces. */
+  get seals(): Set<Timeline> {
+    return marksOf(this.disk).seals;
   }
 
   start(wallMs: number): void {
@@ -102,6 +125,7 @@ export class Safekeeper {
   install(timeline: Timeline, replica: Replica): void {
     this.process?.tombstones.delete(timeline);
     this.furthest.delete(timeline);
+    this.seals.delete(timeline);
     this.disk.set(timeline, replica);
   }
 
@@ -116,6 +140,7 @@ export class Safekeeper {
   remove(timeline: Timeline, generation = Infinity): boolean {
     this.process?.tombstones.set(timeline, generation);
     timeline.promises.delete(this.id);
+    this.seals.delete(timeline);
     return this.disk.delete(timeline);
   }
 }

@@ -73,6 +73,7 @@ export function dumpJson(timeline: Timeline, id: number, replica: Replica) {
       ...stored,
       partial_backup: { segments: [] },
       eviction_state: 'Present',
+      creation_ts: { secs_since_epoch: Math.floor((replica.createdAtMs ?? 0) / 1_000), nanos_since_epoch: 0 },
     },
     memory: {
       num_computes: timeline.compute?.connections.has(id) ? 1 : 0,

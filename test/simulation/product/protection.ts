@@ -1,9 +1,6 @@
 import jsonPatch, { type Operation } from 'fast-json-patch';
 import { clusterSpecSchema } from '../../../src/api/cluster-spec.ts';
 import { podMarks } from '../../../src/api/protection.ts';
-import { parseRoster, type Roster } from '../../../src/api/roster.ts';
-import { planEmptyDisk } from '../../../src/cli/restore/empty-disk.ts';
-import { placementOf } from '../../../src/cli/restore/placement.ts';
 import { isReady, type Pod } from '../../../src/protection/pods/pod.ts';
 import { admit } from '../../../src/protection/webhook/admit.ts';
 import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
@@ -11,9 +8,8 @@ import { json, type Reply, type Request } from '../machine/network.ts';
 import { allowsEviction } from '../machine/pods.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
-import type { Host } from './host.ts';
 import { WEBHOOK } from './operator.ts';
-import { Restore } from './restore.ts';
+import type { RestoreFlags } from './restore.ts';
 
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
 const POD_PATH = /\/pods\/safekeeper-(\d+)(\/eviction)?$/;
@@ -22,16 +18,10 @@ const RECREATE_S = 4;
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
 export class Protection {
   private readonly world: World;
-  private readonly host: Host;
-  /** Disks with the mark of a restore that has not finished. */
-  private readonly unfinished = new WeakSet<object>();
-  /** Pods whose container does not know yet what to do with an empty disk, by URL. */
-  private readonly waiting = new Set<string | undefined>();
   private revision = 0;
 
-  constructor(world: World, host: Host) {
+  constructor(world: World) {
     this.world = world;
-    this.host = host;
     const metadata = { name: WEBHOOK.service.name, labels: { 'safekeeper.dev/rollout-guard': 'true' } };
     for (const plural of ['mutatingwebhookconfigurations', 'validatingadmissionpolicybindings'])
       world.kubernetes.put(plural, { apiVersion: 'admissionregistration.k8s.io/v1', kind: '', metadata });
@@ -43,6 +33,13 @@ export class Protection {
     return this.world.inService.filter(
       (each) => this.podOf(each)?.metadata.labels?.['controller-revision-hash'] !== `${this.revision}`,
     );
+  }
+
+  /** A person who decides now would see other states a moment later. */
+  isRepairDue(): boolean {
+    const { neon, resources, inService } = this.world;
+    const isWaiting = neon.liveTimelines.some((each) => resources.describe(each).startsWith('ReplicaSealed'));
+    return isWaiting || inService.some(({ process }) => process === undefined);
   }
 
   changeTemplate(): void {
@@ -119,50 +116,16 @@ export class Protection {
     return json({});
   };
 
-  /** Runs the injected container, if the pod has one, and then the safekeeper. */
-  async start(safekeeper: Safekeeper): Promise<void> {
-    const { world } = this;
-    const { podUrl } = safekeeper;
-    for (let waitedMs = 0; safekeeper.podUrl === podUrl && !safekeeper.process; waitedMs += 1_000) {
-      const roster = this.rosterOf(safekeeper);
-      if (roster === undefined) return world.letStart(safekeeper);
-      const isWhole = safekeeper.disk.size > 0 && !this.unfinished.has(safekeeper.disk);
-      const flags = flagsOf(roster);
-      if (isWhole && flags.placement.repair) {
-        const restore = (safekeeper.initContainer = new Restore(world.neon, safekeeper));
-        if (!(await restore.repair(this.host, flags, flags.placement.repair))) continue;
-      }
-      const peers = roster.peers.map((peer) => {
-        const there = world.neon.safekeeperAt(peer.url ?? '');
-        return { ...peer, response: there?.isReachable ? { id: there.id, isEmpty: there.disk.size === 0 } : undefined };
-      });
-      const kind = isWhole ? 'Start' : planEmptyDisk({ roster, peers, id: roster.id, podIp: undefined, waitedMs }).kind;
-      if (kind === 'Start' || (kind === 'Restore' && (await this.restore(safekeeper, roster))))
-        return world.letStart(safekeeper);
-      this.waiting.add(podUrl);
-      await world.pass(1);
-      this.waiting.delete(podUrl);
-    }
-  }
-
-  isWaiting({ podUrl, process }: Safekeeper): boolean {
-    return process === undefined && this.waiting.has(podUrl);
-  }
-
-  /** False when the pod has ended or its peers have changed. */
-  private async restore(safekeeper: Safekeeper, roster: Roster): Promise<boolean> {
-    const { neon } = this.world;
-    if (roster.id !== safekeeper.id) this.host.onBug(`safekeeper ${safekeeper.id} is restored as ${roster.id}`);
-    const restore = (safekeeper.initContainer = new Restore(neon, safekeeper));
-    const isOver = () =>
-      safekeeper.initContainer !== restore ||
-      JSON.stringify(this.rosterOf(safekeeper)?.peers) !== JSON.stringify(roster.peers);
-    void this.world.within(Infinity, isOver).then(() => restore.kill());
-    this.unfinished.add(safekeeper.disk);
-    if (!(await restore.run(this.host, flagsOf(roster)))) return false;
-    this.unfinished.delete(safekeeper.disk);
-    neon.emit('restored', safekeeper);
-    return true;
+  /** What the injected container reads; undefined when the pod has none. */
+  annotationOf(safekeeper: Safekeeper): RestoreFlags['pod'] {
+    const read = () => this.podOf(safekeeper)?.metadata.annotations?.[podMarks.roster];
+    if (read() === undefined) return undefined;
+    const address = {
+      namespace: NAMESPACE,
+      pod: `safekeeper-${safekeeper.id}`,
+      podIp: new URL(safekeeper.podUrl!).hostname,
+    };
+    return { readAnnotation: async () => read() ?? '', address };
   }
 
   /** The set's own controller, which the admission policy stops only at guarded pods. */
@@ -184,17 +147,4 @@ export class Protection {
   private podOf({ id }: Safekeeper): Pod | undefined {
     return this.world.kubernetes.get('pods', `safekeeper-${id}`) as Pod | undefined;
   }
-
-  private rosterOf(safekeeper: Safekeeper): Roster | undefined {
-    return parseRoster(this.podOf(safekeeper)?.metadata.annotations?.[podMarks.roster] ?? '');
-  }
-}
-
-function flagsOf(roster: Roster) {
-  return {
-    peerUrls: [],
-    members: undefined,
-    storageControllerUrl: undefined,
-    placement: placementOf(roster, roster.id).options,
-  };
 }

@@ -1,22 +1,23 @@
+import type { RestoreReport } from '../../../src/api/roster.ts';
 import { Failure } from '../../../src/base/failure.ts';
-import type { SafekeeperId, TenantTimelineId } from '../../../src/domain/ids.ts';
+import { exitCodeOf } from '../../../src/cli/restore/summary.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../../src/domain/ids.ts';
 import type { HttpClient } from '../../../src/http/client.ts';
-import { isComplete } from '../../../src/restore/outcome.ts';
-import { createListener } from '../../../src/restore/peer-server.ts';
-import { runUntilStart } from '../../../src/restore/restore.ts';
-import { Run, type RunOptions } from '../../../src/restore/run.ts';
-import { canBeLeftToOperator } from '../../../src/restore/start-rule.ts';
+import type { Faults } from '../../../src/restore/disk-check.ts';
+import { followRoster, type FollowRosterOptions } from '../../../src/restore/follow-roster.ts';
+import { looksHollow } from '../../../src/restore/replica-check.ts';
+import { restore, type RestoreResult } from '../../../src/restore/restore.ts';
+import type { RestoreOptions } from '../../../src/restore/restore-options.ts';
+import type { StoppedSafekeeper } from '../../../src/restore/stopped-safekeeper.ts';
 import { Tally } from '../../../src/restore/tally.ts';
 import { parseTimelineStatus } from '../../../src/safekeeper/http-api/api.ts';
 import { StorageControllerClient } from '../../../src/safekeeper/storage-controller.ts';
-import type { copyCommitted } from '../../../src/transfer/recipient/committed-prefix.ts';
-import type { pullFrom } from '../../../src/transfer/recipient/pull.ts';
 import type { TimelineMap } from '../../../src/transfer/timelines/timeline-map.ts';
 import { TransferRegistry } from '../../../src/transfer/transfer-progress.ts';
 import type { Server } from '../machine/network.ts';
 import type { Neon } from '../neon/neon.ts';
-import { adopt, type Safekeeper } from '../neon/safekeeper.ts';
-import type { Timeline } from '../neon/timeline.ts';
+import { adopt, marksOf, type Safekeeper } from '../neon/safekeeper.ts';
+import { TENANT_ID, type Timeline } from '../neon/timeline.ts';
 import { statusJson } from '../neon/wire.ts';
 import { type Host, loggerOf } from './host.ts';
 
@@ -24,14 +25,16 @@ export interface RestoreFlags {
   readonly peerUrls: readonly string[];
   readonly members: readonly number[] | undefined;
   readonly storageControllerUrl: string | undefined;
-  /** From a roster; replaces the others. */
-  readonly placement?: Partial<RunOptions>;
+  /** `--roster`, in a protected pod. */
+  readonly pod?: Pick<FollowRosterOptions, 'readAnnotation' | 'address'>;
 }
 
 const CRASH_LOOP_MS = 10_000;
 const SETTINGS = {
   dataDirectory: '/data',
-  waitsForStart: true,
+  mode: 'OnlyIfEmpty',
+  onPartial: 'wait',
+  ownAddress: { url: 'http://0.0.0.0:7676' },
   replaceHollow: false,
   fencing: 'Always',
   concurrencyMax: 4,
@@ -40,100 +43,116 @@ const SETTINGS = {
   timeoutMs: 3_600_000,
   unknownTimeoutMs: 60_000,
   stallTimeoutMs: 60_000,
-  isNewId: false,
-  list: undefined,
+  readList: undefined,
   remoteStorage: undefined,
   diskUsage: async () => ({ capacityBytes: 2n ** 40n, usedBytes: 0n }),
 } as const;
+const NOTHING = { [Symbol.asyncDispose]: async () => undefined };
 
 /**
- * `restore --on-partial=wait` as an init container. What it finds, decides, fences and tells its peers is the product's
- * code. The data directory and the bytes of a copy are simulated.
+ * `restore --on-partial=wait` as an init container. All that it decides is the product's code. Only the data directory and the
+ * bytes of a copy are simulated.
  */
 export class Restore {
-  readonly serve: Server;
-  /** Ids of the timelines that it has tried. */
-  readonly tried = new Set<string>();
+  /** Its termination message. */
+  report: RestoreReport = { restored: 0, bytes: 0 };
+  private listener: Parameters<StoppedSafekeeper['listen']>[1] | undefined;
   private readonly process = new AbortController();
   private readonly neon: Neon;
   private readonly safekeeper: Safekeeper;
-  private readonly map: TimelineMap;
+  private readonly host: Host;
 
-  constructor(neon: Neon, safekeeper: Safekeeper) {
+  constructor(neon: Neon, safekeeper: Safekeeper, host: Host) {
     this.neon = neon;
     this.safekeeper = safekeeper;
-    this.map = timelineMapOf(neon, safekeeper);
-    const listener = createListener(() => this.map);
-    this.serve = ({ method, path, headers = {} }) => {
-      const sent = { status: 0, text: '' };
+    this.host = host;
+  }
+
+  readonly serve: Server = ({ method, path, headers = {} }) => {
+    const { listener } = this;
+    if (listener === undefined) return 'Reset';
+    return new Promise((resolve) => {
+      let status = 0;
       const response = {
-        writeHead: (status: number) => (sent.status = status),
-        end: (text: string) => (sent.text = text),
+        writeHead: (code: number) => (status = code),
+        end: (text: string) => resolve({ status, text }),
       };
       listener({ method, url: path, headers } as never, response as never);
-      return sent;
-    };
-  }
+    });
+  };
 
   kill(): void {
     this.process.abort(new Failure('Stopped', 'restore was killed'));
   }
 
   /** Resolves with true when the safekeeper may start, and with false when it was killed. */
-  async run(host: Host, flags: RestoreFlags): Promise<boolean> {
-    const killed = this.process.signal;
+  async run(flags: RestoreFlags): Promise<boolean> {
+    const { neon, safekeeper, process } = this;
+    const killed = process.signal;
+    const isHeard = (peer: Safekeeper) => peer !== safekeeper && peer.isReachable && this.host.network.isReliable;
+    let heard = neon.safekeepers.filter(isHeard);
+    const watch = () => (heard = heard.filter(isHeard));
+    neon.on('pod', watch);
+    this.host.network.observers.add(watch);
     while (!killed.aborted) {
-      const options = { ...this.optionsFor(host, flags), ...flags.placement };
-      const summary = await runUntilStart(options, async () => options, killed);
-      if (isComplete(summary) || canBeLeftToOperator(summary)) break;
-      await this.neon.time.sleep(CRASH_LOOP_MS);
+      const result = await this.attempt(flags).catch((error: Error) => {
+        if (!killed.aborted && !(error instanceof Failure)) this.host.onBug(error.stack ?? error.message);
+      });
+      if (result && (result.kind === 'NotNeeded' || exitCodeOf(result.summary, 'wait') === 0)) break;
+      await neon.time.sleep(CRASH_LOOP_MS);
     }
+    neon.off('pod', watch);
+    this.host.network.observers.delete(watch);
+    if (!killed.aborted) neon.emit('restored', safekeeper, watch());
     return !killed.aborted;
   }
 
-  /** One bounded run over the named replicas of a disk in use. False when it was killed. */
-  async repair(host: Host, flags: RestoreFlags, list: readonly TenantTimelineId[]): Promise<boolean> {
-    const faults: RunOptions['faults'] = new Map(
-      list.map((id) => [`${id.tenantId}/${id.timelineId}`, { id, reason: 'ReplicaDamaged', problem: 'requested' }]),
+  private attempt(flags: RestoreFlags): Promise<RestoreResult> {
+    const [options, own, killed] = [this.optionsFor(flags), this.open(), this.process.signal];
+    if (flags.pod === undefined)
+      return restore({ ...options, safekeeperId: BigInt(this.safekeeper.id) as SafekeeperId }, killed, own);
+    return followRoster(
+      {
+        ...options,
+        ...flags.pod,
+        own,
+        id: undefined,
+        hasPeerFlags: false,
+        connect: async () => options.http,
+        restore: (placement, signal) => (
+          options.tally.restart(), restore({ ...options, ...placement.options }, signal, own)
+        ),
+        onProblem: (problem) => this.host.onBug(problem),
+      },
+      killed,
     );
-    const options = {
-      ...this.optionsFor(host, flags),
-      ...flags.placement,
-      list,
-      faults,
-      replaceHollow: true,
-      unknownTimeoutMs: 15_000,
-    };
-    await new Run(options).run(this.process.signal);
-    return !this.process.signal.aborted;
   }
 
-  private optionsFor(host: Host, { peerUrls, members, storageControllerUrl: url }: RestoreFlags): RunOptions {
-    const { clock, network, random } = host;
+  private optionsFor({ peerUrls, members, storageControllerUrl: url, pod }: RestoreFlags): RestoreOptions {
+    const { clock, network, random } = this.host;
     const http = network.client(this.process.signal) as HttpClient;
-    const log = loggerOf(host, `restore ${this.safekeeper.id}`);
+    const log = loggerOf(this.host, `restore ${this.safekeeper.id}`);
     const tally = new Tally({
       onFound: () => undefined,
       onSilence: (problems) => log.info({ problems }, 'unreachable'),
       onLater: ({ timelineId }, reason, message) => log.info({ timelineId, message }, reason),
-      onEnded: ({ timelineId }, outcome) => {
-        this.tried.add(timelineId);
-        log.info({ timelineId, ...outcome }, 'ended');
-      },
+      onEnded: ({ timelineId }, outcome) => log.info({ timelineId, ...outcome }, 'ended'),
     });
     return {
       ...SETTINGS,
+      safekeeperId: undefined,
       peerUrls,
       declared: members?.map((id) => BigInt(id) as SafekeeperId),
       storageController: url === undefined ? undefined : new StorageControllerClient({ http, url }),
-      map: this.map,
-      files: this.map.files,
-      pull: this.pull,
-      copyAhead: this.copyAhead,
-      sinceMs: clock.monotonicMs(),
-      quarantinedTerms: new Map(),
-      fences: new Map(),
-      faults: new Map(),
+      onSealed: (ids) => {
+        const sealed = {
+          count: ids.length,
+          timelines: ids.map(({ timelineId }) => timelineId),
+          isManaged: pod !== undefined,
+        };
+        this.report = { ...this.report, sealed };
+      },
+      files: undefined as never,
       transfers: new TransferRegistry(clock),
       random: () => `${random.between(0, 2 ** 31)}`,
       http,
@@ -143,8 +162,71 @@ export class Restore {
     };
   }
 
+  /** A process that was killed changes nothing more. */
+  private open(): StoppedSafekeeper {
+    const { neon, safekeeper, process } = this;
+    const { disk } = safekeeper;
+    const marks = marksOf(disk);
+    const ownId = BigInt(safekeeper.id) as SafekeeperId;
+    const timelineOf = ({ timelineId }: TenantTimelineId) => neon.timeline(timelineId)!;
+    const directories = () => [...disk.keys(), ...marks.seals];
+    const change = async (does: () => unknown) => (process.signal.throwIfAborted(), void does());
+    return {
+      lock: async () => NOTHING,
+      contents: async () => {
+        if (marks.isUnfinished) return { kind: 'Unfinished', scope: '' };
+        return directories().length > 0 ? { kind: 'Timelines', count: directories().length } : { kind: 'Empty' };
+      },
+      timelineIds: async () => directories().map(idOf),
+      readId: async (given) => {
+        if (directories().length > 0 || given === ownId) return ownId;
+        if (given !== undefined) this.host.onBug(`safekeeper ${ownId} is restored as ${given}`);
+        throw new Failure('SafekeeperIdMissing', 'the disk has no id');
+      },
+      hasId: async () => directories().length > 0,
+      claim: async () => undefined,
+      membershipOf: async (id) => safekeeper.replica(timelineOf(id)) && statusOf(timelineOf(id), safekeeper).membership,
+      findFaults: async (peers) => {
+        const faults: Faults = new Map();
+        for (const timeline of directories()) {
+          const [id, replica] = [idOf(timeline), disk.get(timeline)];
+          const add = (reason: string, state: string) =>
+            faults.set(formatTenantTimelineId(id), { id, reason, state, problem: reason } as never);
+          const positions = peers.get(formatTenantTimelineId(id));
+          if (replica === undefined) add('ReplicaSealed', 'Sealed');
+          else if (replica.isCorrupt) add('ReplicaCorrupt', 'Unfit');
+          else if (positions && looksHollow(statusOf(timeline, safekeeper).flushLsn, positions))
+            add('ReplicaHollow', 'Unfit');
+          else if (replica.damage) add('ReplicaDamaged', 'Doubted');
+        }
+        return faults;
+      },
+      load: async () => ({ map: timelineMapOf(neon, safekeeper), quarantinedTerms: new Map() }),
+      pull: this.pull,
+      copyAhead: this.copyAhead,
+      setAside: async (id) => (await change(() => disk.delete(timelineOf(id))), 'quarantine'),
+      seal: (id) => change(() => (disk.delete(timelineOf(id)), marks.seals.add(timelineOf(id)))),
+      unseal: (id) => change(() => marks.seals.delete(timelineOf(id))),
+      removeLeftovers: async () => undefined,
+      markUnfinished: () => change(() => (marks.isUnfinished = true)),
+      markFinished: () => change(() => (marks.isUnfinished = false)),
+      isOrdered: async () => marks.isOrdered,
+      removeOrder: () => change(() => (marks.isOrdered = false)),
+      listen: async (_address, listener) => {
+        this.listener = listener;
+        return { [Symbol.asyncDispose]: async () => void (this.listener = undefined) };
+      },
+    };
+  }
+
   /** Only takes its time, in which anything may happen. The model check decides which bytes may be kept. */
-  private readonly copyAhead: typeof copyCommitted = async (_map, _peer, { timelineId }, _options, signal) => {
+  private readonly copyAhead: StoppedSafekeeper['copyAhead'] = async (
+    _map,
+    _peer,
+    { timelineId },
+    _options,
+    signal,
+  ) => {
     const { neon } = this;
     neon.emit('copyAhead', neon.timeline(timelineId)!);
     await neon.time.sleep(neon.copyMs(), signal);
@@ -153,7 +235,7 @@ export class Restore {
   };
 
   /** Like the real one, it refuses a snapshot that has gaps or ends early. */
-  private readonly pull: typeof pullFrom = async (_map, { host }, promise, _rule, _options, signal) => {
+  private readonly pull: StoppedSafekeeper['pull'] = async (_map, { host }, promise, _rule, _options, signal) => {
     const { neon, safekeeper: recipient } = this;
     const [timeline, donor] = [neon.timeline(promise.id.timelineId)!, neon.safekeeperAt(host)!];
     const source = donor.replica(timeline);
@@ -164,13 +246,17 @@ export class Restore {
     const replica = { ...source, term: Math.max(source.term, Number(promise.termFloor)) };
     if (promise.membership !== undefined) {
       const { generation, members, newMembers } = promise.membership;
-      const idOf = ({ id }: { readonly id: SafekeeperId }) => Number(id);
-      adopt(replica, { generation, members: members.map(idOf), newMembers: newMembers?.map(idOf) });
+      const numberOf = ({ id }: { readonly id: SafekeeperId }) => Number(id);
+      adopt(replica, { generation, members: members.map(numberOf), newMembers: newMembers?.map(numberOf) });
     }
     if (!(await neon.transfer({ by: 'restore', timeline, donor, recipient, replica }, signal))) throw broken;
     recipient.install(timeline, replica);
     return { safekeeperHost: host };
   };
+}
+
+function idOf({ id }: Timeline): TenantTimelineId {
+  return { tenantId: TENANT_ID, timelineId: id } as TenantTimelineId;
 }
 
 function statusOf(timeline: Timeline, safekeeper: Safekeeper) {
@@ -184,21 +270,27 @@ function timelineMapOf(neon: Neon, safekeeper: Safekeeper): TimelineMap {
     const id = { tenantId: status.tenantId, timelineId: status.timelineId };
     return { ...status, id, controlFile: { ...status, eviction: { kind: 'Offloaded' } } };
   };
+  const loaded = () => [...safekeeper.disk.keys()].filter((each) => safekeeper.replica(each));
   const find = ({ timelineId }: TenantTimelineId) => {
     const timeline = neon.timeline(timelineId)!;
-    return safekeeper.disk.has(timeline) ? { kind: 'Present', timeline: load(timeline) } : { kind: 'NotFound' };
+    return safekeeper.replica(timeline) ? { kind: 'Present', timeline: load(timeline) } : { kind: 'NotFound' };
   };
   return {
     safekeeperId: BigInt(safekeeper.id),
     files: { status: async () => ({ kind: 'Directory' }) },
     dataDirectory: SETTINGS.dataDirectory,
     directoryOf: () => SETTINGS.dataDirectory,
-    unloaded: [],
+    get unloaded() {
+      const all = [...safekeeper.disk.keys(), ...safekeeper.seals];
+      return all
+        .filter((each) => !safekeeper.replica(each))
+        .map((each) => ({ id: idOf(each), problem: 'no control file' }));
+    },
     find,
     get: (id: TenantTimelineId) => find(id).timeline,
-    list: () => [...safekeeper.disk.keys()].map(load),
+    list: () => loaded().map(load),
     get count() {
-      return safekeeper.disk.size;
+      return loaded().length;
     },
   } as unknown as TimelineMap;
 }

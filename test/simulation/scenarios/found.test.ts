@@ -42,8 +42,9 @@ test('beside a spare safekeeper a replica is repaired, and its returning pod ope
     const [timeline, bad] = [world.neon.timelines[0]!, world.neon.safekeeper(2)];
     world.addSafekeeper();
     await world.pass(5);
+    bad.stop();
     bad.replica(timeline)!.isCorrupt = true;
-    world.restart(bad);
+    bad.start(world.time.wallMs);
     await world.pass(15);
     const least = new Set<unknown>();
     const isRepaired = () => {

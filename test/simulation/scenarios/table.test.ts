@@ -59,11 +59,12 @@ describe.each(VARIANTS)('timelines: $inventory, operator restarts: $restarts', (
       world.restart(neon.safekeeper(2));
       world.wipe(neon.safekeeper(1));
       await world.pass(120);
-      expect([holders(world), resources.status.state, resources.allowsStop]).toEqual([
-        ['123', '3'],
-        'TimelineDeleted',
-        true,
-      ]);
+      expect([
+        holders(world),
+        resources.condition('LeftoverReplicas'),
+        resources.saysSafe,
+        resources.allowsStop,
+      ]).toEqual([['123', '3'], 'True', true, true]);
       expect(await world.operator.metric('timelines_redundancy', { redundancy: 'below' })).toBe(0);
     }));
 

@@ -6,6 +6,13 @@ export const DISK_ACTIONS = {
     return `safekeeper ${safekeeper.id} starts with an empty disk`;
   },
 
+  wipeTwo(world, { safekeeper, pick }) {
+    const other = pick(world.inService.filter((each) => each !== safekeeper));
+    if (other === undefined) return;
+    for (const each of [safekeeper, other]) world.wipe(each);
+    return `safekeepers ${safekeeper.id} and ${other.id} start with empty disks`;
+  },
+
   wipeAndRestore(world, { safekeeper }) {
     if (world.inService.length === 1) return;
     world.wipeAndRestore(safekeeper);

@@ -1,5 +1,6 @@
 import { hasGoneBack, hasPersonsObject, waitsForCompute } from '../checks/truth.ts';
 import type { World } from '../world.ts';
+import { withLostQuorum } from './decisions.ts';
 import { bringBack } from './outages.ts';
 
 /** Everything runs and is reachable again. What has happened to the data stays. */
@@ -38,8 +39,12 @@ export function* followAdvice(world: World): Generator<string> {
       bringBack(world, safekeeper);
       yield `brings safekeeper ${id} back`;
     } else if (world.isInitializing(safekeeper)) {
-      world.letStart(safekeeper);
+      world.orderStart(safekeeper);
       yield `lets safekeeper ${id} start`;
+    } else if (safekeeper.seals.size > 0 && !world.protection?.annotationOf(safekeeper) && !retired.has(id)) {
+      const lifted = (world.protection ? [] : withLostQuorum(world)).filter((each) => safekeeper.seals.delete(each));
+      if (lifted.length === 0) world.restart(safekeeper);
+      yield lifted.length === 0 ? `restarts safekeeper ${id} with restore` : `lifts seals of safekeeper ${id}`;
     }
   }
   for (const timeline of neon.timelines.filter(

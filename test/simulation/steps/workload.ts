@@ -24,6 +24,18 @@ export const WORKLOAD_ACTIONS = {
     return `${neon.createTimeline(members).name} is created on ${members.join()}`;
   },
 
+  /** Only those that are reachable now get it, unless its compute runs on. */
+  async branch(world, { safekeeper, pick }) {
+    const { neon } = world;
+    const members = world.placement(safekeeper.id);
+    if (neon.timelines.length === TIMELINES_MAX || !isMajority(members, neon.isReachable)) return;
+    const timeline = neon.createTimeline(members);
+    neon.startCompute(timeline);
+    await world.pass(pick([3, 45]));
+    if (pick([true, false])) timeline.compute = undefined;
+    return `${timeline.name} was created on ${members.join()}, and ${timeline.compute ? 'is' : 'was'} written to`;
+  },
+
   delete({ neon }, { timeline }) {
     if (neon.liveTimelines.length === 1) return;
     neon.deleteTimeline(timeline, [...timeline.members, ...timeline.computeList]);

@@ -4,6 +4,8 @@ import type { KubeClient } from '../../../kube/kube-client.ts';
 import { type Pod, PODS } from '../../../kube/core-objects.ts';
 import { podTrouble } from '../../../kube/pod-trouble.ts';
 import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
+import { podMarks } from '../../../api/protection.ts';
+import { parseRestoreReport, parseRoster, type RestoreReport } from '../../../api/roster.ts';
 
 /** A pod of a safekeeper, ready or not. */
 export interface SafekeeperPod {
@@ -14,6 +16,10 @@ export interface SafekeeperPod {
   /** Why its safekeeper does not run, if that is known. */
   readonly trouble?: string | undefined;
   readonly ip?: string | undefined;
+  /** Id of its safekeeper, while its last init container runs and the pod has a roster. */
+  readonly waitingId?: number | undefined;
+  /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
+  readonly sealed?: RestoreReport['sealed'];
 }
 
 export type PodList =
@@ -42,9 +48,30 @@ export async function listPods(
     const key = url ?? pod.metadata.uid ?? pod.metadata.name;
     const { name, uid = '' } = pod.metadata;
     const ip = pod.status?.podIP;
-    if (!pods.has(key)) pods.set(key, { name, uid, url, ip, trouble: podTrouble(pod) });
+    if (!pods.has(key))
+      pods.set(key, {
+        name,
+        uid,
+        url,
+        ip,
+        trouble: podTrouble(pod),
+        waitingId: waitingIdOf(pod),
+        sealed: sealedBy(pod),
+      });
   }
   return { kind: 'Pods', pods: [...pods.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };
+}
+
+function waitingIdOf({ metadata, status }: Pod): number | undefined {
+  const isRunning = status?.initContainerStatuses?.at(-1)?.state?.running !== undefined;
+  return isRunning ? parseRoster(metadata.annotations?.[podMarks.roster] ?? '')?.id : undefined;
+}
+
+function sealedBy({ status }: Pod): RestoreReport['sealed'] {
+  const reports = status?.initContainerStatuses?.map(({ state }) =>
+    parseRestoreReport(state?.terminated?.message ?? ''),
+  );
+  return reports?.findLast((report) => report !== undefined)?.sealed;
 }
 
 /** RFC 3339 times in UTC sort as text. */

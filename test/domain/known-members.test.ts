@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { knownMembers } from '../../src/restore/known-members.ts';
+import { knownMembers } from '../../src/domain/members/known-members.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 
 const ids = (digits: string) => digits.split('').map((digit) => safekeeperId(Number(digit)));

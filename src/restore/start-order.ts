@@ -1,41 +1,14 @@
-import { join } from 'node:path';
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
-import { START_NOW_FILE_NAME } from '../disk/data-directory.ts';
-import type { FileSystem } from '../disk/file-system.ts';
-import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
-import type { KnownTimeline } from './inventory.ts';
-import { isComplete, type RestoreSummary } from './outcome.ts';
+import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 import type { Tally } from './tally.ts';
 
 const ORDER_INTERVAL_MS = 1_000;
 const REMINDER_INTERVAL_MS = 30_000;
 const FIRST_REMINDER_MS = 5_000;
 
-/**
- * Whether the safekeeper must not start while this timeline could not be restored. Without a membership generation a
- * compute creates it again, without its WAL, and the new replica can vote. So can an existing replica that is not
- * whole. With a generation a compute may create it, too, unless its neon.safekeepers begins with `g#N:`. But that replica
- * does not vote.
- */
-export function keepsFromStart(map: TimelineMap, known: KnownTimeline): boolean {
-  const isHere =
-    map.find(known).kind === 'Present' || map.unloaded.some(({ id }) => id.timelineId === known.timelineId);
-  return isHere || known.hasGeneration !== true;
-}
-
-/**
- * Whether the operator can restore the missing timelines while the safekeeper runs: all of them are known, and no
- * compute makes them vote without their WAL.
- */
-export function canBeLeftToOperator(summary: RestoreSummary): boolean {
-  const { mayLackMore, untried, stopped, keepingFromStart } = summary;
-  return !isComplete(summary) && !mayLackMore && stopped === undefined && untried + keepingFromStart === 0;
-}
-
 export interface StartOrderOptions {
-  readonly files: FileSystem;
-  readonly dataDirectory: string;
+  readonly own: Pick<StoppedSafekeeper, 'isOrdered' | 'removeOrder'>;
   readonly tally: Pick<Tally, 'waitsFor'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -54,14 +27,13 @@ export interface StartOrder extends AsyncDisposable {
  * Checks for the order until disposed, and logs from time to time what the restore waits for and how to give the order.
  */
 export function awaitStartOrder(options: StartOrderOptions, signal: AbortSignal): StartOrder {
-  const { files, dataDirectory, tally, clock, log, startCommand } = options;
-  const path = join(dataDirectory, START_NOW_FILE_NAME);
+  const { own, tally, clock, log, startCommand } = options;
   const order = new AbortController();
   const over = new AbortController();
   const look = async () => {
     let remindMs = clock.monotonicMs() + FIRST_REMINDER_MS;
     while (!over.signal.aborted) {
-      if ((await files.status(path)) !== undefined) return order.abort('a user forces the start of the safekeeper');
+      if (await own.isOrdered()) return order.abort('a user forces the start of the safekeeper');
       const waitsFor = tally.waitsFor();
       if (clock.monotonicMs() >= remindMs && waitsFor.length > 0) {
         remindMs = clock.monotonicMs() + REMINDER_INTERVAL_MS;
@@ -81,7 +53,7 @@ export function awaitStartOrder(options: StartOrderOptions, signal: AbortSignal)
       over.abort();
       await looking;
       // An order is valid for one start.
-      await files.remove(path).catch(() => undefined);
+      await own.removeOrder().catch(() => undefined);
     },
   };
 }

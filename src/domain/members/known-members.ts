@@ -1,19 +1,23 @@
-import type { SafekeeperId } from '../domain/ids.ts';
-import type { KnownTimeline } from './inventory.ts';
+import type { SafekeeperId } from '../ids.ts';
 
 type Ids = readonly SafekeeperId[];
+
+/** What the peers' lists say of a timeline. */
+export interface Listing {
+  readonly listedBy: Ids;
+  /** All of these have reported its activity. */
+  readonly isReported: boolean;
+  readonly hasGeneration: boolean | undefined;
+  /** No holder can be an outdated leftover: all have the same WAL, or all have a compute. */
+  readonly isInStep?: boolean;
+}
 
 /**
  * The members of a timeline without a configuration, where its holders leave no doubt. `memberSets` are those that the
  * operator has seen; `everybody` is the whole cluster, if all of it has responded.
  */
 export function knownMembers(
-  {
-    listedBy,
-    isReported,
-    hasGeneration,
-    isInStep,
-  }: Pick<KnownTimeline, 'listedBy' | 'isReported' | 'hasGeneration' | 'isInStep'>,
+  { listedBy, isReported, hasGeneration, isInStep }: Listing,
   memberSets: readonly Ids[],
   everybody: Ids | undefined,
 ): Ids | undefined {

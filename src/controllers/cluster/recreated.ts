@@ -1,0 +1,61 @@
+import { formatTenantTimelineId, type SafekeeperId } from '../../domain/ids.ts';
+import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import type { Inventory } from '../access/inventory/inventory.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+
+export interface Recreated {
+  readonly id: SafekeeperId;
+  /** As `tenant/timeline`. */
+  readonly timelines: readonly string[];
+}
+
+/**
+ * Replicas that were lost and created again since the scan `before`: a compute does that within a second, and may have refilled
+ * them by now. The new process of their safekeeper has written all their WAL, though its old one had them. Without a generation
+ * Neon stores no time of creation. Throws only the signal's reason.
+ */
+export async function findRecreated(
+  { inventory, safekeepers, timelines: table }: Pick<ClusterRuntime, 'inventory' | 'safekeepers' | 'timelines'>,
+  before: Inventory,
+  signal: AbortSignal,
+): Promise<Recreated[]> {
+  const found: Recreated[] = [];
+  for (const { id, process } of inventory.views.values()) {
+    const [earlier, client] = [before.views.get(id), safekeepers.get(id)?.client];
+    if (client === undefined || process === undefined || (earlier?.process ?? process) === process) continue;
+    const had = (name: string) => table.get(name)?.standing.holders.includes(id) === true;
+    const timelines = await writtenFromStart(client, had, signal).catch(() => []);
+    signal.throwIfAborted();
+    if (timelines.length > 0) found.push({ id, timelines });
+  }
+  return found;
+}
+
+async function writtenFromStart(
+  client: SafekeeperHandle['client'],
+  isWanted: (name: string) => boolean,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const metrics = { flush_lsn: new Map<string, bigint>(), written_wal_bytes_total: new Map<string, bigint>() };
+  for await (const batch of client.listWrittenWal(signal))
+    for (const { name, metric, value } of batch) if (value > 0n && isWanted(name)) metrics[metric].set(name, value);
+  const names: string[] = [];
+  if (metrics.written_wal_bytes_total.size === 0) return names;
+  for await (const batch of client.listActivity(signal, { withTimes: false })) {
+    for (const replica of batch) {
+      const name = formatTenantTimelineId(replica);
+      const [end, written] = [metrics.flush_lsn.get(name), metrics.written_wal_bytes_total.get(name)];
+      if (end === undefined || written === undefined || replica.membership.generation !== 0) continue;
+      if (written >= end - replica.timelineStartLsn) names.push(name);
+    }
+  }
+  return names;
+}
+
+export function describeRecreated({ id, timelines }: Recreated): string {
+  const more = timelines.length > 1 ? ` and ${timelines.length - 1} more` : '';
+  return (
+    `Safekeeper ${id} started without timeline ${timelines[0]}${more}, and a compute created the replica again. It could vote ` +
+    'before it had its WAL, which can lose commits. Protect the cluster: kubectl safekeepers check.'
+  );
+}

@@ -1,0 +1,66 @@
+import type { SafekeeperId } from '../ids.ts';
+import type { Members } from '../members/members.ts';
+import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
+import { RECHECK_MS } from '../recovery/recovery-rules.ts';
+import { hasStreamingSurvivor } from '../recovery/unfenced-copy.ts';
+import type { Replica } from './replica-state.ts';
+
+// A sealed replica is lost, and no pull can take its place: `restore` replaces it when its safekeeper restarts.
+
+/** Undefined unless the replica is sealed. Call it when `restore` would get its copy; `acceptedLoss` is a proposal's id. */
+export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: string): Plan | undefined {
+  const answer = input.observation.get(id)?.answer;
+  if (answer?.kind !== 'NotFound' || answer.seal === undefined) return undefined;
+  // Only a restore with a roster learns of an accepted loss. Elsewhere a person lifts the seal, and only a pull shows that.
+  if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
+  const repair = { id, acceptedLoss };
+  const what = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
+  if (answer.seal === 'Unmanaged' || input.policy.mode !== 'Automatic') {
+    const advice = `Run "kubectl safekeepers repair ${id}", or restart it with restore.`;
+    return { ...blocked('ReplicaSealed', `${what} ${advice}`, 'RestartSafekeeper'), repair };
+  }
+  return {
+    kind: 'Wait',
+    reason: 'ReplicaSealed',
+    ready: 'ReplicaLost',
+    stalled: undefined,
+    untilMs: input.nowMs + RECHECK_MS,
+    repair,
+    message:
+      `${what} The operator restarts its pod as soon as the other timelines allow it. After a failed repair it waits ` +
+      "until the time in the cluster's status.protection.backoffs.",
+  };
+}
+
+/** Pods that could not reach each other have both sealed their replicas. The restart of one lets commits go on. */
+export function planSealedBesideSurvivor(
+  input: PlanInput,
+  members: Members,
+  replicas: readonly Replica[],
+): Plan | undefined {
+  const [first] = hasStreamingSurvivor(members, replicas)
+    ? replicas.flatMap((each) => planSealed(input, each) ?? [])
+    : [];
+  return first;
+}
+
+/** For a timeline that no member has. */
+export function describeSeals(input: Pick<PlanInput, 'observation'>): string {
+  const isSealed = sealsOf(input).size > 0;
+  return isSealed ? ' It is sealed, so that no compute creates it again (docs/guides/restore.md#seals).' : '';
+}
+
+/** For the proposal of a forced copy. */
+export function describeLifting(input: Pick<PlanInput, 'observation'>, recipient: SafekeeperId): string {
+  return sealsOf(input).get(recipient) === 'Unmanaged'
+    ? ` First stop its computes and lift the seal on safekeeper ${recipient} (docs/guides/restore.md#seals).`
+    : '';
+}
+
+export function sealsOf({ observation }: Pick<PlanInput, 'observation'>): Map<SafekeeperId, string> {
+  return new Map(
+    [...observation.values()].flatMap(({ id, answer }) =>
+      answer.kind === 'NotFound' && answer.seal !== undefined ? [[id, answer.seal] as const] : [],
+    ),
+  );
+}

@@ -1,0 +1,89 @@
+// "Starts in pods" in docs/internals/safety.md: who a pod's safekeeper is, and whether its roster can be trusted.
+
+/** The parts of a roster that say whose it is. */
+export interface RosterAddress {
+  readonly namespace?: string | undefined;
+  readonly pod?: string | undefined;
+  readonly podIp?: string | undefined;
+}
+
+/** A peer of the roster, and what its address has just responded. */
+export interface ProbedPeer {
+  readonly id?: number | undefined;
+  readonly url?: string | undefined;
+  readonly isSpare?: boolean | undefined;
+  /** Undefined without a response. */
+  readonly response: { readonly id: number; readonly isEmpty: boolean } | undefined;
+}
+
+export interface PodStart {
+  /** Undefined when the pod has none of its own. */
+  readonly roster:
+    | (RosterAddress & { readonly replaced: readonly number[]; readonly isNew: boolean; readonly isComplete: boolean })
+    | undefined;
+  readonly peers: readonly ProbedPeer[];
+  readonly id: number | undefined;
+  readonly podIp: string | undefined;
+  /** The disk has timelines, and no refill is under way. */
+  readonly isUsed: boolean;
+  readonly waitedMs: number;
+}
+
+/** `RestoreAlone`: the disk is checked, but no peer is asked. `Start`: there is nothing to restore. */
+export type PodStartPlan =
+  | { readonly kind: 'Restore' }
+  | { readonly kind: 'RestoreAlone' | 'Start' | 'Wait'; readonly why: string };
+
+/** Pods that start together on old disks, under a new SafekeeperCluster, need this long to respond. */
+const NEW_CLUSTER_GRACE_MS = 5_000;
+/** A disk in use waits no longer for the operator, which may be down. */
+const ROSTER_TIMEOUT_MS = 5_000;
+
+/** What a pod does first. An id is never guessed. */
+export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: PodStart): PodStartPlan {
+  if (id !== undefined && roster?.replaced.includes(id) === true)
+    return wait(`safekeeper ${id} was replaced and must not run again`);
+  if (roster === undefined || isOutdated(roster, podIp)) {
+    const why =
+      roster === undefined
+        ? 'the operator has not named the peers of this pod'
+        : 'the pod has a new address, and the operator has not confirmed those of its peers';
+    return isUsed && waitedMs >= ROSTER_TIMEOUT_MS ? { kind: 'RestoreAlone', why } : wait(why);
+  }
+  for (const { url, response, id: expected } of peers) {
+    if (response === undefined) continue;
+    if (response.id === id) return wait(`safekeeper ${id} still runs at ${url}`);
+    if (expected !== undefined && response.id !== expected)
+      return wait(`${url} responds as safekeeper ${response.id} instead of ${expected}`);
+  }
+  if (isUsed) return { kind: 'Restore' };
+  const unreachable = peers.filter(({ response }) => response === undefined);
+  if (roster.isNew && peers.every(({ response }) => response?.isEmpty !== false)) {
+    if (unreachable.length > 0 && waitedMs < NEW_CLUSTER_GRACE_MS) return wait('other pods are starting');
+    return { kind: 'Start', why: 'the cluster is new' };
+  }
+  if (id !== undefined) return { kind: 'Restore' };
+  if (roster.isNew || !roster.isComplete)
+    return wait("this pod's id is unknown, and it may be a member that the operator has never seen");
+  const absent = unreachable.flatMap((peer) => (peer.isSpare === true ? [] : (peer.id ?? [])));
+  if (absent.length > 0) return wait(`this pod's id is unknown, and it may be safekeeper ${absent.join(' or ')}`);
+  return { kind: 'Start', why: 'every known member runs elsewhere, so this safekeeper is new' };
+}
+
+/** A backup tool copies pods with their annotations. The peers in such a roster are the safekeepers of the original. */
+export function isForeign(roster: RosterAddress, own: RosterAddress): boolean {
+  return differ(roster.namespace, own.namespace) || differ(roster.pod, own.pod);
+}
+
+/** After a reboot the addresses in a roster may belong to other pods, even to safekeepers of another cluster. */
+export function isOutdated(roster: RosterAddress, podIp: string | undefined): boolean {
+  return differ(roster.podIp, podIp);
+}
+
+function differ(one: string | undefined, other: string | undefined): boolean {
+  return one !== undefined && other !== undefined && one !== other;
+}
+
+function wait(why: string): PodStartPlan {
+  return { kind: 'Wait', why };
+}

@@ -1,0 +1,75 @@
+import { mapBounded } from '../base/concurrency.ts';
+import type { Logger } from '../base/log.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
+import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
+import { type Circumstances, type Debt, mustSeal, type OwnState } from '../domain/start/start-rule.ts';
+import type { TimelineOutcome } from './outcome.ts';
+import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
+
+interface Entry extends Debt {
+  readonly id: TenantTimelineId;
+  readonly why: string;
+}
+
+const SEAL_CONCURRENCY = 16;
+const NOT_TRIED = { refusal: undefined, others: [], why: 'It was not restored before the start.' };
+
+/** The timelines that a safekeeper owes, from the moment they are heard of until they are complete. It outlives each run. */
+export class Debts {
+  private readonly open = new Map<string, Entry>();
+  /** Sealed, but they turned out not to belong here. */
+  private readonly released: TenantTimelineId[] = [];
+
+  get size(): number {
+    return this.open.size;
+  }
+
+  get ids(): TenantTimelineId[] {
+    return [...this.open.values()].map(({ id }) => id);
+  }
+
+  readonly isSealed = (id: TenantTimelineId): boolean => this.open.get(formatTenantTimelineId(id))?.own === 'Sealed';
+
+  /** The first word on what is on the disk stays. */
+  add({ tenantId, timelineId }: TenantTimelineId, own: OwnState, hasGeneration?: boolean): void {
+    const id = { tenantId, timelineId };
+    const key = formatTenantTimelineId(id);
+    const known = this.open.get(key) ?? { ...NOT_TRIED, id, own, hasGeneration };
+    this.open.set(key, { ...known, hasGeneration: hasGeneration ?? known.hasGeneration });
+  }
+
+  /** `others` are the other members as the attempt saw them. */
+  end(id: TenantTimelineId, outcome: TimelineOutcome, others: readonly ReplicaStateKind[]): void {
+    const key = formatTenantTimelineId(id);
+    const debt = this.open.get(key);
+    if (debt === undefined) return;
+    if (outcome.kind === 'Refused' || outcome.kind === 'Failed') {
+      const own = outcome.reason === 'ReplicaHollow' ? 'Unfit' : debt.own;
+      this.open.set(key, { ...debt, own, others, refusal: outcome.reason, why: outcome.message });
+      return;
+    }
+    this.open.delete(key);
+    if (outcome.kind === 'NotOurs' && debt.own === 'Sealed') this.released.push(debt.id);
+  }
+
+  /** How many would vote without their history if the safekeeper started now. */
+  countUnsealed(circumstances: Circumstances): number {
+    return [...this.open.values()].filter((debt) => debt.own !== 'Sealed' && mustSeal(debt, circumstances)).length;
+  }
+
+  /** The last step before every start. Returns the timelines that are sealed now. */
+  async seal(own: StoppedSafekeeper, circumstances: Circumstances, log: Logger): Promise<TenantTimelineId[]> {
+    for (const id of this.released.splice(0)) await own.unseal(id);
+    const sealed = await mapBounded([...this.open.values()], SEAL_CONCURRENCY, async (debt) => {
+      const { id, why } = debt;
+      if (!mustSeal(debt, circumstances)) {
+        if (debt.own === 'Sealed') await own.unseal(id);
+        return [];
+      }
+      await own.seal(id, why);
+      log.warn({ tenant: id.tenantId, timeline: id.timelineId, problem: why }, 'replica sealed');
+      return [id];
+    });
+    return sealed.flat();
+  }
+}

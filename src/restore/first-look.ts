@@ -1,0 +1,264 @@
+import { mapBounded } from '../base/concurrency.ts';
+import { startDeadline } from '../base/deadline.ts';
+import { describeError, Failure } from '../base/failure.ts';
+import { limits } from '../base/limits.ts';
+import { detached } from '../base/text.ts';
+import { formatTenantTimelineId, parseTypedTimeline, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
+import { type Lsn, maxLsn } from '../domain/lsn.ts';
+import { knownMembers } from '../domain/members/known-members.ts';
+import type { Membership } from '../domain/membership.ts';
+import type { Placement } from '../domain/observation.ts';
+import { hasDeparted } from '../domain/members/ownership.ts';
+import type { TimelineActivity } from '../safekeeper/http-api/activity.ts';
+import { answerFromDisk, type DiskContents, RestoringPeerClient } from './peer-server.ts';
+import type { PeerPositions } from './replica-check.ts';
+import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
+import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
+
+/** How long a safekeeper with timelines waits for peers that are unreachable, and for the storage controller. */
+const TIMEOUT_MS = 10_000;
+/** How long it waits for the last one. */
+const LAST_PEER_MS = 500;
+const ASK_AGAIN_MS = 250;
+/** The storage controller holds the requests for one tenant back to ten a second. */
+const LOCATE_CONCURRENCY = 8;
+
+type Options = Pick<
+  RestoreOptions,
+  | 'safekeeperId'
+  | 'ownAddress'
+  | 'peerUrls'
+  | 'storageController'
+  | 'declared'
+  | 'memberSets'
+  | 'readTold'
+  | 'http'
+  | 'clock'
+  | 'log'
+> & { readonly own: StoppedSafekeeper };
+
+type Identified = Options & { readonly ownId: SafekeeperId };
+
+/** What one request to each peer shows about a disk that has timelines. */
+export interface FirstLook {
+  /** Replicas that were set aside, because their timelines have moved to other safekeepers. */
+  readonly departedCount: number;
+  /** Of the timelines on the disk, by `tenant/timeline`. */
+  readonly positions: ReadonlyMap<string, PeerPositions>;
+  /** Timelines that may belong on the disk, and have no directory. */
+  readonly missing: ReadonlyArray<{ readonly id: TenantTimelineId; readonly hasGeneration: boolean }>;
+  /** None of these is known to have been here. */
+  readonly isNoneLost: boolean;
+}
+
+/** What all peers say of one timeline. */
+interface Report extends PeerPositions {
+  readonly newest: Placement;
+  readonly listedBy: readonly SafekeeperId[];
+  readonly timelineStartLsn: Lsn;
+  readonly isInUse: boolean;
+}
+
+const NOTHING: FirstLook = { departedCount: 0, positions: new Map(), missing: [], isNoneLost: true };
+
+interface Departure {
+  readonly id: TenantTimelineId;
+  readonly placement: Placement;
+}
+
+/**
+ * Compares the disk with what peers and operator know. Moves replicas to quarantine whose timelines have moved to other
+ * safekeepers while it was away ("Old disks" in docs/internals/safety.md); without a response a replica stays. The caller holds
+ * the lock. Throws the signal's reason, or a Failure of the file system when a replica that must go cannot be moved.
+ */
+export async function takeFirstLook(given: Options, signal: AbortSignal): Promise<FirstLook> {
+  const { own, safekeeperId, log } = given;
+  // The safekeeper itself refuses a directory whose id is unclear.
+  const ownId = await own.readId(safekeeperId).catch(() => undefined);
+  const ids = ownId === undefined ? [] : await own.timelineIds();
+  if (ownId === undefined || ids.length === 0) return NOTHING;
+  const options = { ...given, ownId };
+  const reports = await readPeers(options, ids, signal);
+  const departures = await findDepartures(options, ids, reports, signal);
+  for (const { id, placement } of departures) {
+    const to = await own.setAside(id);
+    const { tenantId: tenant, timelineId: timeline } = id;
+    const members = [...placement.members, ...(placement.newMembers ?? [])].join(', ');
+    log.warn({ tenant, timeline, members, to }, 'the timeline has moved to other safekeepers: old replica set aside');
+  }
+  return { departedCount: departures.length, positions: reports, ...(await findMissing(options, ids, reports)) };
+}
+
+async function findMissing(
+  { ownId, declared, memberSets = [], readTold }: Identified,
+  ids: readonly TenantTimelineId[],
+  reports: ReadonlyMap<string, Report>,
+): Promise<Pick<FirstLook, 'missing' | 'isNoneLost'>> {
+  const told = (await readTold?.())?.timelines ?? NOTHING_TOLD.timelines;
+  const onDisk = new Set(ids.map(formatTenantTimelineId));
+  const missing = [];
+  let isNoneLost = true;
+  for (const key of new Set([...reports.keys(), ...told.keys()])) {
+    const id = onDisk.has(key) ? undefined : parseTypedTimeline(...(key.split('/') as [string, string]));
+    const [report, known] = [reports.get(key), told.get(key)];
+    if (id === undefined || (known?.isDeleted === true && report?.isInUse !== true)) continue;
+    const hasGeneration = report === undefined ? known?.hasGeneration === true : report.newest.generation > 0;
+    const listing = { listedBy: report?.listedBy ?? [], isReported: true, hasGeneration };
+    const members =
+      report !== undefined && hasGeneration
+        ? report.newest.members
+        : (declared ?? known?.members ?? knownMembers(listing, memberSets, undefined));
+    if (members?.includes(ownId) === false) continue;
+    missing.push({ id, hasGeneration });
+    const wasOnAll = report !== undefined && report.peerHorizonLsn > report.timelineStartLsn;
+    if (wasOnAll || known?.isNewHere === false) isNoneLost = false;
+  }
+  return { missing, isNoneLost };
+}
+
+async function findDepartures(
+  options: Identified,
+  ids: readonly TenantTimelineId[],
+  reports: ReadonlyMap<string, Report>,
+  signal: AbortSignal,
+): Promise<readonly Departure[]> {
+  const { own, ownId } = options;
+  const unreported = ids.filter((id) => !reports.has(formatTenantTimelineId(id)));
+  const departures: Departure[] = [];
+  const judge = async (id: TenantTimelineId, placement: Placement | undefined) => {
+    if (placement === undefined || !hasDeparted(undefined, placement, ownId)) return;
+    const membership = await own.membershipOf(id);
+    if (membership !== undefined && hasDeparted(membership.generation, placement, ownId))
+      departures.push({ id, placement });
+  };
+  for (const id of ids) await judge(id, reports.get(formatTenantTimelineId(id))?.newest);
+  await askController(options, unreported, judge, signal);
+  return departures;
+}
+
+function addReport(known: Report | undefined, peer: SafekeeperId, activity: TimelineActivity): Report {
+  const { membership, flushLsn, peerHorizonLsn, timelineStartLsn, computes } = activity;
+  const isNewest = known === undefined || membership.generation >= known.newest.generation;
+  return {
+    newest: isNewest ? toPlacement(membership) : known.newest,
+    listedBy: [...(known?.listedBy ?? []), peer],
+    flushLsn: maxLsn(flushLsn, known?.flushLsn ?? flushLsn),
+    peerHorizonLsn: maxLsn(peerHorizonLsn, known?.peerHorizonLsn ?? peerHorizonLsn),
+    timelineStartLsn: maxLsn(timelineStartLsn, known?.timelineStartLsn ?? timelineStartLsn),
+    isInUse: computes > 0 || known?.isInUse === true,
+  };
+}
+
+/** All timelines that a peer reports. */
+async function readPeers(
+  options: Identified,
+  ids: readonly TenantTimelineId[],
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, Report>> {
+  const { peerUrls, http, ownId, clock, log } = options;
+  const reports = new Map<string, Report>();
+  const silent = new Map<string, string>(peerUrls.map((url) => [url, 'it did not respond']));
+  const answered = new Set<string>();
+  using timeout = startDeadline(TIMEOUT_MS, 'the response of a peer', signal);
+  const ask = async (url: string) => {
+    const client = new RestoringPeerClient({ http, url });
+    const { id } = await client.nodeStatus(timeout.signal);
+    const activity = id === ownId ? [] : client.listActivity(timeout.signal);
+    const isFirstAnswer = !answered.has(url);
+    answered.add(url);
+    for await (const batch of activity) {
+      // It may be long. Only one counts, because a peer could break off each of them.
+      if (isFirstAnswer) timeout.extend();
+      for (const timeline of batch) {
+        const key = detached(formatTenantTimelineId(timeline));
+        reports.set(key, addReport(reports.get(key), id, timeline));
+      }
+    }
+    silent.delete(url);
+  };
+  const askUntilAnswered = async (url: string) => {
+    while (silent.has(url) && !timeout.signal.aborted) {
+      await ask(url).catch((error: unknown) => silent.set(url, describeError(error)));
+      if (silent.has(url)) await clock.sleep(ASK_AGAIN_MS, timeout.signal).catch(() => undefined);
+    }
+  };
+  const asking = Promise.all(peerUrls.map(askUntilAnswered));
+  const enough = awaitEnough(options, ids, { reports, silent }, timeout.signal);
+  await Promise.race([asking, enough]);
+  const unheard = [...silent].map(([url, problem]) => (problem.includes(url) ? problem : `${url}: ${problem}`));
+  timeout.cancel(new Failure('Stopped', 'enough peers have responded'));
+  // The address must be free again.
+  await Promise.all([asking, enough]);
+  signal.throwIfAborted();
+  if (unheard.length > 0)
+    log.info({ unheard }, 'not all peers say whether the timelines on this disk still belong here');
+  return reports;
+}
+
+/** What the peers have said so far. */
+interface Heard {
+  readonly reports: ReadonlyMap<string, Report>;
+  readonly silent: ReadonlyMap<string, string>;
+}
+
+/**
+ * Waits until the unreachable peers can be left out. A change of the members begins with a configuration that a
+ * majority of the old ones have, so all but one of the others show it. One that is under way may have ended without
+ * them. A disk without configurations waits, too: those of imported timelines get their first one when a storage
+ * controller moves them. Meanwhile peers that ask the same get a response.
+ */
+async function awaitEnough(
+  options: Identified,
+  ids: readonly TenantTimelineId[],
+  { reports, silent }: Heard,
+  signal: AbortSignal,
+): Promise<void> {
+  const { own, clock, ownAddress, ownId, peerUrls } = options;
+  const pause = (durationMs: number) => clock.sleep(durationMs, signal).catch(() => undefined);
+  await pause(ASK_AGAIN_MS);
+  if (signal.aborted || silent.size === 0) return;
+  const readOne = async (id: TenantTimelineId) => {
+    const membership = await own.membershipOf(id);
+    return membership === undefined ? [] : [{ ...id, membership }];
+  };
+  let reading: ReturnType<DiskContents['read']> | undefined;
+  const read = () =>
+    (reading ??= mapBounded(ids, limits.timelineLoadConcurrencyMax, readOne).then((all) => all.flat()));
+  const listener = answerFromDisk({ safekeeperId: ownId, read });
+  await using _answers = ownAddress === undefined ? undefined : await own.listen(ownAddress, listener);
+  const isMovingAway = ({ newMembers }: Placement) => newMembers?.includes(ownId) === false;
+  await pause(LAST_PEER_MS);
+  while (!signal.aborted && silent.size > 0) {
+    const placements = (await read()).map(({ membership }) => toPlacement(membership));
+    const reported = ids.flatMap((id) => reports.get(formatTenantTimelineId(id))?.newest ?? []);
+    const isLastSilent = silent.size === 1 && peerUrls.length > 1;
+    if (isLastSilent && ![...placements, ...reported].some(isMovingAway)) return;
+    await pause(ASK_AGAIN_MS);
+  }
+}
+
+/** Asks about timelines that no peer has reported. */
+async function askController(
+  { storageController, log }: Options,
+  ids: readonly TenantTimelineId[],
+  judge: (id: TenantTimelineId, placement: Placement | undefined) => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  if (storageController === undefined || ids.length === 0) return;
+  using timeout = startDeadline(TIMEOUT_MS, "the storage controller's responses", signal);
+  try {
+    await mapBounded(ids, LOCATE_CONCURRENCY, async (id) => {
+      const placement = await storageController.locate(id, timeout.signal);
+      // Generation 1 is also what an imported timeline gets, whoever has it.
+      if (placement !== 'NotManaged' && placement.generation > 1) await judge(id, placement);
+    });
+  } catch (error) {
+    signal.throwIfAborted();
+    log.warn({ problem: describeError(error) }, 'the storage controller does not say where all timelines belong');
+  }
+}
+
+function toPlacement({ generation, members, newMembers }: Membership): Placement {
+  const idsOf = (of: typeof members) => of.map(({ id }) => id);
+  return { generation, members: idsOf(members), newMembers: newMembers === null ? undefined : idsOf(newMembers) };
+}

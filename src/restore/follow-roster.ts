@@ -1,0 +1,184 @@
+import { isDeepStrictEqual } from 'node:util';
+import { parseRoster, type Roster, type RosterPeer } from '../api/roster.ts';
+import { startDeadline } from '../base/deadline.ts';
+import { describeError, Failure } from '../base/failure.ts';
+import type { SafekeeperId } from '../domain/ids.ts';
+import type { HttpClient } from '../http/client.ts';
+import { RestoringPeerClient } from './peer-server.ts';
+import type { RestoreResult } from './restore.ts';
+import type { RestoreOptions } from './restore-options.ts';
+import { awaitStartOrder } from './start-order.ts';
+import {
+  isForeign,
+  isOutdated,
+  planPodStart,
+  type PodStart,
+  type PodStartPlan,
+  type RosterAddress,
+  type ProbedPeer,
+} from '../domain/start/pod-start.ts';
+import { BY_FLAGS, type Placement, placementOf, toldBy } from './placement.ts';
+import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
+
+export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand' | 'timeoutMs' | 'clock' | 'log'> {
+  readonly own: Pick<StoppedSafekeeper, 'contents' | 'readId' | 'markFinished' | 'isOrdered' | 'removeOrder'>;
+  /** The pod's annotation as it is now; empty without one. */
+  readonly readAnnotation: () => Promise<string>;
+  /** Who this pod is, as far as it is told. */
+  readonly address: RosterAddress;
+  /** `--id`, for a pod that the operator does not know. */
+  readonly id: SafekeeperId | undefined;
+  /** Whether `--peer` can stand in for a roster. */
+  readonly hasPeerFlags: boolean;
+  readonly connect: (placement: Placement) => Promise<HttpClient>;
+  readonly restore: (placement: Placement, signal: AbortSignal) => Promise<RestoreResult>;
+  /** Gets what would keep this container from refilling the disk. */
+  readonly onProblem: (problem: string) => void;
+}
+
+const POLL_MS = 250;
+const PROBE_TIMEOUT_MS = 2_000;
+/** With these a replica that must not vote may still be in its place. */
+const DISK_REASONS: ReadonlySet<string | undefined> = new Set(['DiskFailed', 'DiskFull']);
+
+/** Runs `restore` with the id and the peers that the operator names, and again when these change. */
+export async function followRoster(options: FollowRosterOptions, signal: AbortSignal): Promise<RestoreResult> {
+  const { own, log } = options;
+  const contents = await own.contents();
+  if (contents.kind === 'Timelines') return await checkUsedDisk(options, contents.count, signal);
+  for (;;) {
+    const { plan, roster } = await awaitPlan(options, false, signal);
+    if (plan.kind !== 'Restore') {
+      log.info({ why: plan.why }, 'the safekeeper starts with an empty disk');
+      await own.markFinished();
+      return { kind: 'NotNeeded', timelines: 0 };
+    }
+    const result = await restoreUntilChange(options, roster, signal);
+    if (result !== undefined) return result;
+  }
+}
+
+/** Only a failing disk keeps the safekeeper from starting. Without its peers the disk is still checked. */
+async function checkUsedDisk(options: FollowRosterOptions, count: number, signal: AbortSignal): Promise<RestoreResult> {
+  const { plan, roster } = await awaitPlan(options, true, signal);
+  if (plan.kind !== 'Restore') options.log.warn({ why: plan.why }, 'the disk is checked without its peers');
+  const placement = await place(options, roster);
+  const alone = { options: { ...placement.options, peerUrls: [], repair: [] }, connection: undefined };
+  for (const each of plan.kind === 'Restore' ? [placement, alone] : [alone]) {
+    try {
+      return await options.restore(each, signal);
+    } catch (error) {
+      const reason = error instanceof Failure ? error.reason : undefined;
+      if (signal.aborted || DISK_REASONS.has(reason)) throw error;
+      // The previous pod of a Deployment still runs on this very disk.
+      if (reason === 'DataDirectoryLocked') break;
+      options.onProblem(describeError(error));
+    }
+  }
+  return { kind: 'NotNeeded', timelines: count };
+}
+
+/** Waits until there is something else to do, or a person orders the start. Without a roster the flags count. */
+async function awaitPlan(options: FollowRosterOptions, isUsed: boolean, stop: AbortSignal) {
+  const { clock, timeoutMs, hasPeerFlags, startCommand } = options;
+  const sinceMs = clock.monotonicMs();
+  let waitsFor: string[] = [];
+  await using order = awaitStartOrder({ ...options, tally: { waitsFor: () => waitsFor } }, stop);
+  for (;;) {
+    const roster = await readRoster(options);
+    const waitedMs = clock.monotonicMs() - sinceMs;
+    const plan: PodStartPlan =
+      roster === undefined && hasPeerFlags
+        ? { kind: 'Restore' }
+        : await decide(options, roster, { isUsed, waitedMs }, stop);
+    if (plan.kind !== 'Wait') return { plan, roster };
+    if (order.isGiven) return { plan: { kind: 'Start', why: 'a user has ordered it' } as const, roster };
+    if (waitedMs >= timeoutMs) throw new Failure('DeadlineExceeded', `${plan.why}. To start anyway: ${startCommand}`);
+    waitsFor = [plan.why];
+    await clock.sleep(2 * POLL_MS, stop);
+  }
+}
+
+async function decide(
+  options: FollowRosterOptions,
+  roster: Roster | undefined,
+  situation: Pick<PodStart, 'isUsed' | 'waitedMs'>,
+  signal: AbortSignal,
+): Promise<PodStartPlan> {
+  const id = await idOf(options, roster);
+  const start = { ...situation, roster, id, podIp: options.address.podIp };
+  // A disk in use looks only for its own predecessor here. `restore` asks its peers for their ids anyway.
+  const asked = roster?.peers.filter((peer) => !situation.isUsed || peer.id === id) ?? [];
+  if (roster === undefined || asked.length === 0 || isOutdated(roster, start.podIp))
+    return planPodStart({ ...start, peers: [] });
+  const connecting = options.connect(placementOf(roster, id));
+  // `restore` meets the same problem, and reports it.
+  await using http = await (situation.isUsed ? connecting.catch(() => undefined) : connecting);
+  const peers =
+    http === undefined ? [] : await Promise.all(asked.map((peer) => probe(http, peer, roster.isNew, signal)));
+  signal.throwIfAborted();
+  return planPodStart({ ...start, peers });
+}
+
+async function probe(http: HttpClient, peer: RosterPeer, isNew: boolean, stop: AbortSignal): Promise<ProbedPeer> {
+  if (peer.url === undefined) return { ...peer, response: undefined };
+  using deadline = startDeadline(PROBE_TIMEOUT_MS, 'the response of a peer', stop);
+  const client = new RestoringPeerClient({ http, url: peer.url });
+  const status = await client.nodeStatus(deadline.signal).catch(() => undefined);
+  if (status === undefined) return { ...peer, response: undefined };
+  const listsNothing = async () => {
+    for await (const batch of client.listTimelines(deadline.signal)) if (batch.length > 0) return false;
+    return true;
+  };
+  return { ...peer, response: { id: Number(status.id), isEmpty: isNew && (await listsNothing().catch(() => false)) } };
+}
+
+/** Undefined when the roster changed first. Timelines that are restored by then stay. */
+async function restoreUntilChange(options: FollowRosterOptions, roster: Roster | undefined, stop: AbortSignal) {
+  const ended = new AbortController();
+  // A pod that is being added is no reason to begin a long copy again.
+  const significant = (each: Roster | undefined) => [
+    each?.id,
+    each?.memberSets,
+    each?.replaced,
+    each?.peers.filter(({ isSpare }) => isSpare !== true),
+  ];
+  const watch = async () => {
+    do await options.clock.sleep(POLL_MS, ended.signal);
+    while (isDeepStrictEqual(significant(await readRoster(options)), significant(roster)));
+    ended.abort('the peers have changed');
+  };
+  const watching = watch().catch(() => undefined);
+  try {
+    const result = await options.restore(await place(options, roster), AbortSignal.any([stop, ended.signal]));
+    const isCut = result.kind === 'Done' && result.summary.stopped !== undefined && result.summary.starts === undefined;
+    return isCut && ended.signal.aborted ? undefined : result;
+  } catch (error) {
+    if (ended.signal.aborted) return undefined;
+    throw error;
+  } finally {
+    ended.abort();
+    await watching;
+  }
+}
+
+async function place(options: FollowRosterOptions, roster: Roster | undefined): Promise<Placement> {
+  if (roster === undefined) return BY_FLAGS;
+  const id = await idOf(options, roster);
+  const placement = placementOf(roster, id);
+  const readTold = async () => toldBy((await readRoster(options)) ?? roster, id);
+  return { ...placement, options: { ...placement.options, readTold } };
+}
+
+/** The disk knows best, then the operator. */
+async function idOf({ own, id }: FollowRosterOptions, roster: Roster | undefined): Promise<number | undefined> {
+  const known = (await own.readId(undefined).catch(() => undefined)) ?? roster?.id ?? id;
+  return known === undefined ? undefined : Number(known);
+}
+
+/** Flags know more than an operator that has not seen a timeline yet, or a roster with old addresses. */
+async function readRoster({ readAnnotation, hasPeerFlags, address }: FollowRosterOptions): Promise<Roster | undefined> {
+  const roster = parseRoster(await readAnnotation());
+  if (roster === undefined || isForeign(roster, address)) return undefined;
+  return hasPeerFlags && (roster.isNew || isOutdated(roster, address.podIp)) ? undefined : roster;
+}

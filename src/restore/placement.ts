@@ -1,0 +1,77 @@
+import { isIP, type LookupFunction } from 'node:net';
+import { toSafekeeperId } from '../api/fields.ts';
+import type { Roster } from '../api/roster.ts';
+import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
+import type { HttpClientOptions } from '../http/client.ts';
+import { NOTHING_TOLD, type RestoreOptions, type Told, type ToldTimeline } from './restore-options.ts';
+
+/** Who a safekeeper is and where its peers are, as options that replace those of the command line. */
+export interface Placement {
+  readonly options: Partial<
+    Pick<RestoreOptions, 'safekeeperId' | 'peerUrls' | 'hasDisk' | 'memberSets' | 'repair' | 'isManaged' | 'readTold'>
+  >;
+  /** Undefined when no peer is asked, so that no credentials are needed. */
+  readonly connection: Pick<HttpClientOptions, 'lookup' | 'serverName'> | undefined;
+}
+
+export const BY_FLAGS: Placement = { options: {}, connection: {} };
+
+export function placementOf(roster: Roster, id: number | undefined): Placement {
+  const peers = roster.peers
+    .filter((peer) => peer.id === undefined || peer.id !== id)
+    // A peer without a pod counts as unreachable, not as absent.
+    .map((peer, index) => ({ ...peer, url: peer.url ?? `http://safekeeper-${peer.id ?? `unknown-${index}`}.invalid` }));
+  const { serverName } = roster;
+  const repair = roster.repair?.flatMap((name) => parseName(name) ?? []) ?? [];
+  return {
+    options: {
+      safekeeperId: id === undefined ? undefined : toSafekeeperId(id),
+      peerUrls: [...new Set(peers.map(({ url }) => url))],
+      hasDisk: async (url) => peers.some((peer) => peer.url === url && peer.isSpare !== true),
+      ...(repair.length > 0 && id === roster.id ? { repair } : {}),
+      isManaged: true,
+      memberSets: roster.memberSets.map((members) => members.map(toSafekeeperId)),
+    },
+    connection: { lookup: lookupIn(roster), ...(serverName === undefined ? {} : { serverName }) },
+  };
+}
+
+/** What the roster says about the timelines of the safekeeper `id`. */
+export function toldBy(roster: Roster | undefined, id: number | undefined): Told {
+  if (roster === undefined) return NOTHING_TOLD;
+  const accepted = new Map(
+    (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each.proposal]),
+  );
+  const timelines = new Map<string, ToldTimeline>();
+  for (const group of roster.timelines ?? []) {
+    const { names, members, newcomers = [], successors = [], hasGeneration = false, isDeleted = false } = group;
+    const common = {
+      members: members?.map(toSafekeeperId),
+      hasGeneration,
+      isDeleted,
+      isSuccessor: successors.some((each) => each === id),
+      isNewHere: newcomers.some((each) => each === id),
+    };
+    for (const name of names) {
+      const timeline = parseName(name);
+      if (timeline !== undefined) timelines.set(name, { ...common, id: timeline, acceptedLoss: accepted.get(name) });
+    }
+  }
+  return { timelines, expectsTimelines: roster.hasTimelines ?? !roster.isNew };
+}
+
+function parseName(name: string): TenantTimelineId | undefined {
+  const [tenant, timeline] = name.split('/');
+  return parseTypedTimeline(tenant, timeline);
+}
+
+function lookupIn({ peers }: Roster): LookupFunction {
+  return (hostname, options, callback) => {
+    const address = peers.find(({ url }) => url !== undefined && new URL(url).hostname === hostname)?.ip;
+    process.nextTick(() => {
+      if (address === undefined) callback(new Error('it has no running pod'), '');
+      else if (options.all === true) callback(null, [{ address, family: isIP(address) }]);
+      else callback(null, address, isIP(address));
+    });
+  };
+}

@@ -1,0 +1,36 @@
+import { dirname, join } from 'node:path';
+import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
+import { ensureDirectory } from '../disk/durable.ts';
+import type { FileSystem } from '../disk/file-system.ts';
+
+// A seal is a timeline's directory that is not empty and has no control file. A safekeeper does not load it, and cannot
+// rename a new replica onto it, whether a compute or a pull has made that.
+
+export async function isSeal(files: FileSystem, directory: string): Promise<boolean> {
+  const entries = await files.list(directory).catch(() => []);
+  return entries.length === 1 && entries[0]?.name === SEAL_FILE_NAME;
+}
+
+/** The directory must be absent, empty or a seal. Only the names have to be durable. */
+export async function writeSeal(files: FileSystem, directory: string, why: string): Promise<void> {
+  await ensureDirectory(files, dirname(directory));
+  await ensureDirectory(files, directory);
+  {
+    await using file = await files.open(join(directory, SEAL_FILE_NAME), 'Replace');
+    await file.writev([Buffer.from(explain(why))], 0);
+  }
+  await files.syncDirectory(directory);
+}
+
+function explain(why: string): string {
+  return `This replica is sealed: it does not vote, and no compute can create it again.
+
+Why: ${why}
+
+To restore it, restart the safekeeper with "safekeeper-operator restore" once the other members are back.
+What was here before, if anything, is in ../../quarantine/.
+
+To lift the seal without a copy, remove this directory. A compute then creates an empty replica, whose vote can
+lose acknowledged commits.
+`;
+}

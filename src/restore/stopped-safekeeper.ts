@@ -1,0 +1,140 @@
+import type { RequestListener } from 'node:http';
+import { dirname, join } from 'node:path';
+import { describeError } from '../base/failure.ts';
+import { limits } from '../base/limits.ts';
+import { SAFEKEEPER_ID_FILE_NAME, START_NOW_FILE_NAME } from '../disk/data-directory.ts';
+import { explainDiskFailures } from '../disk/disk-failure.ts';
+import { readSmallFile } from '../disk/durable.ts';
+import { acquirePidLock } from '../disk/pid-lock.ts';
+import { sweepTempDirectories } from '../disk/temp-directory.ts';
+import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
+import type { Membership } from '../domain/membership.ts';
+import type { Term } from '../domain/term.ts';
+import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
+import { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
+import { pullFrom } from '../transfer/recipient/pull.ts';
+import { claimDataDirectory, readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
+import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import { type Contents, listTimelineIds, markFinished, markUnfinished, readContents, type Scope } from './contents.ts';
+import { checkDisk, type Faults } from './disk-check.ts';
+import { answerAt, type PeerServerAddress } from './peer-server.ts';
+import { moveToQuarantine, readQuarantinedTerms, replaceDirectory, settleReplacements } from './quarantine.ts';
+import type { PeerPositions } from './replica-check.ts';
+import type { RestoreOptions } from './restore-options.ts';
+import { isSeal, writeSeal } from './seal.ts';
+
+export interface LoadedDisk {
+  readonly map: TimelineMap;
+  /** Highest terms of the replicas in quarantine. */
+  readonly quarantinedTerms: ReadonlyMap<string, Term>;
+}
+
+/**
+ * All that `restore` does to the disk and the address of its own safekeeper, which does not run. It decides nothing.
+ * Changes need the lock, and throw a Failure `DiskFull` or `DiskFailed`.
+ */
+export interface StoppedSafekeeper {
+  /** Also ends the replacements that a crash has interrupted. */
+  lock(): Promise<AsyncDisposable>;
+  contents(): Promise<Contents>;
+  /** The timelines that have a directory, whatever is in it. */
+  timelineIds(): Promise<TenantTimelineId[]>;
+  /** Throws when neither the disk nor the caller names one, or they differ. */
+  readId(given: SafekeeperId | undefined): Promise<SafekeeperId>;
+  hasId(): Promise<boolean>;
+  claim(id: SafekeeperId): Promise<void>;
+  /** Undefined when it cannot be read. */
+  membershipOf(id: TenantTimelineId): Promise<Membership | undefined>;
+  findFaults(peers: ReadonlyMap<string, PeerPositions>, signal: AbortSignal): Promise<Faults>;
+  load(id: SafekeeperId, signal: AbortSignal): Promise<LoadedDisk>;
+  readonly pull: typeof pullFrom;
+  readonly copyAhead: typeof copyCommitted;
+  /** Moves a replica to quarantine, and returns its new path. */
+  setAside(id: TenantTimelineId): Promise<string>;
+  /** What is there goes to quarantine. */
+  seal(id: TenantTimelineId, why: string): Promise<void>;
+  /** Removes nothing but a seal. */
+  unseal(id: TenantTimelineId): Promise<void>;
+  /** Never throws, because the safekeeper can start all the same. */
+  removeLeftovers(): Promise<void>;
+  markUnfinished(scope: Scope): Promise<void>;
+  markFinished(): Promise<void>;
+  /** Whether a person has ordered the start. */
+  isOrdered(): Promise<boolean>;
+  removeOrder(): Promise<void>;
+  /** Responds at the safekeeper's address. Undefined when that cannot be used. */
+  listen(address: PeerServerAddress, listener: RequestListener): Promise<AsyncDisposable | undefined>;
+}
+
+type Options = Pick<RestoreOptions, 'files' | 'dataDirectory' | 'checkTimeoutMs' | 'clock' | 'random' | 'log'>;
+
+export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
+  const { files, dataDirectory, clock, random, log } = options;
+  const directoryOf = ({ tenantId, timelineId }: TenantTimelineId) => join(dataDirectory, tenantId, timelineId);
+  const timelineIds = () =>
+    explainDiskFailures('the data directory cannot be read', () => listTimelineIds(files, dataDirectory));
+  const orderPath = join(dataDirectory, START_NOW_FILE_NAME);
+  return {
+    async lock() {
+      const lock = await acquirePidLock(dataDirectory);
+      try {
+        await settleReplacements(files, dataDirectory);
+      } catch (error) {
+        await lock[Symbol.asyncDispose]();
+        throw error;
+      }
+      return lock;
+    },
+    contents: () => readContents(files, dataDirectory),
+    timelineIds,
+    readId: (given) => readSafekeeperId(files, dataDirectory, given),
+    hasId: async () => (await files.status(join(dataDirectory, SAFEKEEPER_ID_FILE_NAME))) !== undefined,
+    claim: (id) => claimDataDirectory(files, dataDirectory, id),
+    async membershipOf(id) {
+      try {
+        const bytes = await readSmallFile(files, join(directoryOf(id), CONTROL_FILE_NAME), limits.controlFileBytesMax);
+        return bytes === undefined ? undefined : decodeControlFile(bytes).membership;
+      } catch {
+        return undefined;
+      }
+    },
+    findFaults: async (peers, signal) => await checkDisk(options, await timelineIds(), peers, signal),
+    load: async (safekeeperId, signal) => ({
+      map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),
+      quarantinedTerms: await readQuarantinedTerms(files, dataDirectory),
+    }),
+    pull: pullFrom,
+    copyAhead: copyCommitted,
+    setAside: (id) =>
+      explainDiskFailures('the replica of a timeline that has moved cannot be quarantined', () =>
+        moveToQuarantine(files, dataDirectory, id, clock.wallTimeMs()),
+      ),
+    seal: (id, why) =>
+      explainDiskFailures('a replica that must not vote cannot be sealed', async () => {
+        const directory = directoryOf(id);
+        const write = () => writeSeal(files, directory, why);
+        if ((await files.status(directory)) === undefined || (await isSeal(files, directory))) await write();
+        else await replaceDirectory(files, dataDirectory, id, clock.wallTimeMs(), write);
+      }),
+    unseal: (id) =>
+      explainDiskFailures('a seal cannot be lifted', async () => {
+        if (!(await isSeal(files, directoryOf(id)))) return;
+        await files.remove(directoryOf(id));
+        await files.syncDirectory(dirname(directoryOf(id)));
+      }),
+    // A safekeeper that is killed during a pull leaves what it has received, and removes that at no later start.
+    async removeLeftovers() {
+      try {
+        const directories = await sweepTempDirectories(files, dataDirectory);
+        if (directories > 0) log.info({ directories }, 'removed the leftovers of interrupted pulls');
+      } catch (error) {
+        log.warn({ problem: describeError(error) }, 'cannot remove the leftovers of interrupted pulls');
+      }
+    },
+    markUnfinished: (scope) => markUnfinished(files, dataDirectory, scope),
+    markFinished: () => markFinished(files, dataDirectory),
+    isOrdered: async () => (await files.status(orderPath)) !== undefined,
+    removeOrder: () => files.remove(orderPath),
+    listen: (address, listener) => answerAt(address, listener, log),
+  };
+}

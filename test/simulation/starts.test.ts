@@ -1,0 +1,140 @@
+import { expect, test } from 'vitest';
+import { annotations } from '../../src/api/names.ts';
+import { isHealthy } from './checks/truth.ts';
+import { scenario } from './play.ts';
+import type { World } from './world.ts';
+
+// The referee fails each of these when a commit is lost, or a replica starts that could vote without its history.
+
+const TYPICAL = { isProtected: true, source: 'Pods', timelines: 1, busy: 0 } as const;
+
+const isAllWell = (world: World) =>
+  world.resources.saysSafe && world.neon.liveTimelines.every((timeline) => isHealthy(world, timeline));
+
+async function heals(world: World, seconds = 120): Promise<void> {
+  expect(await world.within(seconds, () => isAllWell(world)), world.resources.describe()).toBe(true);
+}
+
+async function writtenBranch(world: World, seconds = 45) {
+  const branch = world.neon.createTimeline([1, 2, 3]);
+  world.neon.startCompute(branch);
+  await world.pass(seconds);
+  return branch;
+}
+
+function countFences(world: World) {
+  const counted = { fences: 0 };
+  world.neon.on('fence', () => void counted.fences++);
+  return counted;
+}
+
+test('a volume from a snapshot gets the newer branch before it starts', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const [branch, third] = [await writtenBranch(world), world.neon.safekeeper(3)];
+    branch.compute!.cutOffFrom = [2];
+    await world.pass(2);
+    branch.compute = undefined;
+    world.rollBack(third);
+    await world.within(20, () => third.isReachable);
+    expect(third.replica(branch)?.log.end).toBeGreaterThanOrEqual(branch.acknowledged.end);
+  });
+});
+
+test('without its witness it seals that branch, serves the rest, and is repaired when the witness is back', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const [first, , third] = world.inService;
+    const branch = await writtenBranch(world);
+    branch.compute = undefined;
+    world.deletePod(first!);
+    world.rollBack(third!);
+    expect(await world.within(20, () => third!.isReachable)).toBe(true);
+    expect([[...third!.seals], third!.disk.has(world.neon.timelines[0]!)]).toEqual([[branch], true]);
+    world.neon.startCompute(branch);
+    await world.pass(20);
+    expect(third!.replica(branch)).toBeUndefined();
+    world.restart(first!);
+    await heals(world);
+    expect(third!.seals.size).toBe(0);
+  });
+});
+
+test('a branch that was created while a safekeeper was down costs no fence', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const [second, counted] = [world.neon.safekeeper(2), countFences(world)];
+    world.deletePod(second);
+    const branch = await writtenBranch(world);
+    world.restart(second);
+    await world.within(10, () => second.isReachable);
+    expect([second.disk.has(branch), counted.fences]).toEqual([true, 0]);
+    await heals(world);
+  });
+});
+
+test('an idle branch that a peer has missed is not taken for the leftover of a deletion', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const [, second, third] = world.inService;
+    world.deletePod(second!);
+    const branch = await writtenBranch(world, 60);
+    branch.compute = undefined;
+    world.restart(second!);
+    world.wipe(third!);
+    expect(await world.within(60, () => third!.isReachable)).toBe(true);
+    expect(third!.disk.has(branch) || third!.seals.has(branch)).toBe(true);
+  });
+});
+
+test('two disks are lost under a compute: commits go on by themselves', async () => {
+  await scenario({ ...TYPICAL, busy: 1 }, async (world) => {
+    const [timeline] = world.neon.timelines;
+    for (const id of [2, 3]) world.wipe(world.neon.safekeeper(id));
+    await world.pass(1);
+    const { end } = timeline!.acknowledged;
+    expect(await world.within(29, () => timeline!.acknowledged.end > end)).toBe(true);
+    await heals(world);
+  });
+});
+
+test('two disks are lost without a compute: both start sealed, and force-donor heals', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const { neon, resources } = world;
+    const [timeline] = neon.timelines;
+    for (const id of [2, 3]) world.wipe(neon.safekeeper(id));
+    const proposal = () => resources.objectOf(timeline!)?.status?.proposal?.id;
+    expect(await world.within(90, () => proposal() !== undefined), resources.describe(timeline)).toBe(true);
+    expect([2, 3].map((id) => [neon.isReachable(id), neon.safekeeper(id).seals.size])).toEqual([
+      [true, 1],
+      [true, 1],
+    ]);
+    resources.edit({ recovery: { maxLost: '100%' } });
+    resources.annotate(timeline!, annotations.forceDonor, proposal()!);
+    await heals(world, 180);
+  });
+});
+
+test('when all volumes are new the pods wait, and the status says so', async () => {
+  await scenario(TYPICAL, async (world) => {
+    for (const each of world.inService) world.wipe(each);
+    await world.pass(240);
+    expect(world.inService.filter(({ process }) => process !== undefined)).toEqual([]);
+    expect(world.resources.status.safekeepers?.map(({ waiting }) => waiting)).toEqual([true, true, true]);
+    expect(world.resources.describe()).not.toContain('unreachable');
+  });
+});
+
+test('repairs that succeed do not delay the next one', async () => {
+  await scenario({ ...TYPICAL, timelines: 2 }, async (world, referee) => {
+    for (const [id, index] of [
+      [1, 0],
+      [2, 1],
+      [3, 0],
+      [1, 1],
+    ] as const) {
+      const safekeeper = world.neon.safekeeper(id);
+      safekeeper.stop();
+      safekeeper.replica(world.neon.timelines[index]!)!.isCorrupt = true;
+      safekeeper.start(world.time.wallMs);
+      referee.noteDisturbance();
+      await heals(world, 240);
+    }
+  });
+});
