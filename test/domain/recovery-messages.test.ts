@@ -62,7 +62,7 @@ test('disks that were all taken back on purpose have another way out than lost o
     expect(found).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost' });
     return 'message' in found ? found.message : '';
   };
-  expect(message({ 1: OK, 2: OK, 3: OK })).toContain('(1 Hollow, 2 Hollow, 3 Hollow). If that was intended');
+  expect(message({ 1: OK, 2: OK, 3: OK })).toContain('(1 Hollow, 2 Hollow, 3 Hollow). Bring the newer disks back');
   expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Bring a lost disk back, or restore from');
 });
 

@@ -91,6 +91,6 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
     '  A running compute may have that WAL, and sends it to the donor by itself. Do not stop it.',
     '  Remote storage may have that WAL:',
     `    safekeeper-operator inspect --remote-storage URL --tenant ${tenantId} --timeline ${timelineId}`,
-    `  No compute starts afterwards if a pageserver's last_record_lsn is beyond ${printable(donorEnd)}.`,
+    `  The timeline is unusable afterwards if a pageserver's last_record_lsn is beyond ${printable(donorEnd)}.`,
   ];
 }

@@ -31,7 +31,7 @@ export function planWithoutDonor(
     }
     return lost(
       'DeleteObject',
-      `The replicas agree with each other, but all were rolled back (${summary(replicas)}). If that was intended, delete this object to accept the current replicas. Otherwise bring the newer disks back.`,
+      `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}). Bring the newer disks back. If the pageserver is not ahead of these replicas, you can delete this object to accept them.`,
     );
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
