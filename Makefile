@@ -60,6 +60,10 @@ envtest: node_modules/.installed
 test-node: test-tools build
 	@test/node/machine during npx vitest run --config test/vitest.node.config.ts $(VITEST_ARGS)
 
+## test-neon: lose disks under a whole Neon, with and without the operator (needs NEON_BIN and POSTGRES_DISTRIB_DIR; HISTORIES=all for more)
+test-neon: test-tools build
+	@npx vitest run --config test/vitest.neon.config.ts $(VITEST_ARGS)
+
 ## model: explore the recovery rules' state space in depth (minutes, gigabytes; ARGS="one loss" chooses rows by name)
 model: node_modules/.installed
 	@npx tsx test/model/deep.ts $(if $(ARGS),"$(ARGS)")
@@ -113,4 +117,4 @@ docs: node_modules/.installed
 picture: node_modules/.installed
 	@npx tsx test/docs/picture.ts
 
-.PHONY: picture test-tools image deploy example undeploy docs help demo release test test-real test-node envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: picture test-tools image deploy example undeploy docs help demo release test test-real test-node test-neon envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

@@ -33,6 +33,33 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
+  neon:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    env:
+      NEON_IMAGE: ghcr.io/neondatabase/neon:release-9129
+      COMPUTE_IMAGE: ghcr.io/neondatabase/compute-node-v17:release-compute-9073
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Take the programs out of Neon's images
+        run: |
+          container=$(docker create "$NEON_IMAGE")
+          docker cp "$container:/usr/local" "$RUNNER_TEMP/neon"
+          container=$(docker create "$COMPUTE_IMAGE")
+          docker cp "$container:/usr/local/bin/compute_ctl" "$RUNNER_TEMP/neon/bin"
+          echo "NEON_BIN=$RUNNER_TEMP/neon/bin" >>"$GITHUB_ENV"
+          echo "POSTGRES_DISTRIB_DIR=$RUNNER_TEMP/neon" >>"$GITHUB_ENV"
+      - name: Allow user namespaces
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make test-neon HISTORIES=all
+
   audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 10

@@ -1,0 +1,151 @@
+import { execFile, spawn } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import { parseLsn } from '../../src/domain/lsn.ts';
+import { ask, ENVIRONMENT, killDaemon, run, seconds, sleep, until, within } from './machine.ts';
+import { CONTROLLER_URL, type Neon, PAGESERVER_URL, urlOf } from './neon.ts';
+import { POSTGRES } from './programs.ts';
+
+const COMMIT_INTERVAL_S = 0.1;
+const START_TIMEOUT_S = 60;
+
+let lastRow = 0;
+
+/** A timeline, its compute, and a client that remembers which commits were acknowledged. */
+export class Branch {
+  readonly name: string;
+  readonly timeline: string;
+  readonly rows: Set<number>;
+  /** Whether the client begins new commits. */
+  isWriting = true;
+  private readonly neon: Neon;
+  private readonly acknowledgedAtS: number[] = [];
+  private port: number | undefined;
+
+  constructor(neon: Neon, name: string, timeline: string, rows: Iterable<number> = []) {
+    this.neon = neon;
+    this.name = name;
+    this.timeline = timeline;
+    this.rows = new Set(rows);
+  }
+
+  get path(): string {
+    return `/v1/tenant/${this.neon.tenant}/timeline/${this.timeline}`;
+  }
+
+  get hasHadCompute(): boolean {
+    return this.port !== undefined;
+  }
+
+  /** Starts a new compute from the pageserver. */
+  async start(): Promise<void> {
+    const { neon, name } = this;
+    this.port ??= await neon.createEndpoint(name);
+    const placed =
+      neon.hasGenerations && (await until('its placement', () => ask(`${CONTROLLER_URL}/debug${this.path}/locate`)));
+    const members = placed
+      ? ['--safekeepers-generation', placed.generation, '--safekeepers', placed.sk_set.join()]
+      : [];
+    const start = () =>
+      neon.local('endpoint', 'start', name, `--start-timeout=${START_TIMEOUT_S}s`, '--dev', ...members);
+    // neon_local may ask compute_ctl too early.
+    await start().catch(async (error: Error) => {
+      if (!error.message.endsWith('unexpected compute status: Empty\n')) throw error;
+      await this.kill();
+      await start();
+    });
+    await this.sql('create table if not exists acknowledged(id int primary key, filler text)');
+    void this.write();
+  }
+
+  async kill(): Promise<void> {
+    for (const file of ['compute_ctl.pid', 'pgdata/postmaster.pid']) {
+      const path = join(ENVIRONMENT.NEON_REPO_DIR, 'endpoints', this.name, file);
+      await killDaemon(path);
+      rmSync(path, { force: true });
+    }
+  }
+
+  /** Ends the compute when the pageserver has all its WAL. */
+  async suspend(): Promise<void> {
+    await this.untilIngested();
+    await this.neon.local('endpoint', 'stop', this.name);
+  }
+
+  async sql(text: string): Promise<string> {
+    const [program = '', ...args] = this.psql();
+    return (
+      await promisify(execFile)(program, [...args, '-c', text], { env: ENVIRONMENT, timeout: 60_000 })
+    ).stdout.trim();
+  }
+
+  /** Whether that many more commits are acknowledged in time. */
+  async commits(count = 5, limitS = 120): Promise<boolean> {
+    const goal = this.acknowledgedAtS.length + count;
+    return (await within(limitS, () => this.acknowledgedAtS.length >= goal)) === true;
+  }
+
+  /** The longest time without an acknowledgement since then. */
+  pauseSince(sinceS: number): number {
+    const times = [sinceS, ...this.acknowledgedAtS.filter((atS) => atS > sinceS), seconds()];
+    return Math.max(...times.slice(1).map((atS, index) => atS - times[index]!));
+  }
+
+  async untilIngested(): Promise<void> {
+    const end = parseLsn(await this.sql('select pg_current_wal_flush_lsn()'))!;
+    await until(
+      'ingestion',
+      async () => (parseLsn((await ask(`${PAGESERVER_URL}${this.path}`))?.last_record_lsn ?? '') ?? 0n) >= end,
+    );
+  }
+
+  async branch(name: string): Promise<Branch> {
+    const rows = [...this.rows];
+    await this.untilIngested();
+    return new Branch(this.neon, name, await this.neon.createTimeline(name, this.name), rows);
+  }
+
+  /** Its status on that safekeeper; undefined without a replica. */
+  replica(id: number) {
+    return ask(`${urlOf(id)}${this.path}`);
+  }
+
+  /** Acknowledged rows that the compute does not have. */
+  async lostRows(): Promise<number[]> {
+    const rows = [...this.rows];
+    const found = new Set((await this.sql('select id from acknowledged')).split('\n').map(Number));
+    return rows.filter((row) => !found.has(row));
+  }
+
+  amcheck(): Promise<void> {
+    const checks = ['--install-missing', '--heapallindexed', '--schema=public', '--table=pg_catalog.pg_class'];
+    return run('amcheck', [join(POSTGRES, 'v17/bin/pg_amcheck'), ...this.login(), ...checks, 'postgres']);
+  }
+
+  private login(): string[] {
+    return ['-h', '127.0.0.1', '-p', `${this.port}`, '-U', 'cloud_admin'];
+  }
+
+  private psql(): string[] {
+    return [join(POSTGRES, 'v17/bin/psql'), ...this.login(), '-XAtq', '-v', 'ON_ERROR_STOP=1', 'postgres'];
+  }
+
+  /** Ends with its connection. A warning says that the wait for the safekeepers was cancelled. */
+  private async write(): Promise<void> {
+    const [program = '', ...args] = this.psql();
+    const client = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', program, ...args], { env: ENVIRONMENT });
+    const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
+    client.stdin.on('error', () => undefined);
+    for (; client.exitCode === null; await sleep(COMMIT_INTERVAL_S)) {
+      if (!this.isWriting) continue;
+      const row = ++lastRow;
+      client.stdin.write(`insert into acknowledged values (${row}, repeat('x', 200)) returning id;\n`);
+      if ((await lines.next()).value !== `${row}`) break;
+      this.rows.add(row);
+      this.acknowledgedAtS.push(seconds());
+    }
+    client.kill();
+  }
+}

@@ -1,0 +1,240 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
+import type { Branch } from './branch.ts';
+import { ask, seconds, sleep, until, within } from './machine.ts';
+import { CONTROLLER_URL, IDS, urlOf } from './neon.ts';
+import type { Mode, Site, SiteOptions } from './site.ts';
+
+export interface History extends SiteOptions {
+  /** With the operator; by default `Protected`. */
+  readonly mode?: Mode;
+  /** Part of the quick run, for the typical user. */
+  readonly isQuick?: boolean;
+  /** Plain Neon loses rows here, which shows that the judge can fail. */
+  readonly harmsPlainNeon?: boolean;
+  readonly play: (site: Site) => Promise<void>;
+}
+
+/** Fences are the time in seconds times 1024; elections count from 1. */
+const FENCED_TERM_MIN = 1e12;
+
+function isSealed(site: Site, id: number, { timeline }: Branch): boolean {
+  return existsSync(join(site.safekeeper(id).disk, site.neon.tenant, timeline, SEAL_FILE_NAME));
+}
+
+async function loseDisks(site: Site, ...ids: number[]): Promise<void> {
+  await Promise.all(ids.map((id) => site.safekeeper(id).replaceDisk()));
+  await Promise.all(ids.map((id) => site.safekeeper(id).start()));
+}
+
+export const HISTORIES: Readonly<Record<string, History>> = {
+  'each disk is lost in turn under a writing compute': {
+    isQuick: true,
+    async play(site) {
+      const { main } = site;
+      for (const id of IDS) {
+        await main.sql(
+          "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 128)",
+        );
+        await site.safekeeper(id).replaceDisk();
+        const lostAtS = seconds();
+        await site.safekeeper(id).start();
+        const end = (await main.replica((id % 3) + 1)).flush_lsn.padStart(17, '0');
+        await until(
+          'a level replica',
+          async () => ((await main.replica(id))?.flush_lsn ?? '').padStart(17, '0') >= end,
+        );
+        site.measure('seconds to a level replica', seconds() - lostAtS);
+        await site.untilWhole();
+        if (site.kubernetes) site.measure('seconds to 3/3', seconds() - lostAtS);
+        site.check(await main.commits(), 'commits hang');
+        site.measure('seconds of paused commits', main.pauseSince(lostAtS));
+      }
+    },
+  },
+
+  // The reason for the fence. Without the operator a person sends a bare pull_timeline.
+  'the compute still counts what a lost disk has acknowledged': {
+    isQuick: true,
+    harmsPlainNeon: true,
+    async play(site) {
+      const { main, neon } = site;
+      const [first, second, third] = IDS.map((id) => site.safekeeper(id));
+      main.isWriting = false;
+      await sleep(1);
+      for (const each of [first, second]) each!.cutFromComputes();
+      main.isWriting = true;
+      await sleep(2);
+      third!.cutFromComputes();
+      await loseDisks(site, 3);
+      const pull = { tenant_id: neon.tenant, timeline_id: main.timeline, http_hosts: [urlOf(1)] };
+      if (site.mode === 'Plain') await until('the pull', () => ask(`${urlOf(3)}/v1/pull_timeline`, 'POST', pull));
+      await neon.killPageserver();
+      first!.cutFromComputes(false);
+      await main.commits(1, 5);
+      await main.kill();
+      await first!.stop();
+      await neon.startPageserver();
+      for (const each of [second, third]) each!.cutFromComputes(false);
+      await main.start();
+      await main.commits();
+      await first!.start();
+    },
+  },
+
+  'two disks are lost under a writing compute': {
+    isQuick: true,
+    async play(site) {
+      await Promise.all([2, 3].map((id) => site.safekeeper(id).replaceDisk()));
+      const startedAtS = seconds();
+      for (const id of [2, 3]) site.safekeeper(id).schedule();
+      await sleep(1);
+      site.check(await site.main.commits(5, 120), 'the same compute does not go on');
+      site.measure('seconds until commits go on', site.main.pauseSince(startedAtS));
+      await site.untilWhole();
+    },
+  },
+
+  'a volume from a snapshot lacks a branch, and the member with its last commits is down': {
+    isQuick: true,
+    harmsPlainNeon: true,
+    async play(site) {
+      const [first, second, third] = IDS.map((id) => site.safekeeper(id));
+      await third!.stop();
+      const snapshot = third!.snapshot();
+      await third!.start();
+      const branch = await site.branch('newer');
+      await branch.start();
+      await branch.commits();
+      await site.untilWhole();
+      await site.neon.killPageserver();
+      second!.cutFromComputes();
+      await branch.commits();
+      await branch.kill();
+      await first!.stop();
+      await third!.replaceDisk(snapshot);
+      await third!.start();
+      second!.cutFromComputes(false);
+      await site.neon.startPageserver();
+      if (site.mode === 'Protected') site.check(isSealed(site, 3, branch), 'the branch is not sealed');
+      const starting = branch.start().catch(() => undefined);
+      await Promise.race([starting, sleep(15)]);
+      await first!.start();
+      await starting;
+    },
+  },
+
+  'a branch is created while a safekeeper is down': {
+    isQuick: true,
+    async play(site) {
+      await site.safekeeper(3).stop();
+      const branch = await site.branch('newer');
+      await branch.start();
+      await branch.commits();
+      const backAtS = seconds();
+      await site.safekeeper(3).start();
+      await site.untilWhole();
+      site.measure('seconds of paused commits', Math.max(branch.pauseSince(backAtS), site.main.pauseSince(backAtS)));
+      site.check((await branch.replica(1)).acceptor_state.term < FENCED_TERM_MIN, 'the branch was fenced');
+      const alarms = (await site.kubernetes?.reasons())?.filter((each) =>
+        /Hollow|Sealed|ReplicaLost|Recreated/.test(each),
+      );
+      site.check(!alarms?.length, `alarms: ${alarms?.join()}`);
+    },
+  },
+
+  'a branch is created while a safekeeper is down, which returns when another has gone': {
+    async play(site) {
+      await site.safekeeper(3).stop();
+      const branch = await site.branch('newer');
+      await branch.start();
+      await branch.commits();
+      await sleep(15);
+      await site.safekeeper(1).stop();
+      const goneAtS = seconds();
+      await site.safekeeper(3).start();
+      site.check(await branch.commits(5, 60), 'commits wait for the safekeeper that has gone');
+      site.measure('seconds of paused commits', branch.pauseSince(goneAtS));
+      await site.safekeeper(1).start();
+    },
+  },
+
+  'two disks are lost without a compute': {
+    async play(site) {
+      const { main, kubernetes } = site;
+      await main.suspend();
+      await loseDisks(site, 2, 3);
+      if (kubernetes === undefined) return;
+      const object = await until('a proposal', async () => {
+        const found = await kubernetes.timelineObject(main.timeline);
+        return found?.status.state === 'QuorumLost' && found.status.proposal && found;
+      });
+      await kubernetes.editCluster({ recovery: { maxLost: '100%' } });
+      const decidedAtS = seconds();
+      await kubernetes.command('force-donor', object.metadata.name, '--yes');
+      await site.untilWhole();
+      site.measure('seconds from force-donor to 3/3', seconds() - decidedAtS);
+    },
+  },
+
+  'the operator pulls the replica of an idle timeline, and reports one that a compute has created again': {
+    mode: 'Operator',
+    async play(site) {
+      await loseDisks(site, 2);
+      const isReported = async () => /Recreated|Hollow|ReplicaLost/.test((await site.kubernetes!.reasons()).join());
+      site.check(site.mode === 'Plain' || (await within(60, isReported)), 'the loss under a compute is not reported');
+      await site.untilWhole();
+      await site.main.suspend();
+      await loseDisks(site, 3);
+      const lostAtS = seconds();
+      await site.untilWhole();
+      if (site.kubernetes) site.measure('seconds to 3/3', seconds() - lostAtS);
+    },
+  },
+
+  'with generations, a branch that never had a compute loses a replica': {
+    mode: 'Operator',
+    hasGenerations: true,
+    async play(site) {
+      const unused = await site.branch('unused');
+      // Its snapshot breaks once the donors have stored a position of the pageserver.
+      for (const id of IDS) {
+        await until(
+          'a reported position',
+          async () => ((await unused.replica(id))?.remote_consistent_lsn ?? '0/0') !== '0/0',
+        );
+        await ask(`${urlOf(id)}${unused.path}/checkpoint`, 'POST');
+      }
+      await site.untilWhole();
+      await loseDisks(site, 3);
+      await site.untilWhole();
+    },
+  },
+
+  'a disk is lost after a branch was deleted': {
+    namesController: true,
+    async play(site) {
+      const doomed = await site.branch('doomed');
+      await doomed.start();
+      await site.untilWhole();
+      await doomed.suspend();
+      site.branches.pop();
+      await until(
+        'the deletion',
+        async () =>
+          (await ask(`${CONTROLLER_URL}${doomed.path}`, 'DELETE')) ?? !(await ask(`${CONTROLLER_URL}${doomed.path}`)),
+      );
+      await loseDisks(site, 3);
+      await site.untilWhole();
+      if (site.kubernetes === undefined) return;
+      await sleep(45);
+      const { state, conditions } = await site.kubernetes.clusterStatus();
+      site.check(state === 'AllReplicasPresent', `the cluster is ${state}`);
+      site.check(
+        conditions.some(({ type }) => type === 'LeftoverReplicas'),
+        'the leftover is not reported',
+      );
+    },
+  },
+};

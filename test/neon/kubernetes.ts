@@ -1,0 +1,91 @@
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { Agent, fetch } from 'undici';
+import { PROGRAM } from '../cli/run-built.ts';
+import { type KubeApiserver, kubeconfigOf, startKubeApiserver } from '../envtest/kube-apiserver.ts';
+import { DIRECTORY, run, start, until } from './machine.ts';
+
+export const PODS = '/api/v1/namespaces/default/pods';
+
+const SYSTEM = 'safekeeper-operator';
+const API = '/apis/safekeeper.dev/v1alpha1/namespaces/default';
+const ASSETS = process.env['KUBEBUILDER_ASSETS'] ?? '';
+const KUBECONFIG = `--kubeconfig=${join(DIRECTORY, 'kubeconfig')}`;
+
+/** A real API server, with the operator as deploy/ installs it. */
+export class Kubernetes {
+  private readonly server: KubeApiserver;
+  private readonly agent: Agent;
+
+  private constructor(server: KubeApiserver) {
+    this.server = server;
+    this.agent = new Agent({ connect: { ca: server.ca } });
+  }
+
+  static async start(spec: object): Promise<Kubernetes> {
+    const kubernetes = new Kubernetes(await startKubeApiserver(ASSETS));
+    const kubectl = (...args: string[]) => run('kubectl', [join(ASSETS, 'kubectl'), KUBECONFIG, ...args]);
+    writeFileSync(join(DIRECTORY, 'kubeconfig'), kubeconfigOf(kubernetes.server));
+    writeFileSync(join(DIRECTORY, 'operator-kubeconfig'), kubeconfigOf(kubernetes.server, SYSTEM));
+    await kubectl('apply', '-k', resolve(import.meta.dirname, '../../deploy'));
+    // There is no network of Services here.
+    const external = JSON.stringify({ spec: { type: 'ExternalName', externalName: 'localhost' } });
+    await kubectl('patch', 'service', `${SYSTEM}-webhook`, '-n', SYSTEM, '-p', external);
+    await kubectl('run', 'operator', '--image=operator', '-n', SYSTEM, '--overrides', JSON.stringify(RESTRICTED));
+    await kubectl('wait', '--for=condition=Established', 'crd', '--all');
+    const cluster = {
+      apiVersion: 'safekeeper.dev/v1alpha1',
+      kind: 'SafekeeperCluster',
+      metadata: { name: 'neon' },
+      spec,
+    };
+    await until('the cluster object', () => kubernetes.call(`${API}/safekeeperclusters`, 'POST', cluster));
+    const flags = ['--kubeconfig=operator-kubeconfig', '--no-leader-elect', `--webhook=${SYSTEM}-webhook`];
+    start('operator', [process.execPath, PROGRAM, 'operator', ...flags], { HOSTNAME: 'operator' });
+    return kubernetes;
+  }
+
+  /** The JSON of a successful response; otherwise undefined. */
+  async call(path: string, method = 'GET', body?: object) {
+    const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
+    const headers = { authorization: `Bearer ${this.server.token}`, 'content-type': type };
+    const sent = body === undefined ? {} : { body: JSON.stringify(body) };
+    const response = await fetch(`${this.server.url}${path}`, { method, headers, ...sent, dispatcher: this.agent });
+    const answer = await response.json();
+    return response.ok ? answer : undefined;
+  }
+
+  async clusterStatus() {
+    return (await this.call(`${API}/safekeeperclusters/neon`)).status ?? {};
+  }
+
+  async timelineObject(timelineId: string) {
+    return (await this.call(`${API}/safekeepertimelines`)).items.find(({ spec }) => spec.timelineId === timelineId);
+  }
+
+  /** Of all events so far. */
+  async reasons(): Promise<string[]> {
+    return (await this.call('/api/v1/namespaces/default/events')).items.map(({ reason }) => reason);
+  }
+
+  async editCluster(spec: object): Promise<void> {
+    await until('the edit', () => this.call(`${API}/safekeeperclusters/neon`, 'PATCH', { spec }));
+  }
+
+  command(...args: string[]): Promise<void> {
+    return run('commands', [process.execPath, PROGRAM, ...args, KUBECONFIG]);
+  }
+}
+
+const RESTRICTED = {
+  spec: {
+    securityContext: { runAsNonRoot: true, seccompProfile: { type: 'RuntimeDefault' } },
+    containers: [
+      {
+        name: 'operator',
+        image: 'operator',
+        securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
+      },
+    ],
+  },
+};

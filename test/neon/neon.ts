@@ -1,0 +1,113 @@
+import { randomBytes } from 'node:crypto';
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ask, DIRECTORY, ENVIRONMENT, killDaemon, run, until } from './machine.ts';
+import { CONTROLLERS_POSTGRES, NEON_BIN, POSTGRES } from './programs.ts';
+
+export const IDS = [1, 2, 3];
+export const BROKER = '127.0.0.1:50051';
+export const CONTROLLER_URL = 'http://127.0.0.1:11234';
+export const PAGESERVER_URL = 'http://127.0.0.1:9898';
+export const [HTTP_PORT, WAL_PORT] = [7676, 5454];
+
+export const addressOf = (id: number) => `127.0.0.1${id}`;
+export const urlOf = (id: number) => `http://${addressOf(id)}:${HTTP_PORT}`;
+/** Where computes reach a safekeeper, at 127.0.0.1. */
+export const gatePortOf = (id: number) => 6450 + id;
+
+/** All of Neon but its safekeepers, run by its own `neon_local`. */
+export class Neon {
+  readonly tenant = randomBytes(16).toString('hex');
+  readonly hasGenerations: boolean;
+  private nextPort = 25_000;
+
+  constructor(hasGenerations: boolean) {
+    this.hasGenerations = hasGenerations;
+  }
+
+  local(...args: Array<string | number>): Promise<void> {
+    return run('neon_local', [join(NEON_BIN, 'neon_local'), ...args.map(String)]);
+  }
+
+  async start(): Promise<void> {
+    const config = join(DIRECTORY, 'neon.toml');
+    writeFileSync(config, this.config());
+    await this.local('init', '--config', config);
+    // Its Postgres would leave a socket in /tmp, which all histories share.
+    const database = join(ENVIRONMENT.NEON_REPO_DIR, 'storage_controller_db');
+    const postgres = join(POSTGRES, CONTROLLERS_POSTGRES);
+    const initdb = [join(postgres, 'bin/initdb'), '--no-sync', '--username', ENVIRONMENT.USER, '--pgdata', database];
+    await run('initdb', initdb, { LD_LIBRARY_PATH: join(postgres, 'lib') });
+    appendFileSync(join(database, 'postgresql.auto.conf'), "unix_socket_directories=''\n");
+    await this.local('storage-broker', 'start', '--start-timeout=120s');
+    await this.local('storage-controller', 'start', '--start-timeout=120s');
+    // neon_local registers them at 127.0.0.1.
+    for (const id of this.hasGenerations ? IDS : []) {
+      const place = { host: addressOf(id), port: WAL_PORT, http_port: HTTP_PORT, availability_zone_id: `zone-${id}` };
+      const body = { id, region_id: 'local', version: 1, ...place };
+      await until('the registration', () => ask(`${CONTROLLER_URL}/control/v1/safekeeper/${id}`, 'POST', body));
+    }
+    await this.startPageserver();
+  }
+
+  async startPageserver(): Promise<void> {
+    await this.local('pageserver', 'start', '--start-timeout=180s');
+    await until(
+      'an active pageserver',
+      async () => (await ask(`${CONTROLLER_URL}/control/v1/node/1`))?.availability === 'Active',
+    );
+  }
+
+  killPageserver(): Promise<void> {
+    return killDaemon(join(ENVIRONMENT.NEON_REPO_DIR, 'pageserver_1/pageserver.pid'));
+  }
+
+  /** Returns the id of the tenant's first timeline, or of a branch of it. */
+  async createTimeline(name: string, parent?: string): Promise<string> {
+    const timeline = randomBytes(16).toString('hex');
+    const ids = ['--tenant-id', this.tenant, '--timeline-id', timeline];
+    if (parent !== undefined)
+      await this.local('timeline', 'branch', ...ids, '--branch-name', name, '--ancestor-branch-name', parent);
+    else {
+      await this.local('tenant', 'create', ...ids, '--pg-version=17');
+      await this.local('mappings', 'map', '--branch-name', name, ...ids);
+    }
+    return timeline;
+  }
+
+  /** Returns its port. */
+  async createEndpoint(name: string): Promise<number> {
+    const port = (this.nextPort += 3);
+    const ports = ['--pg-port', port, '--external-http-port', port + 1, '--internal-http-port', port + 2];
+    await this.local('endpoint', 'create', name, '--tenant-id', this.tenant, '--branch-name', name, ...ports);
+    const settings = "unix_socket_directories=''\nshared_buffers=16MB\nwal_sender_timeout=60s\n";
+    appendFileSync(join(ENVIRONMENT.NEON_REPO_DIR, 'endpoints', name, 'postgresql.conf'), settings);
+    return port;
+  }
+
+  private config(): string {
+    const safekeepers = IDS.map(
+      (id) => `[[safekeepers]]\nid = ${id}\npg_port = ${gatePortOf(id)}\nhttp_port = ${HTTP_PORT}`,
+    );
+    return `
+      control_plane_api = '${CONTROLLER_URL}/upcall/v1/'
+      pg_distrib_dir = '${POSTGRES}'
+      neon_distrib_dir = '${NEON_BIN}'
+      default_tenant_id = '${this.tenant}'
+      generate_local_ssl_certs = false
+      broker = { listen_addr = '${BROKER}' }
+      endpoint_storage = { listen_addr = '127.0.0.1:9993' }
+      storage_controller = { timelines_onto_safekeepers = ${this.hasGenerations}, max_offline = '60s', heartbeat_interval = '3s' }
+      [[pageservers]]
+      id = 1
+      listen_pg_addr = '127.0.0.1:6400'
+      listen_http_addr = '${new URL(PAGESERVER_URL).host}'
+      pg_auth_type = 'Trust'
+      http_auth_type = 'Trust'
+      grpc_auth_type = 'Trust'
+      no_sync = false
+      virtual_file_io_engine = 'std-fs'
+      tenant_config = { checkpoint_timeout = '5s', compaction_period = '5s' }
+      ${safekeepers.join('\n')}`;
+  }
+}

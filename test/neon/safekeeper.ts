@@ -1,0 +1,198 @@
+import type { ChildProcess } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { connect, createServer, type Socket } from 'node:net';
+import { join } from 'node:path';
+import { podMarks } from '../../src/api/protection.ts';
+import { PROGRAM } from '../cli/run-built.ts';
+import { type Kubernetes, PODS } from './kubernetes.ts';
+import { ask, DIRECTORY, kill, say, sleep, start, until } from './machine.ts';
+import { addressOf, BROKER, gatePortOf, HTTP_PORT, urlOf, WAL_PORT } from './neon.ts';
+import { NEON_BIN } from './programs.ts';
+
+export const POD_LABELS = { app: 'safekeeper' };
+
+const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
+const POLL_S = 0.2;
+
+/** A real safekeeper, and what StatefulSet and kubelet do for its pod. Without Kubernetes it is only the process. */
+export class Safekeeper {
+  readonly id: number;
+  readonly disk: string;
+  /** Pods so far. */
+  starts = 0;
+  private readonly name: string;
+  private readonly kubernetes: Kubernetes | undefined;
+  private readonly connections = new Set<Socket>();
+  private isCut = false;
+  private isWanted = false;
+  private running: Promise<void> | undefined;
+
+  constructor(id: number, kubernetes: Kubernetes | undefined) {
+    this.id = id;
+    this.name = `safekeeper-${id}`;
+    this.disk = join(DIRECTORY, `disk-${id}`);
+    this.kubernetes = kubernetes;
+    mkdirSync(this.disk);
+    createServer((from) => this.forward(from)).listen(gatePortOf(id), '127.0.0.1');
+  }
+
+  /** Whether the webhook would add `restore` now. */
+  async wouldBeInjected(): Promise<boolean> {
+    return (
+      (await this.kubernetes?.call(`${PODS}?dryRun=All`, 'POST', this.manifest()))?.spec.initContainers !== undefined
+    );
+  }
+
+  /** Resolves when the safekeeper responds. */
+  async start(): Promise<void> {
+    this.schedule();
+    await until(`safekeeper ${this.id}`, () => ask(`${urlOf(this.id)}/v1/status`));
+  }
+
+  /** From now on it has a pod, also after the operator has deleted one. */
+  schedule(): void {
+    this.isWanted = true;
+    this.running ??= (async () => {
+      while (this.isWanted) await this.runPod();
+    })();
+  }
+
+  async stop(): Promise<void> {
+    this.isWanted = false;
+    await this.running;
+    this.running = undefined;
+  }
+
+  /** Stops it, and gives it an empty disk or a snapshot. */
+  async replaceDisk(snapshot?: string): Promise<void> {
+    await this.stop();
+    rmSync(this.disk, { recursive: true });
+    if (snapshot === undefined) mkdirSync(this.disk);
+    else cpSync(snapshot, this.disk, { recursive: true });
+    say(`safekeeper ${this.id} has ${snapshot === undefined ? 'lost its disk' : 'a volume from a snapshot'}`);
+  }
+
+  /** Of a stopped safekeeper. */
+  snapshot(): string {
+    cpSync(this.disk, `${this.disk}-snapshot`, { recursive: true });
+    return `${this.disk}-snapshot`;
+  }
+
+  /** Only computes lose their way to it. */
+  cutFromComputes(isCut = true): void {
+    this.isCut = isCut;
+    if (isCut) for (const socket of this.connections) socket.destroy();
+  }
+
+  private forward(from: Socket): void {
+    if (this.isCut) return void from.destroy();
+    const to = connect(WAL_PORT, addressOf(this.id));
+    for (const [one, other] of [
+      [from, to],
+      [to, from],
+    ] as const) {
+      this.connections.add(one);
+      one
+        .setNoDelay()
+        .on('error', () => undefined)
+        .on('close', () => (this.connections.delete(one), other.destroy()));
+      one.pipe(other);
+    }
+  }
+
+  private async runPod(): Promise<void> {
+    const { kubernetes, name } = this;
+    const path = `${PODS}/${name}`;
+    const setStatus = (status: object) => kubernetes?.call(`${path}/status`, 'PATCH', { status });
+    const roster = join(DIRECTORY, `roster-${this.id}`);
+    const readPod = async () => {
+      const pod = await kubernetes?.call(path);
+      writeFileSync(`${roster}.new`, pod?.metadata.annotations?.[podMarks.roster] ?? '');
+      renameSync(`${roster}.new`, roster);
+      return this.isWanted && (kubernetes === undefined || pod !== undefined);
+    };
+    /** False when the pod has ended first. */
+    const follow = async (child: ChildProcess, each?: () => Promise<unknown>) => {
+      for (; child.exitCode === null && (await readPod()); await sleep(POLL_S)) await each?.();
+      await kill(child);
+      return child.exitCode === 0;
+    };
+    this.starts++;
+    const pod = kubernetes && (await until('a new pod', () => kubernetes.call(PODS, 'POST', this.manifest())));
+    const [init] = pod?.spec.initContainers ?? [];
+    const initStatus = (state: object) =>
+      init && {
+        initContainerStatuses: [
+          { name: init.name, image: init.image, imageID: '', ready: false, restartCount: 0, state },
+        ],
+      };
+    await setStatus({ phase: 'Pending', podIP: addressOf(this.id), ...initStatus({ running: {} }) });
+    await readPod();
+    const message = join(DIRECTORY, `termination-log-${this.id}`);
+    if (init === undefined || (await follow(this.startContainer(init.args, roster, message)))) {
+      const terminated = init && {
+        exitCode: 0,
+        message: readFileSync(message, 'utf8'),
+        finishedAt: new Date().toISOString(),
+      };
+      await setStatus({ phase: 'Running', ...initStatus({ terminated }) });
+      let isReady = false;
+      await follow(start(name, this.command()), async () => {
+        isReady ||=
+          (await ask(`${urlOf(this.id)}/v1/status`)) &&
+          (await setStatus({ conditions: [{ type: 'Ready', status: 'True' }] }));
+      });
+    }
+    await kubernetes?.call(path, 'DELETE');
+  }
+
+  /** With the injected arguments, but for its mount and its address: all pods share one interface. */
+  private startContainer(args: readonly string[], roster: string, message: string): ChildProcess {
+    const own = args.map((each) =>
+      each.replace(/^--roster=.*/, `--roster=${roster}`).replace('0.0.0.0', addressOf(this.id)),
+    );
+    const env = {
+      POD_NAME: this.name,
+      POD_NAMESPACE: 'default',
+      POD_IP: addressOf(this.id),
+      KUBERNETES_SERVICE_HOST: 'none',
+    };
+    const mount = ['unshare', '-Urm', 'sh', '-ec', 'mount --bind "$0" /dev/termination-log; exec "$@"', message];
+    writeFileSync(message, '');
+    return start(`restore-${this.id}`, [...mount, process.execPath, PROGRAM, ...own], env);
+  }
+
+  private command(): string[] {
+    const address = addressOf(this.id);
+    return [
+      join(NEON_BIN, 'safekeeper'),
+      '-D',
+      this.disk,
+      `--id=${this.id}`,
+      `--listen-pg=${address}:${WAL_PORT}`,
+      `--listen-http=${address}:${HTTP_PORT}`,
+      `--broker-endpoint=http://${BROKER}`,
+      `--remote-storage={local_path='${join(DIRECTORY, 'remote')}'}`,
+    ];
+  }
+
+  private manifest(): object {
+    const container = {
+      name: 'safekeeper',
+      image: 'neon',
+      command: this.command(),
+      volumeMounts: [{ name: 'data', mountPath: this.disk }],
+    };
+    return {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: this.name, labels: POD_LABELS, ownerReferences: [SET] },
+      spec: {
+        nodeName: `node-${this.id}`,
+        terminationGracePeriodSeconds: 0,
+        containers: [container],
+        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: this.name } }],
+      },
+    };
+  }
+}

@@ -1,0 +1,136 @@
+import { Branch } from './branch.ts';
+import { Kubernetes } from './kubernetes.ts';
+import { say, until, within } from './machine.ts';
+import { CONTROLLER_URL, IDS, Neon } from './neon.ts';
+import { POD_LABELS, Safekeeper } from './safekeeper.ts';
+
+/** `Operator`: it heals, but pods get no `restore`. `Plain`: Neon by itself. */
+export type Mode = 'Protected' | 'Operator' | 'Plain';
+
+export interface SiteOptions {
+  readonly hasGenerations?: boolean;
+  readonly namesController?: boolean;
+}
+
+/** How a history has ended. */
+export interface Verdict {
+  readonly lostRows: number;
+  /** Branches on which no new compute starts and commits. */
+  readonly down: readonly string[];
+  /** Everything else that is wrong. */
+  readonly faults: readonly string[];
+  readonly figures: Readonly<Record<string, number>>;
+}
+
+/** A whole Neon, with or without the operator, and its judge. */
+export class Site {
+  readonly mode: Mode;
+  readonly neon: Neon;
+  readonly kubernetes: Kubernetes | undefined;
+  readonly branches: Branch[] = [];
+  private readonly safekeepers: Safekeeper[];
+  private readonly faults: string[] = [];
+  private readonly figures: Record<string, number> = {};
+
+  private constructor(mode: Mode, neon: Neon, kubernetes: Kubernetes | undefined) {
+    this.mode = mode;
+    this.neon = neon;
+    this.kubernetes = kubernetes;
+    this.safekeepers = IDS.map((id) => new Safekeeper(id, kubernetes));
+  }
+
+  /** With the branch `main`, whose compute writes. All timers have their defaults. */
+  static async start(
+    mode: Mode,
+    { hasGenerations = false, namesController = hasGenerations }: SiteOptions,
+  ): Promise<Site> {
+    const spec = {
+      discovery: { pods: { selector: { matchLabels: POD_LABELS } } },
+      ...(mode === 'Protected' && { protection: { injectRestore: true } }),
+      ...(namesController && { storageController: { url: CONTROLLER_URL } }),
+    };
+    const site = new Site(mode, new Neon(hasGenerations), mode === 'Plain' ? undefined : await Kubernetes.start(spec));
+    const startSafekeepers = async () => {
+      if (mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
+      await Promise.all(site.safekeepers.map((each) => each.start()));
+    };
+    await Promise.all([startSafekeepers(), site.neon.start()]);
+    site.branches.push(new Branch(site.neon, 'main', await site.neon.createTimeline('main')));
+    await site.main.start();
+    await site.main.commits();
+    await site.untilWhole();
+    say('Neon is up');
+    return site;
+  }
+
+  get main(): Branch {
+    return this.branches[0]!;
+  }
+
+  safekeeper(id: number): Safekeeper {
+    return this.safekeepers[id - 1]!;
+  }
+
+  async branch(name: string): Promise<Branch> {
+    this.branches.push(await this.main.branch(name));
+    return this.branches.at(-1)!;
+  }
+
+  check(holds: unknown, otherwise: string): void {
+    if (!holds) this.faults.push(otherwise);
+    if (!holds) say(`FAULT: ${otherwise}`);
+  }
+
+  /** Of several values the largest counts. */
+  measure(what: string, value: number): void {
+    say(`${what}: ${value.toFixed(1)}`);
+    this.figures[what] = Math.max(value, this.figures[what] ?? 0);
+  }
+
+  /** Until the operator has read the current pods, and says 3/3 of every branch. */
+  async untilWhole(): Promise<void> {
+    if (this.kubernetes !== undefined) await until('3/3 replicas', () => this.isSaidToBeWhole());
+  }
+
+  /** Every compute is killed. A new one has every acknowledged row and commits, and the status is true. */
+  async judge(): Promise<Verdict> {
+    const down: string[] = [];
+    let lostRows = 0;
+    for (const each of this.safekeepers) each.cutFromComputes(false);
+    for (const branch of this.branches) {
+      try {
+        await branch.kill();
+        branch.isWriting = true;
+        await branch.start();
+        lostRows += (await branch.lostRows()).length;
+        if (!(await branch.commits())) throw new Error('commits hang');
+        await branch.untilIngested();
+        await branch.amcheck().catch((error: Error) => this.check(false, error.message));
+      } catch (error) {
+        say(`${branch.name} is down: ${(error as Error).message}`);
+        down.push(branch.name);
+      }
+    }
+    if (this.kubernetes !== undefined) await this.judgeStatus(this.kubernetes, down.length + lostRows === 0);
+    return { lostRows, down, faults: this.faults, figures: this.figures };
+  }
+
+  private async judgeStatus(kubernetes: Kubernetes, isWell: boolean): Promise<void> {
+    const saysWhole = await within(isWell ? 180 : 15, () => this.isSaidToBeWhole());
+    this.check(!isWell || saysWhole, `all is well, but the status says ${(await kubernetes.clusterStatus()).message}`);
+    this.check(isWell || !saysWhole, 'the status says Safe');
+    for (const branch of saysWhole ? this.branches : [])
+      for (const id of IDS) this.check(await branch.replica(id), `the status says 3/3, but ${id} lacks ${branch.name}`);
+  }
+
+  private async isSaidToBeWhole(): Promise<boolean> {
+    const kubernetes = this.kubernetes!;
+    const { state, safekeepers = [] } = await kubernetes.clusterStatus();
+    const uids = (await kubernetes.call('/api/v1/namespaces/default/pods')).items.map(({ metadata }) => metadata.uid);
+    if (state !== 'AllReplicasPresent' || safekeepers.filter(({ podUid }) => uids.includes(podUid)).length < IDS.length)
+      return false;
+    const placed = this.branches.filter(({ hasHadCompute }) => hasHadCompute || this.neon.hasGenerations);
+    const objects = await Promise.all(placed.map(({ timeline }) => kubernetes.timelineObject(timeline)));
+    return objects.every((object) => object?.status?.redundancy === '3/3');
+  }
+}
