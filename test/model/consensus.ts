@@ -16,6 +16,8 @@ export type ActionKind =
   | 'gets its old replica back'
   | 'is created anew, empty'
   | 'is written to an archive'
+  | 'copies the survivor'
+  | "installs the survivor's copy on"
   | 'takes the archive for'
   | 'decides to restore'
   | 'raises'

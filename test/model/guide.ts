@@ -19,6 +19,8 @@ const CLASSES: Readonly<Record<ActionKind, Class>> = {
   'is created anew, empty': 'Rare',
   'is written to an archive': 'Rare',
   'takes the archive for': 'Operator',
+  'copies the survivor': 'Operator',
+  "installs the survivor's copy on": 'Operator',
   'decides to restore': 'Operator',
   raises: 'Operator',
   'decides to refill': 'Operator',

@@ -6,6 +6,7 @@ import { MembershipChange } from './membership-change.ts';
 import { Recovery } from './recovery.ts';
 import { Refills } from './refill.ts';
 import { State } from './state.ts';
+import { survivorSteps } from './survivor.ts';
 import type { Variant } from './variant.ts';
 
 const PROPOSER_NAMES = 'pqr';
@@ -18,8 +19,10 @@ export class Model {
   private readonly change: MembershipChange;
   private readonly recovery: Recovery;
   private readonly refills: Refills;
+  private readonly variant: Variant;
 
   constructor(variant: Variant, bounds: Bounds) {
+    this.variant = variant;
     this.consensus = new Consensus(this.logs, variant);
     this.change = new MembershipChange(this.logs, variant);
     this.recovery = new Recovery(new Decisions(this.logs, variant, bounds), variant, new State(bounds));
@@ -37,6 +40,7 @@ export class Model {
     this.change.steps(state, next, emit);
     this.recovery.steps(state, next, emit);
     this.refills.steps(state, next, emit);
+    survivorSteps(this.logs, this.variant, state, next, emit);
   }
 
   /** Describes a step, and the members after it. */

@@ -46,6 +46,7 @@ export const TWICE: Bounds = { ...SHORT, losses: 2, recoveries: 2 };
 const VOTES: Bounds = { ...DEFAULT_BOUNDS, entries: 0 };
 const TWICE_VOTES: Bounds = { ...TWICE, entries: 0 };
 const TWO_LOST: Bounds = { ...SHORT, losses: 2 };
+const TWO_LOST_NO_FENCE: Bounds = { ...TWO_LOST, recoveries: 0 };
 
 /** No copies. */
 const REFILLED: Bounds = { ...DEFAULT_BOUNDS, recoveries: 0 };
@@ -128,6 +129,8 @@ export const WRONG: readonly Row[] = [
   unsafe('a fence one above the highest known term', shipped({ bendPlan: fenceAbove(1n) }), VOTES),
   loses('a half-done fence', shipped({ raised: 'OneUnnoticed' }), SHORT),
   loses('a donor chosen from reads before the raise', shipped({ look: 'BeforeFence' }), SHORT),
+  loses('the survivor, while it lags', { ...ONE_CLOCK, survivor: 'AtOnce' }, TWO_LOST_NO_FENCE),
+  unsafe('the survivor, without a compute', { ...ONE_CLOCK, survivor: 'WithoutCompute' }, TWO_LOST_NO_FENCE),
   loses('one witness of two', shipped({ witnesses: 'OneTooFew' }), SHORT),
   loses('an archive of any age in place of the copy', shipped({ archives: 'Any' }), SHORT),
   {
@@ -192,6 +195,7 @@ export const DEEP: readonly Row[] = [
   holds('a prefix of any member and any age', shipped({ archives: 'Continued', clockDifference: 0 }), SHORT),
   holds('an archive, three campaigns', shipped({ archives: 'Compared' }), DEFAULT_BOUNDS),
   holds('two losses, two operators, no records', shipped(), TWICE_VOTES),
+  holds('the survivor, once it is level', { ...ONE_CLOCK, survivor: 'Level' }, TWO_LOST),
   holds('a hollow replica is no witness', shipped({ hollow: true }), TWO_LOST),
   loses('a hollow replica counted as witness', shipped({ hollow: true, view: hidingHollowness }), TWO_LOST),
 ];

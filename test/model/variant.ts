@@ -46,6 +46,11 @@ export interface Variant {
    * successor is not in place, or at any time.
    */
   readonly repairs: 'None' | 'Undone' | 'UndoneLate';
+  /**
+   * Whether the last replica is copied without a fence. `Level`: to one member, once a compute has sent it all that the lost
+   * ones had acknowledged. The others leave out one of these conditions.
+   */
+  readonly survivor: 'None' | 'Level' | 'AtOnce' | 'WithoutCompute';
   /** `Again`: a repeated change also fills a new member that has lost its disk since, without a fence. */
   readonly filled: 'Once' | 'Again';
   /** The membership configuration of a restored replica. */
@@ -71,6 +76,7 @@ const SHIPPED: Variant = {
   archives: 'None',
   replaced: 'Silent',
   repairs: 'None',
+  survivor: 'None',
   filled: 'Once',
   configuration: 'Newest',
   view: (values) => values,
