@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspectVsCrc } from './inspect-vs-crc.ts';
-import { missingCommands } from './processes.ts';
+import { missingCommands, runShell } from './processes.ts';
 import { runInRounds } from './restore/rounds.ts';
 import { cpRun, pullsRun, restoreRun, snapshotsRun } from './restore/runs.ts';
 import { Site } from './restore/site.ts';
@@ -28,7 +28,7 @@ interface Bench {
  */
 async function main(): Promise<void> {
   const scale = readScale();
-  const kind = donorKind(process.argv.slice(2));
+  const kind = donorKind(process.argv.slice(2).filter((arg) => arg !== 'intact'));
   const missing = missingCommands(['cp', 'curl', 'sync', 'diff']);
   if (missing.length > 0) {
     console.error(`this machine lacks ${missing.join(', ')}`);
@@ -40,13 +40,16 @@ async function main(): Promise<void> {
     let peakMib = 0;
     const bench = { kind, root, onPeakMib: (mib: number) => void (peakMib = Math.max(peakMib, mib)) };
     const scaled = (count: number, least: number) => Math.max(least, Math.round(count * scale));
-    const figures = {
+    const refills = async () => ({
       ...(await compareSmall(bench, scaled(SMALL_TIMELINES, 5))),
       ...(await compareLarge(bench, scaled(LARGE_SEGMENTS, 2))),
       ...(await compareMany(bench, scaled(MANY_TIMELINES, 20))),
       rss_mib: peakMib,
       inspect_vs_crc: await inspectVsCrc(root, scale),
-    };
+    });
+    const figures = process.argv.includes('intact')
+      ? await compareIntact(bench, scaled(MANY_TIMELINES, 20))
+      : await refills();
     const rounded = Object.entries(figures).map(([name, value]) => [name, Number(value.toPrecision(3))]);
     const setting = { donors: kind, safekeeper: kind === 'Real' ? realVersion() : undefined, node: process.version };
     console.log(JSON.stringify({ bench: 'restore', ...setting, ...Object.fromEntries(rounded) }));
@@ -103,6 +106,27 @@ async function compareMany({ root, onPeakMib }: Bench, count: number) {
     many_cpu_ms_each: (1000 * rounds.cost('restore', 'cpuSeconds')) / count,
     many_donor_cpu_ms_each: (1000 * rounds.cost('restore', 'donorCpuSeconds')) / count,
   };
+}
+
+/** A start on a disk that lacks nothing, with that many timelines and with ten times as many. */
+async function compareIntact({ kind, root }: Bench, count: number) {
+  const secondsFor = async (timelines: number) => {
+    const site = await Site.lay(join(root, `intact-${timelines}`), timelines, IDLE_BYTES);
+    await runShell(`cp -r ${site.donor(0)} ${site.target}`);
+    await using first = await startDonor(kind, site.donor(0), 1);
+    await using second = await startDonor(kind, site.donor(1), 2);
+    const restore = {
+      ...restoreRun(site, [first, second], () => undefined),
+      prepare: () => runShell(`sync -f ${root}`),
+    };
+    const rounds = await runInRounds(`${timelines} intact timelines`, { restore: { ...restore, cleanUp: undefined } }, [
+      first,
+      second,
+    ]);
+    return rounds.cost('restore');
+  };
+  const [few, many] = [await secondsFor(count), await secondsFor(10 * count)];
+  return { intact_s: few, intact_10x_s: many, intact_10x_vs_1x: many / few };
 }
 
 /** A safekeeper whose WAL service has TLS refuses plain connections, so there are two pairs of donors. */

@@ -170,14 +170,14 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   },
   'The budget': {
     edits: [['protection/disruptions/budget-plan.ts', 'minAvailable: possiblePodCount(view)', 'minAvailable: 0']],
-    fails: TAKEN_AWAY,
-    needs: ['evict', 'wipeTwo'],
+    fails: '"may be stopped" is untrue',
+    needs: ['wipeTwo'],
     suits: isTypical,
   },
   'A repair leaves a majority': {
     edits: [['controllers/state/repairs.ts', 'canSpare(record, id)', 'true']],
     fails: TAKEN_AWAY,
-    needs: ['rollBack', 'loseReplica'],
+    needs: ['damageWal', 'wipe', 'rollBack'],
     suits: (setup) => isTypical(setup) && setup.timelines > 1,
   },
   'Seals are repaired': {
