@@ -21,8 +21,9 @@ test.each(batches)('no history fails, from seed %i on', async (...seeds) => {
   expect(failing.size, report.join('\n')).toBe(0);
 });
 
-test.each(found)('%s', async (_about, history) => {
+test.each(found)('%s', async (_about, history, undoing) => {
   expect(await simulator.failuresOf(history)).toEqual([]);
+  expect(await (await loadSimulator(JSON.parse(undoing))).failuresOf(history), 'without its mend').not.toEqual([]);
 });
 
 test('without the fence a history fails', async () => {
