@@ -10,6 +10,11 @@ export function printable(text: string): string {
 
 /** The same for finished output. Lines and tabs stay, the rest is escaped, so that JSON keeps its meaning. */
 export function printableOutput(text: string): string {
+  return escapeControls(redact(text));
+}
+
+/** For stored objects, which programs read as they are. */
+export function escapeControls(text: string): string {
   const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return redact(text).replaceAll(UNPRINTABLE, (run) => run.replaceAll(/[^\n\t]/g, escape));
+  return text.replaceAll(UNPRINTABLE, (run) => run.replaceAll(/[^\n\t]/g, escape));
 }

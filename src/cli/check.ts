@@ -40,8 +40,8 @@ export function checkCommand(program: string): Command {
   )
     .option('-A, --all-namespaces', 'all namespaces')
     .option('--patch', 'print commands that add the restore container to the workloads, for use without the webhook')
-    .action(async (_flags: CheckFlags, self: Command) => {
-      process.exitCode = await check(self.optsWithGlobals<CheckFlags>());
+    .action(async (flags: CheckFlags) => {
+      process.exitCode = await check(flags);
     });
   return withExamples(
     command,

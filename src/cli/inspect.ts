@@ -6,7 +6,7 @@ import { limits } from '../base/limits.ts';
 import { randomName } from '../base/random-name.ts';
 import { nodeFileSystem } from '../disk/node-file-system.ts';
 import { findPidLockHolder } from '../disk/pid-lock.ts';
-import { idDigits, parseTenantId, parseTimelineId, type TenantId, type TimelineId } from '../domain/ids.ts';
+import { parseTenantId, parseTimelineId, type TenantId, type TimelineId } from '../domain/ids.ts';
 import { severityOf } from '../inspect/finding.ts';
 import { inspectDirectory } from '../inspect/inspect-directory.ts';
 import { readRemoteWal } from '../inspect/remote-wal.ts';
@@ -27,6 +27,7 @@ import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
 import { knowsUnicode, lineWidthOf } from '../terminal/output.ts';
 import { colorsFor } from '../terminal/paint.ts';
+import { idArgument } from './options/safekeeper-id-argument.ts';
 
 interface InspectFlags {
   readonly dataDir?: string;
@@ -60,8 +61,8 @@ export function inspectCommand(): Command {
     .option('--deep', 'check every WAL record: checksums, and links between records')
     .option('--json', 'print one JSON document instead of the table')
     .option('-v, --verbose', 'also show all fields of the control files in the table')
-    .option('--tenant <id>', 'only timelines of this tenant', parseId(parseTenantId))
-    .option('--timeline <id>', 'only this timeline', parseId(parseTimelineId))
+    .option('--tenant <id>', 'only timelines of this tenant', idArgument(parseTenantId))
+    .option('--timeline <id>', 'only this timeline', idArgument(parseTimelineId))
     .addOption(remoteStorageOption('instead of a directory: show what remote storage has of --tenant and --timeline'))
     .addOption(
       new Option('--threads <number>', `threads that read WAL with --deep, ${limits.inspectThreadsMax} at most`)
@@ -170,14 +171,6 @@ async function directoryOf(argument: string | undefined, option: string | undefi
   const path = argument ?? option;
   if (path === undefined) throw badUsage(`which data directory? For example: ${ownCommand()} inspect /data`);
   return await resolveDataDirectory(path, true);
-}
-
-function parseId<Id>(parse: (text: string) => Id | undefined): (text: string) => Id {
-  return (text) => {
-    const id = parse(idDigits(text));
-    if (id === undefined) throw new InvalidArgumentError('It must be 32 hex digits.');
-    return id;
-  };
 }
 
 function parseThreads(text: string): number {

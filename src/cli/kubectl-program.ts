@@ -30,23 +30,22 @@ export function kubectlProgram(): Command {
     program: NAME,
     commands: [...commands.map((command) => command.name()), 'help'],
   });
-  // Options of a command must follow it; those of the status may be anywhere.
   program.enablePositionalOptions();
   for (const command of commands) program.addCommand(command);
-  program.hook('preSubcommand', (_program, command) => {
-    if (command === status) takeOptions(status, program);
-  });
+  program.hook('preSubcommand', (_program, command) => takeOptions(command, program));
   return program.addHelpText(
     'after',
     '\nA timeline that is called like a command is shown by type and name: skt/approve.',
   );
 }
 
-/** Options before the command apply to it, unless it has others. */
+/** As in kubectl, options before the command are its own, and the last one wins. None is ignored. */
 function takeOptions(command: Command, from: Command): void {
-  for (const option of from.options) {
+  for (const option of command.name() === 'help' ? [] : from.options) {
     const name = option.attributeName();
     if (from.getOptionValueSource(name) !== 'cli') continue;
+    if (command.options.every(({ long }) => long !== option.long))
+      command.error(`error: ${command.name()} has no option '${option.long}'`);
     command.setOptionValueWithSource(name, from.getOptionValue(name), 'config');
   }
 }

@@ -7,26 +7,36 @@ import { type Example, helpCommand, withExamples } from './process/help.ts';
 const NAME = 'safekeeper-operator';
 
 /** Each command is loaded on demand, because most need only a small part of the program. */
-const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
-  operator: async () => (await import('./operator.ts')).operatorCommand(),
-  agent: async () => (await import('./agent.ts')).agentCommand(),
-  status: async () => (await import('./status.ts')).statusCommand(),
-  check: async () => (await import('./check.ts')).checkCommand(NAME),
-  restore: async () => (await import('./restore.ts')).restoreCommand(),
-  inspect: async () => (await import('./inspect.ts')).inspectCommand(),
-  snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
-  install: async () => (await import('./install.ts')).installCommand(),
-  approve: async () => (await import('./verbs/approve.ts')).approveCommand(NAME),
-  pause: async () => (await import('./verbs/pause.ts')).pauseCommand(NAME),
-  resume: async () => (await import('./verbs/pause.ts')).resumeCommand(NAME),
-  'force-donor': async () => (await import('./verbs/force-donor.ts')).forceDonorCommand(NAME),
-  drain: async () => (await import('./verbs/drain.ts')).drainCommand(NAME),
-  replace: async () => (await import('./verbs/replace.ts')).replaceCommand(NAME),
-  repair: async () => (await import('./verbs/repair.ts')).repairCommand(NAME),
-  report: async () => (await import('./report/command.ts')).reportCommand(NAME),
-  crds: async () => (await import('./crds.ts')).crdsCommand(),
-  demo: async () => (await import('../../demo/command.ts')).demoCommand(),
-  completion: async () => (await import('./completion/command.ts')).completionCommand(NAME),
+const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<Command>>>>> = {
+  'See how it is:': {
+    status: async () => (await import('./status.ts')).statusCommand(),
+    check: async () => (await import('./check.ts')).checkCommand(NAME),
+    report: async () => (await import('./report/command.ts')).reportCommand(NAME),
+  },
+  'Decide on recoveries:': {
+    approve: async () => (await import('./verbs/approve.ts')).approveCommand(NAME),
+    'force-donor': async () => (await import('./verbs/force-donor.ts')).forceDonorCommand(NAME),
+    pause: async () => (await import('./verbs/pause.ts')).pauseCommand(NAME),
+    resume: async () => (await import('./verbs/pause.ts')).resumeCommand(NAME),
+  },
+  'Change safekeepers:': {
+    repair: async () => (await import('./verbs/repair.ts')).repairCommand(NAME),
+    replace: async () => (await import('./verbs/replace.ts')).replaceCommand(NAME),
+    drain: async () => (await import('./verbs/drain.ts')).drainCommand(NAME),
+  },
+  'Work on a disk:': {
+    restore: async () => (await import('./restore.ts')).restoreCommand(),
+    inspect: async () => (await import('./inspect.ts')).inspectCommand(),
+    snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
+    install: async () => (await import('./install.ts')).installCommand(),
+    agent: async () => (await import('./agent.ts')).agentCommand(),
+  },
+  'Set up:': {
+    demo: async () => (await import('../../demo/command.ts')).demoCommand(),
+    crds: async () => (await import('./crds.ts')).crdsCommand(),
+    operator: async () => (await import('./operator.ts')).operatorCommand(),
+    completion: async () => (await import('./completion/command.ts')).completionCommand(NAME),
+  },
 };
 
 /**
@@ -66,8 +76,11 @@ async function printCompletions(program: Command, words: readonly string[]): Pro
 /** The program with the command `asked`, or with all commands when there is none of that name. */
 export async function loadProgram(asked: string | undefined): Promise<Command> {
   const program = new Command(NAME).description('Restores lost replicas of Neon timelines on safekeepers');
-  const known = Object.hasOwn(COMMANDS, asked ?? '') ? COMMANDS[asked ?? ''] : undefined;
-  for (const load of known === undefined ? Object.values(COMMANDS) : [known]) program.addCommand(await load());
+  const all = Object.entries(GROUPS).flatMap(([group, commands]) =>
+    Object.entries(commands).map(([name, load]) => ({ group, name, load })),
+  );
+  const known = all.filter(({ name }) => name === asked);
+  for (const { group, load } of known.length > 0 ? known : all) program.addCommand((await load()).helpGroup(group));
   return withCommonOptions(withExamples(program, EXAMPLES));
 }
 
@@ -90,7 +103,9 @@ function withCommonOptions(program: Command): Command {
     if (command !== program) command.copyInheritedSettings(program);
     command.option('--debug', 'show where an error happened in the program, and its causes');
   }
-  return program.helpCommand(false).addCommand(helpCommand(program));
+  return program
+    .helpCommand(false)
+    .addCommand(helpCommand(program).helpGroup(program.commands.at(-1)?.helpGroup() ?? ''));
 }
 
 /** Commander quotes a refused argument, in which nobody can tell where a password ends. */

@@ -130,7 +130,7 @@ export class Run {
   /** True unless a configuration or a person names the members. Then the given id passes for the missing member. */
   private hasUnconfirmedId(): boolean {
     const { isNewId, declared, memberSets, map } = this.options;
-    const isGuessed = map.list().some(({ controlFile }) => controlFile.membership.generation === 0);
+    const isGuessed = map.count > 0 && map.list().every(({ controlFile }) => controlFile.membership.generation === 0);
     return isNewId && (declared ?? memberSets) === undefined && isGuessed;
   }
 

@@ -5,6 +5,7 @@ import { repair } from '../../src/cli/verbs/repair.ts';
 import { fixedAccess } from '../../src/kube/access/kube-access.ts';
 import { KubeClient } from '../../src/kube/kube-client.ts';
 import { interactiveRuntime } from '../../src/cli/options/kube-options.ts';
+import { idOfSafekeeper } from '../../src/cli/verbs/safekeeper-pod.ts';
 import { safekeeperId } from '../agent/test-agent.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { FakeConsole } from './api-objects.ts';
@@ -124,4 +125,10 @@ test("inspect mounts the pod's volume read-only, and passes output and exit code
   };
   expect(session.writes).toMatchObject([['PATCH ephemeralcontainers', { spec: { ephemeralContainers: [container] } }]]);
   expect(session.console.printed).toEqual(['a hole']);
+});
+
+test('a safekeeper can be named by its pod', async () => {
+  await using it = await cluster('Present', 'Present', 'Hollow');
+  expect(await idOfSafekeeper(it, { pod: 'sk-3' }, undefined)).toBe(THIRD);
+  await expect(idOfSafekeeper(it, { pod: 'sk-9' }, undefined)).rejects.toThrow('has no pod sk-9');
 });

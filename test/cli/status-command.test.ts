@@ -300,3 +300,14 @@ testOnTerminal('only the typed id of a proposal confirms a loss', async () => {
     expect(annotations?.['safekeeper.dev/force-donor']).toBe(code === 0 ? 'abc' : undefined);
   }
 });
+
+test('the last namespace wins, also across the name of a command, and is named before a question', async () => {
+  const { stderr } = await run(`$K -n other force-donor gone -n ${world.namespace}`);
+  expect(stderr).toMatch(new RegExp(`^Context .*, namespace ${world.namespace}\nForcing the donor`));
+});
+
+test('json has the objects as they are stored', async () => {
+  const link = 'https://example.com/d?var-key=tenant';
+  await world.put(timelineObject('linked', { ...redundantStatus(), message: link }));
+  expect(JSON.parse((await run('$K linked -o json')).stdout).status.message).toBe(link);
+});

@@ -14,6 +14,10 @@ test.each(
     comments: `# tenant and timeline of "the shop\n# tenant ${T}\n${T}/${A}\n\n${T} ${B} # a child of ${T}/${A}`,
     'a comment that describes the form': `# tenant/timeline\n${T}/${A}\n${T}/${B} # a/b`,
     'UUIDs and bytea': `${uuid(T)}/${uuid(A).toUpperCase()}\n\\x${T}|\\x${B}`,
+    'offloaded timelines': JSON.stringify({ timelines: [ITEMS[0]], offloaded: [ITEMS[1]], shards: [1] }),
+    'the output of status': JSON.stringify({
+      items: [{ kind: 'SafekeeperCluster', spec: {} }, ...BOTH.map((spec) => ({ kind: 'SafekeeperTimeline', spec }))],
+    }),
     directories: `/data/${T}/${A}/\n./${T}/${B}`,
     'names with #': `${TITLES}\n#411,${T},${A}\n"#412 fix login",${T},${B}`,
     'such names without titles': `main,${T},${A}\n"#412 fix login",${T},${B}`,
@@ -60,4 +64,8 @@ test('no text in another cell changes the list', () => {
 
 test('an argument may have dashes, too', () => {
   expect(parseTimelineArgument(`${uuid(T)}/${uuid(A)}/`)).toEqual(BOTH[0]);
+});
+
+test('a line that was joined to a comment is not dropped', () => {
+  expect(() => parseTimelineList(`${T}/${A} # main${T}/${B}\n`, 'list')).toThrow('list:1');
 });

@@ -1,4 +1,5 @@
 import { CsvError, parse as parseCsv } from 'csv-parse/sync';
+import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import { isRecord, parseJson } from '../../base/json.ts';
 import { parseTypedTimeline, type TenantTimelineId, TYPED_ID_PATTERN as ID } from '../../domain/ids.ts';
 import { badUsage } from '../../base/failure.ts';
@@ -45,7 +46,10 @@ export function parseTimelineList(text: string, source: string): TenantTimelineI
 /** The two ids of a line, if they are neighbours and no third makes them ambiguous. */
 function onlyPair(line: string): [string | undefined, string | undefined] {
   const [before = '', first, second, ...after] = line.split(PAIR);
-  const isClear = !COMMENT.test(line) && countIds(`${before} ${withoutComment(after.join(' '))}`) === 0;
+  const rest = after.join(' ');
+  // Ids that stick to a comment's last word are the next line, after a file that lacks its last line end.
+  const isJoined = after.length === 1 && countIds(rest) > 1;
+  const isClear = !COMMENT.test(line) && !isJoined && countIds(`${before} ${withoutComment(rest)}`) === 0;
   return isClear ? [first, second] : [undefined, undefined];
 }
 
@@ -148,7 +152,14 @@ function fromJson(text: string, source: string): TenantTimelineId[] {
   }
   const itemsOf = (document: unknown) => {
     if (fromItem(document) !== undefined) return [document];
-    return isRecord(document) ? (document.timelines ?? document.items ?? document) : document;
+    if (!isRecord(document) || (document.timelines ?? document.items) === undefined) return document;
+    const { timelines, items, ...others } = document;
+    const listed = [timelines ?? [], items ?? []]
+      .flat()
+      .filter((item) => !isRecord(item) || item.kind !== CLUSTER_RESOURCE.kind);
+    // Such as the storage controller's "offloaded".
+    const further = Object.values(others).flatMap((value) => (Array.isArray(value) ? (value as unknown[]) : []));
+    return [...listed, ...further.filter((item) => fromItem(item) !== undefined)];
   };
   return documents.flatMap(itemsOf).map((item, index) => {
     const id = fromItem(item);

@@ -31,7 +31,7 @@ export function reportCommand(program: string): Command {
   )
     .option('-A, --all-namespaces', 'all namespaces')
     .option('--to <file>', `file to write; ${STDOUT} is standard output; by default safekeepers-TIME.txt`)
-    .action(async (_flags: ReportFlags, self: Command) => report(self.optsWithGlobals<ReportFlags>()));
+    .action(async (flags: ReportFlags) => report(flags));
   return withExamples(command, [[`${program} report -A`, 'write everything to a new file in this directory']]);
 }
 

@@ -22,8 +22,7 @@ export function approveCommand(program: string): Command {
     new NameArgument('[names...]', 'timelines: NAME, skt/NAME or skt NAME…', 'proposed'),
   )
     .option('--proposal <id>', 'only if this is the open proposal, of one timeline')
-    .action(async (args: string[], _flags: ApproveFlags, self: Command) => {
-      const flags = self.optsWithGlobals<ApproveFlags>();
+    .action(async (args: string[], flags: ApproveFlags) => {
       if (flags.proposal !== undefined) parseOne(args);
       await forEachChosen(args, flags, 'proposed', (session, target) => approve(session, target, flags.proposal));
     });

@@ -8,7 +8,7 @@ import { badUsage, refused } from '../../base/failure.ts';
 import { withExamples } from '../process/help.ts';
 import { formatSeconds } from '../../terminal/quantities.ts';
 import { confirm, count, findCluster, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
-import { openSession, type Session } from './session.ts';
+import { openNamedSession, type Session } from './session.ts';
 
 interface DrainFlags extends NamespaceFlags {
   readonly to?: SafekeeperId;
@@ -31,10 +31,9 @@ export function drainCommand(program: string): Command {
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--undo', 'move no further timelines')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
-    .action(async (safekeeper: SafekeeperId, _flags: DrainFlags, self: Command) => {
-      const flags = self.optsWithGlobals<DrainFlags>();
+    .action(async (safekeeper: SafekeeperId, flags: DrainFlags) => {
       if ((flags.to === undefined) === (flags.undo !== true)) throw badUsage('give either --to or --undo');
-      await using session = await openSession(flags);
+      await using session = await openNamedSession(flags);
       await drain(session, safekeeper, flags);
     });
   return withExamples(command, [

@@ -9,7 +9,7 @@ import type { Console } from './console.ts';
 import { decide, FORCE_DONOR, type OpenProposal, openProposal } from './decide.ts';
 import { refused } from '../../base/failure.ts';
 import { obstacles } from './obstacles.ts';
-import { openSession, type Session } from './session.ts';
+import { openNamedSession, type Session } from './session.ts';
 
 interface ForceDonorFlags extends NamespaceFlags {
   readonly yes?: boolean;
@@ -29,10 +29,9 @@ export function forceDonorCommand(program: string): Command {
     .usage('[options] <name>')
     .option('--proposal <id>', 'only if this is the open proposal')
     .option('-y, --yes', 'do not ask; the loss is still printed')
-    .action(async (args: string[], _flags: ForceDonorFlags, self: Command) => {
-      const flags = self.optsWithGlobals<ForceDonorFlags>();
+    .action(async (args: string[], flags: ForceDonorFlags) => {
       const target = parseOne(args);
-      await using session = await openSession(flags);
+      await using session = await openNamedSession(flags);
       await forceDonor(session, target, flags);
     });
   return withExamples(command, [

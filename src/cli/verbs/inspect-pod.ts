@@ -4,12 +4,12 @@ import { badUsage, Failure, refused } from '../../base/failure.ts';
 import type { ContainerStatus } from '../../kube/core-objects.ts';
 import { findRestore } from '../../protection/pods/layout.ts';
 import { type Container, type Pod, PODS } from '../../protection/pods/pod.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { parseTimelineId, type SafekeeperId } from '../../domain/ids.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
+import { idArgument, type NamedSafekeeper, parseSafekeeperOrPod } from '../options/safekeeper-id-argument.ts';
 import { withExamples } from '../process/help.ts';
 import { findCluster } from './leaving.ts';
-import { findSafekeeperPod, poll, type SafekeeperPod } from './safekeeper-pod.ts';
+import { findSafekeeperPod, idOfSafekeeper, poll, type SafekeeperPod } from './safekeeper-pod.ts';
 import { openSession, type Session } from './session.ts';
 
 interface InspectPodFlags {
@@ -31,17 +31,16 @@ export function inspectPodCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('inspect')
       .description("check a safekeeper's volume from an ephemeral container, also while its pod is in a crash loop")
-      .argument('<safekeeper>', 'id of the safekeeper', parseSafekeeperIdArgument),
+      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
   )
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--deep', 'check every WAL record')
     .option('--json', 'print one JSON document instead of the table')
-    .option('--timeline <id>', 'only this timeline')
+    .option('--timeline <id>', 'only this timeline', idArgument(parseTimelineId))
     .option('--image <image>', "the operator's image; by default that of the pod's restore container")
-    .action(async (id: SafekeeperId, _flags: InspectPodFlags, self: Command) => {
-      const flags = self.optsWithGlobals<InspectPodFlags & NamespaceFlags>();
+    .action(async (named: NamedSafekeeper, flags: InspectPodFlags & NamespaceFlags) => {
       await using session = await openSession(flags);
-      process.exitCode = await inspectPod(session, id, flags);
+      process.exitCode = await inspectPod(session, await idOfSafekeeper(session, named, flags.cluster), flags);
     });
   return withExamples(command, [[`${program} inspect 3 --deep`, 'check every WAL record of safekeeper 3']]);
 }

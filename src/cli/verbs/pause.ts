@@ -30,8 +30,7 @@ export function pauseCommand(program: string): Command {
     .addOption(
       durationOption('--for', 'end the pause after this time, for example 2h; by default it lasts until resume'),
     )
-    .action(async (args: string[], _flags: PauseFlags, self: Command) => {
-      const flags = self.optsWithGlobals<PauseFlags>();
+    .action(async (args: string[], flags: PauseFlags) => {
       await forEachChosen(args, flags, 'all', (session, target) => pause(session, target, flags.for));
     });
   return withExamples(command, [
@@ -45,8 +44,8 @@ export function resumeCommand(program: string): Command {
   const command = addSeveral(
     new Command('resume').description('end the pause of a timeline or a cluster'),
     new NameArgument('[names...]', NAMES, 'any'),
-  ).action((args: string[], _flags: SeveralFlags, self: Command) =>
-    forEachChosen(args, self.optsWithGlobals(), 'all', (session, target) => resume(session, target)),
+  ).action((args: string[], flags: SeveralFlags) =>
+    forEachChosen(args, flags, 'all', (session, target) => resume(session, target)),
   );
   return withExamples(command, [[`${program} resume skc/main`, 'a cluster and its timelines']]);
 }

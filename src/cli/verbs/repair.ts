@@ -7,15 +7,15 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { quorumSize } from '../../domain/membership.ts';
 import { listObjects } from '../../status/objects/objects.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
+import { type NamedSafekeeper, parseSafekeeperOrPod } from '../options/safekeeper-id-argument.ts';
 import { refused } from '../../base/failure.ts';
 import { withExamples } from '../process/help.ts';
 import { describeNotice } from '../../status/model/operator-notice.ts';
 import { OperatorWatch } from '../../status/reading/operator-watch.ts';
 import { confirm, count, findCluster } from './leaving.ts';
 import { readClaim, replaceClaim } from './new-disk.ts';
-import { findSafekeeperPod, type SafekeeperPod } from './safekeeper-pod.ts';
-import { openSession, type Session } from './session.ts';
+import { findSafekeeperPod, idOfSafekeeper, type SafekeeperPod } from './safekeeper-pod.ts';
+import { openNamedSession, type Session } from './session.ts';
 
 interface RepairFlags {
   readonly cluster?: string;
@@ -28,15 +28,14 @@ export function repairCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('repair')
       .description("restart a safekeeper's pod, so that its restore container replaces bad replicas")
-      .argument('<safekeeper>', 'id of the safekeeper', parseSafekeeperIdArgument),
+      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
   )
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
     .option('-y, --yes', 'do not ask; what is given up is still printed')
-    .action(async (id: SafekeeperId, _flags: RepairFlags, self: Command) => {
-      const flags = self.optsWithGlobals<RepairFlags & NamespaceFlags>();
-      await using session = await openSession(flags);
-      await repair(session, id, flags);
+    .action(async (named: NamedSafekeeper, flags: RepairFlags & NamespaceFlags) => {
+      await using session = await openNamedSession(flags);
+      await repair(session, await idOfSafekeeper(session, named, flags.cluster), flags);
     });
   return withExamples(command, [
     [`${program} repair 3`, 'check that the others suffice, and ask'],
@@ -53,11 +52,11 @@ export async function repair(session: Session, id: SafekeeperId, flags: RepairFl
   for (const line of warnings) console.warn(line);
   if (claim !== undefined) {
     console.warn(
-      `PVC ${claim.metadata.name} is replaced by an empty one. That deletes all replicas on it, and its quarantine.`,
+      `PVC ${claim.metadata.name} will be replaced by an empty one. That deletes all replicas on it, and its quarantine.`,
     );
     console.warn(`Kubernetes deletes volume ${claim.spec.volumeName ?? '(none)'} unless its reclaim policy is Retain.`);
   }
-  console.warn(`Pod ${name} is deleted. Its successor copies from the others, and commits pause for a moment.`);
+  console.warn(`Pod ${name} will be deleted. Its successor copies from the others, and commits pause for a moment.`);
   if (flags.yes !== true) {
     await confirm(id, 'to repair', console);
     // A person may take long to respond.
@@ -82,7 +81,7 @@ async function check(session: Session, id: SafekeeperId, flags: RepairFlags) {
     cluster.status?.safekeepers?.find((each) => each.id === Number(id))?.reachable === true || isReady(pod);
   if (flags.newDisk === true && isRunning)
     throw refused(`safekeeper ${id} runs, so its disk is there: leave --new-disk out`);
-  const warnings = isPersistent({ ok: true, value: layout }) ? [] : [`The data of ${what} is deleted with it.`];
+  const warnings = isPersistent({ ok: true, value: layout }) ? [] : [`The data of ${what} will be deleted with it.`];
   const losesData = flags.newDisk === true || warnings.length > 0;
   // Restarting a safekeeper that is down takes nothing away.
   if (isRunning || losesData) warnings.push(...(await requireOthers(session, cluster, Number(id), found)));

@@ -8,7 +8,7 @@ import { badUsage, refused } from '../../base/failure.ts';
 import { withExamples } from '../process/help.ts';
 import { formatSeconds } from '../../terminal/quantities.ts';
 import { confirm, count, findCluster, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
-import { openSession, type Session } from './session.ts';
+import { openNamedSession, type Session } from './session.ts';
 
 interface ReplaceFlags extends NamespaceFlags {
   readonly by?: SafekeeperId;
@@ -33,10 +33,9 @@ export function replaceCommand(program: string): Command {
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--undo', 'cancel the replacement, if nothing was copied yet')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
-    .action(async (safekeeper: SafekeeperId, _flags: ReplaceFlags, self: Command) => {
-      const flags = self.optsWithGlobals<ReplaceFlags>();
+    .action(async (safekeeper: SafekeeperId, flags: ReplaceFlags) => {
       if ((flags.by === undefined) === (flags.undo !== true)) throw badUsage('give either --by or --undo');
-      await using session = await openSession(flags);
+      await using session = await openNamedSession(flags);
       await replace(session, safekeeper, flags);
     });
   return withExamples(command, [

@@ -4,8 +4,10 @@ import { formatSelector } from '../../api/pod-selection.ts';
 import { identify, layoutOf } from '../../protection/pods/identities.ts';
 import type { Layout } from '../../protection/pods/layout.ts';
 import { type Pod, PODS } from '../../protection/pods/pod.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
 import { listObjects } from '../../status/objects/objects.ts';
+import type { NamedSafekeeper } from '../options/safekeeper-id-argument.ts';
+import { findCluster } from './leaving.ts';
 import type { Session } from './session.ts';
 
 export interface SafekeeperPod {
@@ -17,12 +19,23 @@ export interface SafekeeperPod {
 
 const POLL_MS = 1_000;
 
-/** Finds a safekeeper's pod and volume, also while it does not run. Throws a Failure `Refused`. */
-export async function findSafekeeperPod(
-  { client, namespace, signal }: Session,
-  { metadata, spec, status }: SafekeeperCluster,
-  id: SafekeeperId,
-): Promise<SafekeeperPod> {
+/** The id of a safekeeper that was named by its id or its pod. Throws a Failure `Refused`. */
+export async function idOfSafekeeper(
+  session: Session,
+  named: NamedSafekeeper,
+  clusterName: string | undefined,
+): Promise<SafekeeperId> {
+  if (typeof named !== 'object') return named;
+  const cluster = await findCluster(session, clusterName);
+  const { pods, idOf } = await listPods(session, cluster);
+  const pod = pods.find(({ metadata }) => metadata.name === named.pod);
+  if (pod === undefined) throw refused(`cluster ${cluster.metadata.name} has no pod ${named.pod}`);
+  const id = parseSafekeeperId(String(idOf(pod)));
+  if (id === undefined) throw refused(`it is not known which safekeeper pod ${named.pod} is`);
+  return id;
+}
+
+async function listPods({ client, namespace, signal }: Session, { metadata, spec, status }: SafekeeperCluster) {
   const selector = spec.discovery?.pods.selector;
   if (selector === undefined)
     throw refused(`cluster ${metadata.name} has no spec.discovery, so its pods are not known`);
@@ -32,6 +45,17 @@ export async function findSafekeeperPod(
   const identities = status?.protection?.identities ?? [];
   const idOf = (pod: Pod) =>
     status?.safekeepers?.find(({ podUid }) => podUid === pod.metadata.uid)?.id ?? identify(pod, identities);
+  return { pods, identities, idOf };
+}
+
+/** Finds a safekeeper's pod and volume, also while it does not run. Throws a Failure `Refused`. */
+export async function findSafekeeperPod(
+  session: Session,
+  cluster: SafekeeperCluster,
+  id: SafekeeperId,
+): Promise<SafekeeperPod> {
+  const { metadata } = cluster;
+  const { pods, identities, idOf } = await listPods(session, cluster);
   const [pod, another] = pods.filter((each) => idOf(each) === Number(id));
   if (pod === undefined) throw refused(`no pod of cluster ${metadata.name} is known to be safekeeper ${id}`);
   if (another !== undefined)

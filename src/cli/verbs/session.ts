@@ -6,6 +6,7 @@ import { type Console, processConsole } from './console.ts';
 /** What a command that changes objects works with. */
 export interface Session {
   readonly client: KubeClient;
+  readonly context?: string | undefined;
   readonly namespace: string;
   readonly console: Console;
   readonly clock: Clock;
@@ -18,10 +19,18 @@ export async function openSession(flags: NamespaceFlags): Promise<Session & Asyn
   const client = new KubeClient(access, interactiveRuntime());
   return {
     client,
+    context: (await access.current()).context,
     namespace,
     console: processConsole(process),
     clock: systemClock,
     signal: new AbortController().signal,
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };
+}
+
+/** For a command that can destroy something: it first says where it acts. */
+export async function openNamedSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
+  const session = await openSession(flags);
+  session.console.warn(`Context ${session.context ?? '(none)'}, namespace ${session.namespace}`);
+  return session;
 }

@@ -43,7 +43,8 @@ export function stormBrake(input: StormInput): string | undefined {
   const safekeepers = new Counter();
   const timelines = new Counter();
   let first = 0;
-  for (const replica of lost) {
+  let worst: { readonly timelines: number; readonly safekeepers: number; readonly losses: number } | undefined;
+  for (const [index, replica] of lost.entries()) {
     safekeepers.add(String(replica.safekeeperId));
     timelines.add(formatTenantTimelineId(replica));
     for (
@@ -54,11 +55,16 @@ export function stormBrake(input: StormInput): string | undefined {
       safekeepers.remove(String(oldest.safekeeperId));
       timelines.remove(formatTenantTimelineId(oldest));
     }
-    if (safekeepers.size > 1 && timelines.size > input.timelineCount * input.maxLost) {
-      return `${timelines.size} ${timelines.size === 1 ? 'timeline' : 'timelines'} lost replicas on ${safekeepers.size} safekeepers at once, so no recovery is started. Check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.`;
-    }
+    const losses = index + 1 - first;
+    if (safekeepers.size > 1 && timelines.size > input.timelineCount * input.maxLost && losses > (worst?.losses ?? 0))
+      worst = { timelines: timelines.size, safekeepers: safekeepers.size, losses };
   }
-  return undefined;
+  if (worst === undefined) return undefined;
+  const advice =
+    worst.losses > worst.timelines
+      ? 'Keep computes and pageservers running, and follow docs/runbooks/lost-timelines.md.'
+      : 'Check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.';
+  return `${worst.timelines} ${worst.timelines === 1 ? 'timeline' : 'timelines'} lost replicas on ${worst.safekeepers} safekeepers at once, so no recovery is started. ${advice}`;
 }
 
 /** Counts the different keys in a moving window. */

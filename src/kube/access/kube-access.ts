@@ -21,6 +21,8 @@ export interface KubeAccess {
   readonly proxy?: string;
   /** The namespace of the context or of the pod. */
   readonly namespace: string | undefined;
+  /** Name of the kubeconfig's context. */
+  readonly context?: string;
 }
 
 /** All values are PEM. */
@@ -156,6 +158,7 @@ async function resolveAccess(config: FileKubeConfig): Promise<KubeAccess> {
       ...pem('key', options.key),
       ...(options.servername === undefined ? {} : { serverName: options.servername }),
     },
+    context: config.getCurrentContext(),
     namespace: namespace === undefined || namespace === '' ? undefined : namespace,
   };
 }

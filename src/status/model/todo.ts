@@ -88,7 +88,7 @@ function stepOf(group: TimelineGroup, context: ViewContext): Note {
   }
   const text =
     severity === 'QuorumLost'
-      ? `Bring back a lost disk of ${who} before you accept a loss.`
+      ? `Keep computes running. Bring back a lost disk of ${who} before you accept a loss.`
       : `${reason} of ${who}: ${firstStep(reason)}`;
   return { text, command: commandFor(example, `status skt/${name}`, context) };
 }

@@ -1,7 +1,7 @@
 import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { Failure, oneOrAll } from '../../base/failure.ts';
-import { printableOutput } from '../../base/printable.ts';
+import { escapeControls } from '../../base/printable.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type FoundObject, listObjects } from '../objects/objects.ts';
 import { listTimelines } from '../objects/selector.ts';
@@ -115,6 +115,6 @@ function onRestart(): never {
 
 /** Writes as fast as the reader reads. */
 async function write(text: string): Promise<void> {
-  if (!process.stdout.write(printableOutput(text)))
+  if (!process.stdout.write(escapeControls(text)))
     await new Promise((onDrain) => process.stdout.once('drain', onDrain));
 }
