@@ -41,6 +41,10 @@ spec:
           jsonPath: .status.timelines.blocked
           name: Blocked
           type: integer
+        - description: Whether a lost disk would be healed.
+          jsonPath: .status.conditions[?(@.type=="Protected")].status
+          name: Protected
+          type: string
         - description: Time since the object was created.
           jsonPath: .metadata.creationTimestamp
           name: Age
@@ -741,13 +745,24 @@ spec:
                   description: Whether maintenance may go on. Absent until the timelines were read.
                   properties:
                     allowed:
-                      description: Whether a safekeeper may be stopped now. False while timelines lack replicas and have none to spare.
+                      description: Whether a safekeeper may be stopped now. False while timelines have no replica to spare, or no safekeeper
+                        responds.
                       type: boolean
                     budget:
                       description: The PodDisruptionBudget by which the operator holds back evictions. Absent when there is none.
                       maxLength: 253
                       pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                       type: string
+                    detached:
+                      description: Safekeepers that a compute of these timelines does not stream to, or that have not caught up.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: atomic
                     heldBy:
                       description: Names of the first of them.
                       items:

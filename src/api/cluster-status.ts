@@ -51,10 +51,13 @@ const missingSchema = z.object({
 
 const maintenanceSchema = z.object({
   allowed: flag().describe(
-    'Whether a safekeeper may be stopped now. False while timelines lack replicas and have none to spare.',
+    'Whether a safekeeper may be stopped now. False while timelines have no replica to spare, or no safekeeper responds.',
   ),
   holding: count().describe('Number of these timelines.'),
   heldBy: atomicList(patterned(OBJECT_NAME_FORM), bounds.heldByCountMax).describe('Names of the first of them.'),
+  detached: atomicList(safekeeperId(), bounds.safekeeperCountMax)
+    .describe('Safekeepers that a compute of these timelines does not stream to, or that have not caught up.')
+    .optional(),
   budget: patterned(OBJECT_NAME_FORM)
     .describe('The PodDisruptionBudget by which the operator holds back evictions. Absent when there is none.')
     .optional(),

@@ -3,10 +3,15 @@ import type { SafekeeperClusterStatus } from './cluster-status.ts';
 export type Maintenance = NonNullable<SafekeeperClusterStatus['maintenance']>;
 
 /** For people, in one sentence; undefined while a safekeeper may be stopped. */
-export function describeMaintenanceBlockers({ holding, heldBy }: Maintenance): string | undefined {
-  if (holding === 0) return undefined;
+export function describeMaintenanceBlockers(maintenance: Maintenance): string | undefined {
+  const { allowed, holding, heldBy } = maintenance;
+  if (holding === 0) return allowed ? undefined : 'no safekeeper responds';
   const more = holding - heldBy.length;
   const who =
     heldBy.length === 0 ? `${more} without an object` : heldBy.join(', ') + (more > 0 ? ` and ${more} more` : '');
-  return `${who}: ${holding === 1 ? 'it has' : 'they have'} no replica to spare`;
+  return `${who}: ${holding === 1 ? 'it has' : 'they have'} no replica to spare${describeDetached(maintenance)}`;
+}
+
+export function describeDetached({ detached }: Maintenance): string {
+  return detached === undefined ? '' : `, until computes stream to safekeeper ${detached.join(' and ')}`;
 }

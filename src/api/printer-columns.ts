@@ -56,6 +56,12 @@ export const CLUSTER_COLUMNS: readonly PrinterColumn[] = [
     jsonPath: '.status.timelines.blocked',
     description: 'Timelines that need manual action.',
   },
+  {
+    name: 'Protected',
+    type: 'string',
+    jsonPath: '.status.conditions[?(@.type=="Protected")].status',
+    description: 'Whether a lost disk would be healed.',
+  },
   age,
   message,
 ];

@@ -3,6 +3,7 @@ import { FINDING_COUNT_MAX, type ProtectionStatus, type RestoreEntry } from '../
 import type { SafekeeperCluster } from '../api/resources.ts';
 import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/failure.ts';
+import { keyOf } from '../kube/object.ts';
 import type { OperatorMetrics } from '../observability/operator-metrics.ts';
 import { mayChangePods } from './api-calls.ts';
 import { applyBudget, type BudgetState } from './disruptions/budget.ts';
@@ -11,7 +12,7 @@ import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-poli
 import { mark, marksFor, releasePods } from './disruptions/marks.ts';
 import { crashingIds, planRepair, type Repairs } from './disruptions/repair-plan.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
-import { type RolloutState, readRolloutStates } from './disruptions/workloads.ts';
+import { findLosingRestore, readRolloutStates, type RolloutState } from './disruptions/workloads.ts';
 import { runChecks } from './findings/checks.ts';
 import {
   APPLY_MANIFESTS,
@@ -173,7 +174,9 @@ export class ClusterProtection {
     const readPolicy = () => this.recent.policy.get(undefined, RECHECK_MS, () => readGuardPolicy(client, round.signal));
     const policy = await attempt(round, 'look for the admission policy', readPolicy);
     if (policy === undefined || policy === 'Installed')
-      return await attempt(round, 'read the workloads', () => readRolloutStates(client, namespace, pods, round.signal));
+      return await attempt(round, 'read the workloads', () =>
+        readRolloutStates(client, namespace, pods, this.options.clock.wallTimeMs(), round.signal),
+      );
     round.findings.push(guardUnavailable(policy));
     // Evictions would come on top of the controllers' own deletions.
     return new Map(pods.map((pod) => [pod, 'Released']));
@@ -255,15 +258,21 @@ export class ClusterProtection {
     const read = () =>
       this.recent.zones.get(nodes, SLOW_RECHECK_MS, () => readZones(this.options.client, view.pods, round.signal));
     const zones = (await attempt(round, 'read the nodes', read)) ?? new Map();
-    round.findings.push(...runChecks({ ...view, surveys: this.surveys.results, zones, rolloutStates, conflicts }));
+    const losingRestore = await attempt(round, 'read the workloads', () =>
+      findLosingRestore(this.options.client, view, round.signal),
+    );
+    round.findings.push(
+      ...runChecks({ ...view, losingRestore, surveys: this.surveys.results, zones, rolloutStates, conflicts }),
+    );
   }
 
   private recordRestores({ object }: Round, before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {
-    const { events, metrics } = this.options;
+    const { events, metrics, log } = this.options;
     const restores = updateRestores(before, pods);
     for (const { pod, timelines, bytes } of restores.filter((entry) => !before.includes(entry))) {
       const message = `Pod ${pod} restored ${timelines} ${timelines === 1 ? 'timeline' : 'timelines'} from its peers before its safekeeper started.`;
       events.record(object, { type: 'Normal', reason: 'DiskRestored', message });
+      log.info({ cluster: keyOf(object), pod, timelines, bytes }, 'Disk restored');
       metrics.restoredAtStart.inc(timelines);
       metrics.restoredBytes.inc(bytes);
     }

@@ -6,6 +6,8 @@ import type { KubeClient } from '../kube/kube-client.ts';
 import type { EventRecorder } from '../kube/reporting/events.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import { hasSameSettings } from '../api/up-to-date.ts';
+import type { Logger } from '../base/log.ts';
+import { keyOf } from '../kube/object.ts';
 import { neededIds, podToRepair } from './disruptions/budget-plan.ts';
 import { mayRestart } from './disruptions/repair-plan.ts';
 import type { RolloutStep } from './disruptions/rollout-plan.ts';
@@ -19,6 +21,7 @@ export interface ReplaceOptions {
   readonly client: KubeClient;
   readonly events: Pick<EventRecorder, 'record'>;
   readonly isLeading: () => boolean;
+  readonly log: Logger;
 }
 
 /** The API server may ask to repeat a refused eviction later, when the decision is outdated. */
@@ -31,7 +34,7 @@ const MESSAGES = {
 
 /** The only place where the operator takes a pod away. */
 export async function replacePod(
-  { client, events, isLeading }: ReplaceOptions,
+  { client, events, isLeading, log }: ReplaceOptions,
   { object, signal }: Round,
   { kind, pod: { metadata } }: RolloutStep | { readonly kind: 'Repair'; readonly pod: Pod },
 ): Promise<void> {
@@ -46,6 +49,7 @@ export async function replacePod(
     if (deadline.signal.aborted || (error instanceof KubeApiError && [404, 409, 429].includes(error.code))) return;
     throw error;
   }
+  log.info({ cluster: keyOf(object), pod: name, detail: MESSAGES[kind](name) }, 'Pod replaced');
   events.record(object, { type: 'Normal', reason: 'PodReplaced', message: MESSAGES[kind](name) });
 }
 

@@ -39,7 +39,11 @@ function podOf(id: number, isReady: boolean) {
 /** An API server with three safekeepers, whose replicas of one timeline are in these states. */
 async function cluster(...states: string[]) {
   const safekeepers = states.map((state, index) => ({ id: index + 1, reachable: state !== 'Unreachable' }));
-  const replicas = states.map((state, index) => ({ safekeeperId: index + 1, state }));
+  const replicas = states.map((state, index) => ({
+    safekeeperId: index + 1,
+    state: state === 'Detached' ? 'Present' : state,
+  }));
+  const detached = states.flatMap((state, index) => (state === 'Detached' ? index + 1 : []));
   const metadata = { name: 'main', namespace: 'neon' };
   const lists: Record<string, unknown[]> = {
     pods: safekeepers.map(({ id, reachable }) => podOf(id, reachable)),
@@ -48,7 +52,7 @@ async function cluster(...states: string[]) {
       {
         metadata,
         spec: { discovery: { pods: { selector: { matchLabels: { app: 'sk' } } } } },
-        status: { safekeepers, timelines: { total: 1, redundant: 0, degraded: 1 } },
+        status: { safekeepers, maintenance: { detached }, timelines: { total: 1, redundant: 0, degraded: 1 } },
       },
     ],
   };
@@ -131,4 +135,10 @@ test('a safekeeper can be named by its pod', async () => {
   await using it = await cluster('Present', 'Present', 'Hollow');
   expect(await idOfSafekeeper(it, { pod: 'sk-3' }, undefined)).toBe(THIRD);
   await expect(idOfSafekeeper(it, { pod: 'sk-9' }, undefined)).rejects.toThrow('has no pod sk-9');
+});
+
+test('no pod is deleted while commits need it in place of one that takes no WAL', async () => {
+  await using it = await cluster('Present', 'Detached', 'Present');
+  await expect(repair(it, THIRD, { yes: true })).rejects.toThrow('does not stream to safekeeper 2');
+  expect(it.writes).toEqual([]);
 });

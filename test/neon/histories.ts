@@ -160,6 +160,23 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     },
   },
 
+  'a pod returns, but the compute does not reach it yet': {
+    async play(site) {
+      const third = site.safekeeper(3);
+      await third.stop();
+      third.cutFromComputes();
+      await third.start();
+      const maintenance = async () => (await site.kubernetes?.clusterStatus())?.maintenance;
+      if (site.kubernetes === undefined) return;
+      await until('that the status names it', async () => (await maintenance())?.detached?.join() === '3');
+      site.check(!(await within(15, async () => (await maintenance()).allowed)), 'another safekeeper may be stopped');
+      third.cutFromComputes(false);
+      const reachedAtS = seconds();
+      await until('that maintenance goes on', async () => (await maintenance()).allowed);
+      site.measure('seconds until maintenance goes on', seconds() - reachedAtS);
+    },
+  },
+
   'two disks are lost without a compute': {
     async play(site) {
       const { main, kubernetes } = site;

@@ -3,7 +3,12 @@ import type { Repair, RepairBackoff } from '../../src/api/protection.ts';
 import { planBudget } from '../../src/protection/disruptions/budget-plan.ts';
 import { crashingIds, planRepair } from '../../src/protection/disruptions/repair-plan.ts';
 import { needsGuard, planRollout } from '../../src/protection/disruptions/rollout-plan.ts';
-import { rolloutStateOf, type RolloutState, type Workload } from '../../src/protection/disruptions/workloads.ts';
+import {
+  readRolloutStates,
+  type RolloutState,
+  rolloutStateOf,
+  type Workload,
+} from '../../src/protection/disruptions/workloads.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
 import { Verification } from '../../src/protection/verification.ts';
 import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from './views.ts';
@@ -72,6 +77,25 @@ describe('a rollout', () => {
     const empty = pod(3);
     expect(step([first, second, empty], { current: [empty] })).toBe('waits');
     expect(step([first, second, third], { status: HELD })).toBe('waits');
+  });
+
+  test('waits while no pod is known to be a safekeeper', () => {
+    const blind = { ...viewOf(), identities: [], status: { maintenance: { allowed: true, holding: 0, heldBy: [] } } };
+    const pods = [1, 2, 3].map((id) => pod(id, { labels: GUARDED, spec: { containers: [{ name: 'safekeeper' }] } }));
+    const states = new Map(pods.map((each): [Pod, RolloutState] => [each, 'Outdated']));
+    expect(planRollout({ ...blind, pods }, states, new Set(), 0)).toBeUndefined();
+  });
+
+  test("waits for the workload's minReadySeconds", async () => {
+    const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: '1970-01-01T00:00:00Z' }];
+    const updated = pod(3, { labels: { ...labels, 'controller-revision-hash': 'new' }, status: { conditions } });
+    const workload = { metadata: {}, spec: { replicas: 3, minReadySeconds: 30 }, status: { updateRevision: 'new' } };
+    const pods = [first, second, updated];
+    const stepAt = async (nowMs: number) => {
+      const states = await readRolloutStates({ get: async () => workload }, 'neon', pods, nowMs, AbortSignal.any([]));
+      return planRollout({ ...viewOf(), pods }, states, new Set(pods), nowMs)?.kind;
+    };
+    expect([await stepAt(29_000), await stepAt(31_000)]).toEqual([undefined, 'Evict']);
   });
 
   test('replaces a broken pod first, unless the update is broken, too, or needed WAL would go with it', () => {

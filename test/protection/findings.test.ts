@@ -23,7 +23,7 @@ test.each<[string, Partial<Evidence>]>([
   ['NoRestore', { surveys: surveys({ lacksGenerations: true }) }],
   ['TooMuchWal', { surveys: surveys({ longest: { segments: 900 } }) }],
   ['SafekeeperTooOld', { surveys: surveys({}, true) }],
-  ['EqualIds', { status: {}, pods: threePods(running('--id=1')) }],
+  ['EqualIds,Undetermined', { status: {}, pods: threePods(running('--id=1')) }],
   ['TooFewSafekeepers', viewOf([pod(1)])],
   ['NoPeerToken', { pods: threePods(running('--http-auth-public-key-path /key')) }],
   ['NoPersistentVolume', { pods: threePods({ spec: { volumes: [{ name: 'data', emptyDir: {} }] } }) }],

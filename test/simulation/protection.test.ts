@@ -161,3 +161,32 @@ test('a pod whose safekeeper crashes at each start is restarted once', async () 
     expect([kept, world.resources.describe()]).toEqual([[2], expect.stringContaining('Safe')]);
   });
 });
+
+test('a rollout waits until the compute streams to the pod that has returned', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const [kept, compute] = [watchDisruptions(world), world.neon.timelines[0]!.compute!];
+    // Its name is cached with the old address.
+    world.neon.once('disruption', ({ id }) => (compute.cutOffFrom = [id]));
+    world.protection!.changeTemplate();
+    await world.pass(50);
+    expect([kept.length, world.resources.allowsStop]).toEqual([1, false]);
+    expect(world.resources.status.maintenance).toMatchObject({ allowed: false, detached: [3] });
+    compute.cutOffFrom = [];
+    expect(await world.within(60, () => world.protection!.outdated.length === 0)).toBe(true);
+  });
+});
+
+test('a cluster is not protected once new pods would get no restore, or while a pod is away', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const becomes = (status: string) => world.within(120, () => world.resources.condition('Protected') === status);
+    // The first pods are older than the webhook.
+    world.protection!.changeTemplate();
+    expect(await becomes('True'), JSON.stringify(world.resources.status.protection?.findings)).toBe(true);
+    world.deletePod(world.neon.safekeeper(2));
+    expect(await becomes('Unknown')).toBe(true);
+    world.restart(world.neon.safekeeper(2));
+    expect(await becomes('True')).toBe(true);
+    world.resources.edit({ protection: null });
+    expect(await becomes('False')).toBe(true);
+  });
+});

@@ -101,10 +101,17 @@ async function requireOthers(
   if (absent !== undefined) throw refused(describeNotice(absent, clock.wallTimeMs()));
   const stopped = others.find((pod) => isTerminating(pod) || !isReady(pod));
   if (stopped !== undefined) throw refused(`pod ${stopped.metadata.name} is not ready: one safekeeper at a time`);
+  const uids = status.safekeepers?.flatMap(({ podUid }) => podUid ?? []) ?? [];
+  const unread = others.find((pod) => uids.length > 0 && !uids.includes(pod.metadata.uid ?? ''));
+  if (unread !== undefined)
+    throw refused(`the operator has not read pod ${unread.metadata.name} yet: try again in a moment`);
   const gone = new Set([id, ...(spec.replace ?? []).map(({ safekeeper }) => safekeeper)]);
   const weak = status.safekeepers?.find((each) => !gone.has(each.id) && (!each.reachable || (each.lost ?? 0) > 0));
   if (weak !== undefined)
     throw refused(`safekeeper ${weak.id} is unreachable or lacks replicas: one safekeeper at a time`);
+  const detached = status.maintenance?.detached?.find((other) => !gone.has(other));
+  if (detached !== undefined)
+    throw refused(`a compute does not stream to safekeeper ${detached}, so its commits need safekeeper ${id}`);
   const { timelines } = status;
   if (timelines === undefined || timelines.redundant + timelines.degraded < timelines.total)
     throw refused('the operator has not read all timelines yet: try again in a moment');

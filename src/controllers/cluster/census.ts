@@ -1,6 +1,6 @@
 import { bounds } from '../../api/bounds.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { type Assessment, assessor } from '../state/assessment.ts';
 import type { TimelineRecord } from '../state/record.ts';
@@ -60,6 +60,8 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
   }
   const count = (fits: (assessment: Assessment) => boolean) =>
     [...tally].reduce((sum, [assessment, times]) => sum + (fits(assessment) ? times : 0), 0);
+  const isAnyReachable = [...table.inventory.views.values()].some(({ state }) => state.kind === 'Reachable');
+  const detached = sortedIds(holding.flatMap(({ verdict }) => verdict?.detached ?? []));
   const { unnamedCount } = table;
   const outsideCount = unnamedCount + table.unseenCount;
   return {
@@ -77,7 +79,9 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
     leftoverCount,
     lostOn,
     maintenance: {
-      allowed: holding.length + outsideCount === 0,
+      // Without any response nothing is known.
+      allowed: holding.length + outsideCount === 0 && isAnyReachable,
+      detached: detached.length > 0 ? detached.map(Number).slice(0, bounds.safekeeperCountMax) : undefined,
       holding: holding.length + outsideCount,
       heldBy: holding
         .flatMap(({ object }) => object?.name ?? [])

@@ -115,7 +115,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
         counts.problem,
       ]),
       [missing?.count, missing?.names],
-      [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
+      [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.detached, maintenance?.budget],
       safekeepers?.map(({ id, url, podUid, reachable, waiting, timelines: count, lost }) => {
         return [id, url, podUid, reachable, waiting, count, lost];
       }),

@@ -38,8 +38,9 @@ export interface TimelineVerdict {
   readonly isRemarkable: boolean;
   /** Whether it has to be read again before its next periodic check. */
   readonly needsAttention: boolean;
-  /** The member that takes no WAL, and the one whose restart would repair its replica. */
-  readonly stuck?: SafekeeperId | undefined;
+  /** Witnesses that the compute does not stream to, or that have not caught up. */
+  readonly detached?: Ids | undefined;
+  /** The member whose restart would repair its replica. */
   readonly repair?: SafekeeperId | undefined;
   /** The member that its next `restore` should replace, even while too few witnesses respond. */
   readonly bad?: SafekeeperId | undefined;
@@ -50,6 +51,11 @@ export interface TimelineVerdict {
   readonly isTermAhead: boolean;
   /** Why the storage controller has not changed its members yet. */
   readonly migrationProblem: string | undefined;
+}
+
+/** The members that would go on committing without another one. Every decision to stop a safekeeper rests on this. */
+export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids {
+  return witnesses.filter((id) => !detached.includes(id));
 }
 
 /** All that is known of one timeline, whether it has an object or not. */

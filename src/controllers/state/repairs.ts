@@ -1,7 +1,7 @@
 import type { AcceptedLoss } from '../../api/protection.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
-import type { TimelineRecord, TimelineVerdict } from './record.ts';
+import { soundMembers, type TimelineRecord, type TimelineVerdict } from './record.ts';
 
 /** Timelines that need a restart of a safekeeper, for each one without which all its timelines keep a sound majority. */
 export function findRepairs(
@@ -66,7 +66,7 @@ function canSpare(record: TimelineRecord, id: SafekeeperId): boolean {
   // It has no replica to take away.
   if (!verdict.serving.includes(id) && !verdict.unanswered.includes(id)) return true;
   return areMajority(
-    verdict.witnesses.filter((other) => other !== id && other !== verdict.stuck),
+    soundMembers(verdict).filter((other) => other !== id),
     verdict.sets,
   );
 }

@@ -11,7 +11,7 @@ import { parseTimelineKey, TimelineNames } from '../access/inventory/timeline-na
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from './timeline-keys.ts';
 import { Ledger } from './ledger.ts';
-import { type Facts, TimelineRecord } from './record.ts';
+import { type Facts, soundMembers, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
 
@@ -214,7 +214,7 @@ export class TimelineTable {
     }
   }
 
-  /** Whether the safekeeper's current process has shown all its replicas, with their history. */
+  /** Whether the safekeeper's current process has shown all its replicas, with their history, and each compute streams to it. */
   isVerified(id: SafekeeperId): boolean {
     if (this.lastScan.views.get(id)?.state.kind !== 'Reachable') return false;
     for (const record of this.records.values()) {
@@ -224,7 +224,7 @@ export class TimelineTable {
         !(standing.members.length === 0 ? standing.holders : standing.members).includes(id)
       )
         continue;
-      if (record.isStale || verdict?.witnesses.includes(id) !== true) return false;
+      if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
     }
     return true;
   }

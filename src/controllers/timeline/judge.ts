@@ -14,6 +14,7 @@ import { learnPositions, learnStanding } from '../../domain/replicas/timeline-fa
 import type { TimelineVerdict } from '../state/record.ts';
 import { cut } from '../../api/bounds.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
+import { findDetached } from '../../domain/replicas/stuck-replica.ts';
 import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
 import { learnReplacement } from './replacement.ts';
@@ -89,6 +90,8 @@ function verdictOf(
   const having = idsOf(answersOf(observation));
   const mayHaveIt = idsOf(replicas.filter(({ state }) => state !== 'Lost' && state !== 'Deleted'));
   const sealed = [...sealsOf(observed).keys()];
+  const stuck = planned.plan.kind === 'Blocked' ? (planned.plan.stuck ?? []) : [];
+  const detached = isDeleted ? [] : sortedIds([findDetached(witnesses, observed.tracking.memory), stuck].flat());
   const isOfMinority = members !== undefined && !areMajority(mayHaveIt, members.sets);
   return {
     conditions: conditions.map(({ type, status, reason }) => ({ type, status, reason })),
@@ -102,8 +105,8 @@ function verdictOf(
     isObsolete: reason === 'TimelineNotFound' || isDeleted,
     isLeftover: isDeleted && having.length > 0 && (record.standing.isDeletedAtController || isOfMinority),
     isRemarkable,
-    needsAttention: isRemarkable || isUnderWay(observed, replicas, outcome),
-    stuck: planned.plan.kind === 'Blocked' ? planned.plan.stuck : undefined,
+    needsAttention: isRemarkable || detached.length > 0 || isUnderWay(observed, replicas, outcome),
+    detached: detached.length > 0 ? detached : undefined,
     repair: outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined,
     bad: outcome.kind === planned.plan.kind ? findBad(planned) : undefined,
     acceptedLoss: 'repair' in planned.plan ? planned.plan.repair?.acceptedLoss : undefined,

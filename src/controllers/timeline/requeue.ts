@@ -8,6 +8,8 @@ export const PROGRESS_INTERVAL_MS = 5_000;
 /** While only a person can change anything, or an event will follow. */
 export const BLOCKED_RECHECK_MS = 30_000;
 const AGAIN_MS_MIN = 500;
+/** Maintenance waits for a member that the compute has not reached yet. */
+const DETACHED_MS_MIN = 2_000;
 /** How soon a compute is looked for that uses the new list of safekeepers. */
 const NEW_LIST_MS_MIN = 60_000;
 /** Of many timelines that only wait, 50 a second are read. */
@@ -45,6 +47,7 @@ export function nextReconcileMs(subject: Subject, judged: Judged): number {
       ? againAfterMs(outcome, clock)
       : Infinity;
   return Math.min(
+    verdict.detached === undefined ? Infinity : Math.max(DETACHED_MS_MIN, cluster.trackings.size * POLL_MS_EACH),
     Math.max(againMs, Math.min(cluster.trackings.size * POLL_MS_EACH, idleForMs(outcome, nowMs))),
     isGone && outcome.kind === 'Deleting' ? cluster.spec.inventory.intervalMs : Infinity,
     replaced.length > 0 && !computeHasList

@@ -46,7 +46,7 @@ export async function examine(client: KubeClient, view: ClusterView, signal: Abo
   const surveys = new Map(status.safekeepers.map(({ id, found }) => [id, found]));
   const identities = learnIdentities(view.identities, status, pods, (id) => surveys.get(id)?.dataDirectory);
   const zones = await readZones(client, pods, signal);
-  const rolloutStates = await readRolloutStates(client, namespace, pods, signal).catch(() => undefined);
+  const rolloutStates = await readRolloutStates(client, namespace, pods, Date.now(), signal).catch(() => undefined);
   const budgets = await listIfPossible(client, DISRUPTION_BUDGETS, namespace, signal);
   const foreign = budgets?.filter(
     (budget) => budget.metadata.name !== `${name}-safekeepers` && selectsAny(budget, pods),

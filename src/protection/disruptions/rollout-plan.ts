@@ -39,11 +39,9 @@ export function planRollout(
   const healthy = new Set(pods.filter((pod) => isReady(pod) && verified.has(pod)).map((pod) => idOf(view, pod)));
   const unhealthy = neededIds(view).filter((id) => !healthy.has(id));
   const areOthersHealthy = (pod: Pod) => healthy.size > 0 && unhealthy.every((id) => id === idOf(view, pod));
+  const isUpdated = (pod: Pod) => ['Current', 'Unproven'].includes(rolloutStates.get(pod) ?? '');
   const isUpdateFailing = (pod: Pod) =>
-    pods.some(
-      (other) =>
-        !isReady(other) && rolloutStates.get(other) === 'Current' && workloadOf(other)?.name === workloadOf(pod)?.name,
-    );
+    pods.some((other) => !isReady(other) && isUpdated(other) && workloadOf(other)?.name === workloadOf(pod)?.name);
   // The update may be its repair, and its controller does not get to it while others are refused.
   const isBroken = (pod: Pod) => {
     if (Math.abs(nowMs - startedAtMs(pod)) < STARTING_MS) return false;
@@ -56,7 +54,10 @@ export function planRollout(
   const broken = candidates.find(isBroken);
   if (broken !== undefined) return { kind: 'Delete', pod: broken };
   const pod = candidates.find(isReady);
-  const isSafe = view.status.maintenance?.allowed === true && unhealthy.length === 0;
+  const isSafe =
+    view.status.maintenance?.allowed === true &&
+    unhealthy.length === 0 &&
+    pods.every((each) => idOf(view, each) !== undefined && rolloutStates.get(each) !== 'Unproven');
   return pod !== undefined && isSafe ? { kind: 'Evict', pod } : undefined;
 }
 

@@ -3,6 +3,7 @@ import { parseRestoreReport } from '../../api/roster.ts';
 import { limits } from '../../base/limits.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { formatSelector } from '../../api/pod-selection.ts';
+import { neededIds } from '../disruptions/budget-plan.ts';
 import type { RolloutState } from '../disruptions/workloads.ts';
 import { type ClusterView, idOf, isReplaced, memberSetsOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
@@ -16,6 +17,8 @@ export interface Evidence extends ClusterView {
   readonly surveys: ReadonlyMap<number, Survey>;
   readonly zones: Zones;
   readonly rolloutStates: ReadonlyMap<Pod, RolloutState>;
+  /** They have a restore container, but their successors would have none. */
+  readonly losingRestore?: readonly Pod[] | undefined;
   /** Addresses that respond with the same id, for people. */
   readonly conflicts: readonly string[];
 }
@@ -34,6 +37,7 @@ export function runChecks(all: Evidence): Finding[] {
   const evidence = { ...all, pods: all.pods.filter((pod) => !isTerminating(pod) && !isReplaced(all, idOf(all, pod))) };
   return [
     checkIds,
+    checkAbsence,
     checkVolumes,
     checkRestoreContainer,
     checkRestoreReports,
@@ -97,7 +101,7 @@ function checkVolumes({ pods, identities }: Evidence): Finding[] {
   ];
 }
 
-function checkRestoreContainer({ pods, spec, surveys, namespace }: Evidence): Finding[] {
+function checkRestoreContainer({ pods, losingRestore = [], spec, surveys, namespace }: Evidence): Finding[] {
   const read = [...surveys.values()].flatMap(({ timelines }) =>
     timelines !== undefined && timelines.count > 0 ? timelines : [],
   );
@@ -109,18 +113,24 @@ function checkRestoreContainer({ pods, spec, surveys, namespace }: Evidence): Fi
   }
   const fix =
     spec.protection?.injectRestore === true
-      ? `New pods get it: run \`kubectl delete pod -n ${namespace} NAME\` for one at a time, each when the cluster is Ready.`
+      ? `New pods get it: run \`kubectl safekeepers repair -n ${namespace} POD\` for one after the other.`
       : 'Set spec.protection.injectRestore, or run what `kubectl safekeepers check --patch` prints.';
   const why = read.length > 0 ? 'timelines have no membership generations' : 'membership generations were not seen';
-  return findingFor(
-    pods.filter((pod) => findRestore(pod) === undefined),
-    (names) =>
-      finding(
-        'NoRestore',
-        `There is no restore container in ${names}, and ${why}: a start on an empty disk can lose commits.`,
-        fix,
-      ),
-  );
+  const lacking = pods.filter((pod) => findRestore(pod) === undefined);
+  const describe = (what: string) =>
+    finding('NoRestore', `${what}, and ${why}: a start on an empty disk can lose commits.`, fix);
+  return lacking.length > 0
+    ? findingFor(lacking, (names) => describe(`There is no restore container in ${names}`))
+    : findingFor(losingRestore, (names) => describe(`The successors of ${names} would have no restore container`));
+}
+
+/** Findings are about pods, and would vanish with them. */
+function checkAbsence(evidence: Evidence): Finding[] {
+  const hasPod = (id: number) =>
+    evidence.pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
+  const absent = evidence.spec.source.kind === 'pods' ? neededIds(evidence).filter((id) => !hasPod(id)) : [];
+  const message = `Safekeeper ${absent.join(' and ')} has no scheduled pod that could be checked.`;
+  return absent.length === 0 ? [] : [finding('Undetermined', message, 'Bring it back.')];
 }
 
 function checkRestoreReports({ pods }: Evidence): Finding[] {

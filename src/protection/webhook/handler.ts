@@ -2,6 +2,7 @@ import type { IncomingMessage, RequestListener } from 'node:http';
 import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import { parseClusterSpec } from '../../api/parse.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
+import { Semaphore } from '../../base/concurrency.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import { isRecord, parseJson } from '../../base/json.ts';
@@ -26,8 +27,9 @@ export interface HandlerOptions {
  * an error the cluster's failure policy decides.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
+  const turns = new Semaphore(REVIEWS_AT_ONCE);
   return (request, response) => {
-    review(options, request).then(
+    review(options, turns, request).then(
       (body) => response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
       (error: unknown) => {
         const isBad = error instanceof SyntaxError || (error instanceof Failure && BAD_REQUESTS.has(error.reason));
@@ -38,15 +40,20 @@ export function admissionHandler(options: HandlerOptions): RequestListener {
   };
 }
 
+/** A parsed pod takes many times its size. The others wait with their bodies unread. */
+const REVIEWS_AT_ONCE = 8;
 const BAD_REQUESTS: ReadonlySet<string> = new Set(['BadReview', 'BodyTooLarge', 'InvalidJson']);
 const EXPECTED = 'expected POST /inject/NAMESPACE/CLUSTER with the AdmissionReview of a pod in that namespace';
 
-async function review({ client, image }: HandlerOptions, message: IncomingMessage): Promise<object> {
+async function review({ client, image }: HandlerOptions, turns: Semaphore, message: IncomingMessage): Promise<object> {
   const at = clusterOfPath(message.url?.split('?')[0] ?? '');
-  const body = parseJson(await readRequestBody(message, limits.kubeObjectBytesMax));
+  using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'the review', new AbortController().signal);
+  // A caller that sends slowly must not keep its turn.
+  deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
+  using _turn = await turns.acquire(deadline.signal);
+  const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
   const { uid, namespace, object: pod } = isRecord(body) && isRecord(body['request']) ? body['request'] : {};
   if (at === undefined || namespace !== at.namespace || !isPod(pod)) throw new Failure('BadReview', EXPECTED);
-  using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'reading the cluster', new AbortController().signal);
   const object = await unlessMissing(client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, deadline.signal));
   const spec = parseClusterSpec(object);
   const { patch, warning } =

@@ -1,3 +1,4 @@
+import { describeDetached } from '../../api/maintenance.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { doCommitsWait, formatCount, isUnavailable, severityOf } from './severity.ts';
 import { type Answer, answer, type ClusterFacts, unreachableIds } from './answer.ts';
@@ -46,8 +47,13 @@ export function answerMaintenance({ cluster, groups }: ClusterFacts): Answer {
   const { maintenance, safekeepers = [], timelines } = cluster.status ?? {};
   if (maintenance?.allowed === false) {
     if (isUnavailable(cluster)) return answer('yellow', 'No', 'Timelines have no majority even now.');
+    if (maintenance.holding === 0) return answer('yellow', 'No', 'No safekeeper responds, so nothing is known.');
     const who = countOf(maintenance.holding, 'timeline has', 'timelines have');
-    return answer('yellow', 'No', `Stop no other safekeeper now: ${who} no replica to spare.`);
+    return answer(
+      'yellow',
+      'No',
+      `Stop no other safekeeper now: ${who} no replica to spare${describeDetached(maintenance)}.`,
+    );
   }
   const troubled = groups.filter(({ severity, replicas }) => severity !== 'Redundant' && replicas.size > 0);
   const faulty = troubled.filter(({ reason }) => reason !== 'TimelineDeleted' && reason !== 'TimelineNotFound');

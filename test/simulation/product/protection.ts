@@ -43,7 +43,8 @@ export class Protection {
   }
 
   changeTemplate(): void {
-    const spec = { replicas: 5, ordinals: { start: 1 }, template: ++this.revision };
+    const template = { metadata: { annotations: { revision: `${++this.revision}` } }, spec: { containers: [] } };
+    const spec = { replicas: 5, ordinals: { start: 1 }, template };
     const status = { observedGeneration: this.revision, updateRevision: `${this.revision}` };
     this.world.kubernetes.put('statefulsets', {
       apiVersion: SET.apiVersion,
