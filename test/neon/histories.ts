@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import type { Branch } from './branch.ts';
 import { ask, seconds, sleep, until, within } from './machine.ts';
-import { CONTROLLER_URL, IDS, urlOf } from './neon.ts';
+import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 
 export interface History extends SiteOptions {
@@ -26,6 +26,20 @@ function isSealed(site: Site, id: number, { timeline }: Branch): boolean {
 async function loseDisks(site: Site, ...ids: number[]): Promise<void> {
   await Promise.all(ids.map((id) => site.safekeeper(id).replaceDisk()));
   await Promise.all(ids.map((id) => site.safekeeper(id).start()));
+}
+
+async function unusedBranch(site: Site): Promise<Branch> {
+  const unused = await site.branch('unused');
+  // Its snapshot breaks once the donors have stored a position of the pageserver.
+  for (const id of IDS) {
+    await until(
+      'a reported position',
+      async () => ((await unused.replica(id))?.remote_consistent_lsn ?? '0/0') !== '0/0',
+    );
+    await ask(`${urlOf(id)}${unused.path}/checkpoint`, 'POST');
+  }
+  await site.untilWhole();
+  return unused;
 }
 
 export const HISTORIES: Readonly<Record<string, History>> = {
@@ -214,20 +228,42 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     mode: 'Operator',
     hasGenerations: true,
     async play(site) {
-      const unused = await site.branch('unused');
-      // Its snapshot breaks once the donors have stored a position of the pageserver.
-      for (const id of IDS) {
-        await until(
-          'a reported position',
-          async () => ((await unused.replica(id))?.remote_consistent_lsn ?? '0/0') !== '0/0',
-        );
-        await ask(`${urlOf(id)}${unused.path}/checkpoint`, 'POST');
-      }
-      await site.untilWhole();
+      await unusedBranch(site);
       await loseDisks(site, 3);
       await site.untilWhole();
     },
   },
+
+  ...Object.fromEntries(
+    (['drain', 'replace'] as const).map((command): [string, History] => [
+      `with generations, ${command} moves a branch that never had a compute`,
+      {
+        mode: 'Operator',
+        hasGenerations: true,
+        async play(site) {
+          const [unused, { kubernetes }] = [await unusedBranch(site), site];
+          if (kubernetes === undefined) return;
+          await site.safekeeper(SPARE_ID).start();
+          await site.neon.schedule(SPARE_ID, 'Active');
+          await kubernetes.editCluster({ recovery: { unknownTimeout: '20s' } });
+          if (command === 'replace') await site.safekeeper(3).stop();
+          const order = () => kubernetes.command(command, '3', command === 'drain' ? '--to=4' : '--by=4', '--yes');
+          await until(command, () =>
+            order().then(
+              () => true,
+              () => sleep(2),
+            ),
+          );
+          site.members = [1, 2, SPARE_ID];
+          for (const branch of [site.main, unused])
+            await until(`the move of ${branch.name}`, async () => {
+              const { members, new_members: next } = (await branch.replica(SPARE_ID))?.mconf ?? {};
+              return next === null && members.every(({ id }) => id !== 3);
+            });
+        },
+      },
+    ]),
+  ),
 
   'a disk is lost after a branch was deleted': {
     namesController: true,

@@ -5,6 +5,8 @@ import { ask, DIRECTORY, ENVIRONMENT, killDaemon, run, until } from './machine.t
 import { CONTROLLERS_POSTGRES, NEON_BIN, POSTGRES } from './programs.ts';
 
 export const IDS = [1, 2, 3];
+/** Started only by the histories that need a fourth. */
+export const SPARE_ID = 4;
 export const BROKER = '127.0.0.1:50051';
 export const CONTROLLER_URL = 'http://127.0.0.1:11234';
 export const PAGESERVER_URL = 'http://127.0.0.1:9898';
@@ -42,12 +44,18 @@ export class Neon {
     await this.local('storage-broker', 'start', '--start-timeout=120s');
     await this.local('storage-controller', 'start', '--start-timeout=120s');
     // neon_local registers them at 127.0.0.1.
-    for (const id of this.hasGenerations ? IDS : []) {
+    for (const id of this.hasGenerations ? [...IDS, SPARE_ID] : []) {
       const place = { host: addressOf(id), port: WAL_PORT, http_port: HTTP_PORT, availability_zone_id: `zone-${id}` };
       const body = { id, region_id: 'local', version: 1, ...place };
       await until('the registration', () => ask(`${CONTROLLER_URL}/control/v1/safekeeper/${id}`, 'POST', body));
     }
+    if (this.hasGenerations) await this.schedule(SPARE_ID, 'Pause');
     await this.startPageserver();
+  }
+
+  async schedule(id: number, policy: 'Active' | 'Pause'): Promise<void> {
+    const url = `${CONTROLLER_URL}/control/v1/safekeeper/${id}/scheduling_policy`;
+    await until('the policy', () => ask(url, 'POST', { scheduling_policy: policy }));
   }
 
   async startPageserver(): Promise<void> {
@@ -86,7 +94,7 @@ export class Neon {
   }
 
   private config(): string {
-    const safekeepers = IDS.map(
+    const safekeepers = (this.hasGenerations ? [...IDS, SPARE_ID] : IDS).map(
       (id) => `[[safekeepers]]\nid = ${id}\npg_port = ${gatePortOf(id)}\nhttp_port = ${HTTP_PORT}`,
     );
     return `

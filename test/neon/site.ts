@@ -1,7 +1,7 @@
 import { Branch } from './branch.ts';
 import { Kubernetes } from './kubernetes.ts';
 import { say, until, within } from './machine.ts';
-import { CONTROLLER_URL, IDS, Neon } from './neon.ts';
+import { CONTROLLER_URL, IDS, Neon, SPARE_ID } from './neon.ts';
 import { POD_LABELS, Safekeeper } from './safekeeper.ts';
 
 /** `Operator`: it heals, but pods get no `restore`. `Plain`: Neon by itself. */
@@ -28,6 +28,8 @@ export class Site {
   readonly neon: Neon;
   readonly kubernetes: Kubernetes | undefined;
   readonly branches: Branch[] = [];
+  /** Of every branch. */
+  members = IDS;
   private readonly safekeepers: Safekeeper[];
   private readonly faults: string[] = [];
   private readonly figures: Record<string, number> = {};
@@ -36,7 +38,7 @@ export class Site {
     this.mode = mode;
     this.neon = neon;
     this.kubernetes = kubernetes;
-    this.safekeepers = IDS.map((id) => new Safekeeper(id, kubernetes));
+    this.safekeepers = [...IDS, SPARE_ID].map((id) => new Safekeeper(id, kubernetes));
   }
 
   /** With the branch `main`, whose compute writes. All timers have their defaults. */
@@ -52,7 +54,7 @@ export class Site {
     const site = new Site(mode, new Neon(hasGenerations), mode === 'Plain' ? undefined : await Kubernetes.start(spec));
     const startSafekeepers = async () => {
       if (mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
-      await Promise.all(site.safekeepers.map((each) => each.start()));
+      await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
     };
     await Promise.all([startSafekeepers(), site.neon.start()]);
     site.branches.push(new Branch(site.neon, 'main', await site.neon.createTimeline('main')));
@@ -120,7 +122,8 @@ export class Site {
     this.check(!isWell || saysWhole, `all is well, but the status says ${(await kubernetes.clusterStatus()).message}`);
     this.check(isWell || !saysWhole, 'the status says Safe');
     for (const branch of saysWhole ? this.branches : [])
-      for (const id of IDS) this.check(await branch.replica(id), `the status says 3/3, but ${id} lacks ${branch.name}`);
+      for (const id of this.members)
+        this.check(await branch.replica(id), `the status says 3/3, but ${id} lacks ${branch.name}`);
   }
 
   private async isSaidToBeWhole(): Promise<boolean> {
