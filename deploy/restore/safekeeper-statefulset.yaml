@@ -119,7 +119,7 @@ spec:
             - --own-url=http://$(POD_NAME).safekeepers:7676
             # The remote storage of the safekeepers, if they have one: s3://bucket/prefix or azure://account/container/prefix.
             # - --remote-storage=s3://bucket/safekeeper
-            # Wait until everything is restored, or the operator can restore the rest.
+            # Wait until everything is restored or sealed.
             - --on-partial=wait
           env:
             - name: POD_NAME

@@ -4,11 +4,11 @@ import { describeError, errorCode } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { openBlocking } from '../disk/blocking-directory.ts';
 import { openInDirectory } from '../disk/open-in-directory.ts';
+import { isSeal } from '../disk/seal.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { WalSource } from '../safekeeper/wal/wal-walk.ts';
 import { ReplicaCheck, type Fault, type PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
-import { isSeal } from './seal.ts';
 
 /** Replicas that have to be replaced, by `tenant/timeline`. */
 export type Faults = Map<string, Fault & { readonly id: TenantTimelineId }>;

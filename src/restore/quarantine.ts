@@ -5,12 +5,12 @@ import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { ensureDirectory, moveDirectory, readSmallFile } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import { followLinks } from '../disk/follow-links.ts';
+import { isSeal } from '../disk/seal.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../domain/term.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
-import { isSeal } from './seal.ts';
 
 /** A person may have moved a timeline there, or a whole tenant. */
 const LEVELS_MAX = 2;

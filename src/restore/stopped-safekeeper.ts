@@ -6,6 +6,7 @@ import { SAFEKEEPER_ID_FILE_NAME, START_NOW_FILE_NAME } from '../disk/data-direc
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { readSmallFile } from '../disk/durable.ts';
 import { acquirePidLock } from '../disk/pid-lock.ts';
+import { isSeal, writeSeal } from '../disk/seal.ts';
 import { sweepTempDirectories } from '../disk/temp-directory.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { Membership } from '../domain/membership.ts';
@@ -21,7 +22,6 @@ import { answerAt, type PeerServerAddress } from './peer-server.ts';
 import { moveToQuarantine, readQuarantinedTerms, replaceDirectory, settleReplacements } from './quarantine.ts';
 import type { PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
-import { isSeal, writeSeal } from './seal.ts';
 
 export interface LoadedDisk {
   readonly map: TimelineMap;

@@ -9,7 +9,7 @@ import { lsn } from '../../src/domain/lsn.ts';
 import { term } from '../../src/domain/term.ts';
 import { explainFinding } from '../../src/inspect/explain-finding.ts';
 import { type Finding, severityOf } from '../../src/inspect/finding.ts';
-import { writeSeal } from '../../src/restore/seal.ts';
+import { writeSeal } from '../../src/disk/seal.ts';
 import { CONTROL_FILE_NAME } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { inspect, snapshotOf, TENANT, testDirectory } from './inspected.ts';
 

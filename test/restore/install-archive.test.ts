@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
+import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import type { FileSystem } from '../../src/disk/file-system.ts';
 import { INVALID_LSN } from '../../src/domain/lsn.ts';
 import { generation, type Membership } from '../../src/domain/membership.ts';
@@ -300,6 +301,15 @@ describe('an archive is refused', () => {
     const snapshot = await recordedSnapshot('resident_partial');
     await expectRefused(install(snapshot, snapshot.body, { discarded: 1_000 }), /keep changing: it moved/);
   });
+});
+
+test('an archive takes the place of a seal', async () => {
+  const snapshot = await recordedSnapshot('resident_partial');
+  const seal = new Map([[SEAL_FILE_NAME, Buffer.from('why')]]);
+  const prepare = (data: string) => layTimeline(data, snapshot.id, seal);
+  const { outcome, live } = await install(snapshot, snapshot.body, {}, { prepare });
+  expect(outcome).toMatchObject({ value: { kind: 'Installed' } });
+  expect([live.has('safekeeper.control'), live.has(SEAL_FILE_NAME)]).toEqual([true, false]);
 });
 
 describe('nothing overwrites', () => {

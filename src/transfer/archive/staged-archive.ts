@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { Failure } from '../../base/failure.ts';
 import { explainDiskFailures } from '../../disk/disk-failure.ts';
 import { writeFileDurably } from '../../disk/durable.ts';
+import { inPlaceOfSeal, isSeal } from '../../disk/seal.ts';
 import type { TempDirectory } from '../../disk/temp-directory.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
 import { INVALID_LSN, type Lsn } from '../../domain/lsn.ts';
@@ -114,21 +115,25 @@ export async function installStaged(
     const claim = map.markCreation(id, { generation: promise.membership?.generation, ignore: false });
     if (claim.kind === 'AlreadyExists') throw timelineExists(map, id);
     using mark = claim.mark;
-    const timeline = await install(map, mark, { path: directory.path, controlFile, flushLsn });
+    const timeline = await inPlaceOfSeal(map.files, map.directoryOf(id), () =>
+      install(map, mark, { path: directory.path, controlFile, flushLsn }),
+    );
     directory.release();
     return timeline;
   });
 }
 
 /**
- * Checks that neither the timeline nor a tombstone is here. Throws a Failure `TimelineExists`, `TimelineNotLoaded` or
+ * Checks that neither the timeline nor a tombstone is here; a seal may be. Throws a Failure `TimelineExists`, `TimelineNotLoaded` or
  * `TimelineDeleted`.
  */
 async function requireAbsent(map: TimelineMap, id: TenantTimelineId): Promise<void> {
   const lookup = map.find(id);
   if (lookup.kind === 'Present') throw timelineExists(map, id);
   if (lookup.kind === 'Deleted') throw timelineDeleted(id);
-  if ((await map.files.status(map.directoryOf(id))) !== undefined) throw timelineNotLoaded(id);
+  const directory = map.directoryOf(id);
+  if ((await map.files.status(directory)) !== undefined && !(await isSeal(map.files, directory)))
+    throw timelineNotLoaded(id);
 }
 
 function timelineExists({ dataDirectory }: TimelineMap, id: TenantTimelineId): Failure {

@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
-import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
-import { ensureDirectory } from '../disk/durable.ts';
-import type { FileSystem } from '../disk/file-system.ts';
+import { SEAL_FILE_NAME } from './data-directory.ts';
+import { ensureDirectory } from './durable.ts';
+import type { FileSystem } from './file-system.ts';
 
 // A seal is a timeline's directory that is not empty and has no control file. A safekeeper does not load it, and cannot
 // rename a new replica onto it, whether a compute or a pull has made that.
@@ -20,6 +20,22 @@ export async function writeSeal(files: FileSystem, directory: string, why: strin
     await file.writev([Buffer.from(explain(why))], 0);
   }
   await files.syncDirectory(directory);
+}
+
+/** Removes the seal, if there is one, for what `install` puts there. A failure seals the directory again. */
+export async function inPlaceOfSeal<Result>(
+  files: FileSystem,
+  directory: string,
+  install: () => Promise<Result>,
+): Promise<Result> {
+  if (!(await isSeal(files, directory))) return await install();
+  await files.remove(directory);
+  try {
+    return await install();
+  } catch (error) {
+    if ((await files.status(directory)) === undefined) await writeSeal(files, directory, 'its replacement has failed.');
+    throw error;
+  }
 }
 
 function explain(why: string): string {
