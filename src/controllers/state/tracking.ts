@@ -1,10 +1,12 @@
+import { bounds } from '../../api/bounds.ts';
 import type { HistoryEntry, RecoveryEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Failure } from '../../base/failure.ts';
 import type { Fence } from '../../domain/recovery/fence.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import type { Observation, Reading } from '../../domain/observation.ts';
 import type { FailedAttempts } from '../../domain/recovery/plan.ts';
-import { EMPTY_MEMORY } from '../../domain/recovery/recovery-memory.ts';
+import { answeredSince, EMPTY_MEMORY, remember } from '../../domain/recovery/recovery-memory.ts';
 import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
 import type { Standing } from '../../domain/replicas/timeline-facts.ts';
 import { KnownDisks } from '../../recovery/known-disks.ts';
@@ -18,7 +20,7 @@ export interface FailedRecovery extends FailedAttempts {
   readonly entry: RecoveryEntry;
 }
 
-/** The work in progress on one timeline. Losing it costs time, never safety: what safety needs is in the record. */
+/** The work in progress on one timeline. Losing it costs time, never safety: what safety needs is in the record. Others get it read-only. */
 export class Tracking {
   memory = EMPTY_MEMORY;
   /** Monotonic time in ms at which the last reads had ended. */
@@ -43,6 +45,60 @@ export class Tracking {
     this.disks = new KnownDisks(clock, damaged);
     this.failed = failedBefore(status, clock);
     this.fence = rememberedFence(status);
+  }
+
+  /** `knownSinceMs` knows better since when a safekeeper has given its response, if anybody does. */
+  remember(observation: Observation, nowMs: number, knownSinceMs: (reading: Reading) => number | undefined): void {
+    this.readUntilMs = nowMs;
+    this.memory = remember(this.memory, observation, nowMs);
+    for (const reading of observation.values()) {
+      const sinceMs = knownSinceMs(reading);
+      if (sinceMs !== undefined) this.memory = answeredSince(this.memory, reading.id, sinceMs);
+    }
+  }
+
+  rereadOffloaded(atMs: number | undefined): void {
+    this.rereadsOffloadedAtMs = atMs;
+  }
+
+  begin(task: RecoveryTask): void {
+    this.task = task;
+    this.keepFence(task.intent.fence);
+  }
+
+  keepFence(fence: Fence): void {
+    this.fence = fence;
+  }
+
+  /** `entry` is undefined for a task that leaves no history. */
+  endTask(entry?: HistoryEntry): void {
+    this.task = undefined;
+    if (entry !== undefined) this.ended = [entry, ...this.ended].slice(0, bounds.historyCountMax);
+  }
+
+  /** Undefined after a success. */
+  noteFailure(failed: FailedRecovery | undefined): void {
+    this.failed = failed;
+  }
+
+  endBackoff(nowMs: number): void {
+    if (this.failed !== undefined) this.failed = { ...this.failed, nextAttemptAtMs: nowMs };
+  }
+
+  /** Every member has its replica: the next loss begins afresh. */
+  settle(): void {
+    if (this.task !== undefined) return;
+    this.failed = undefined;
+    this.fence = undefined;
+  }
+
+  markReported(): void {
+    this.ended = [];
+  }
+
+  /** Undefined when the API server has taken the status. */
+  noteRefusal(refused: Tracking['refused']): void {
+    this.refused = refused;
   }
 
   /** Call it once in each reconcile. Returns for how many ms all of them have ended in this kind of wait. */
@@ -104,7 +160,7 @@ export class Trackings {
     return this.all.keys();
   }
 
-  of(record: TimelineRecord, status: SafekeeperTimelineStatus, clock: Clock): Tracking {
+  of(record: TimelineRecord, status: SafekeeperTimelineStatus, clock: Clock): Readonly<Tracking> {
     const tracking = this.all.get(record) ?? new Tracking(record.standing, status, clock);
     this.all.set(record, tracking);
     return tracking;

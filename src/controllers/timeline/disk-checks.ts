@@ -90,6 +90,6 @@ async function readOffloaded(
   });
   const failed = (await Promise.all(idle.map(read))).filter(({ evidence }) => evidence?.kind === 'Missing');
   const isSecond = tracking.rereadsOffloadedAtMs !== undefined;
-  tracking.rereadsOffloadedAtMs = failed.length > 0 && !isSecond ? clock.monotonicMs() + DISK_RECHECK_MS : undefined;
+  tracking.rereadOffloaded(failed.length > 0 && !isSecond ? clock.monotonicMs() + DISK_RECHECK_MS : undefined);
   if (isSecond) for (const { id, evidence } of failed) tracking.disks.note(id, observation, evidence);
 }

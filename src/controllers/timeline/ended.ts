@@ -1,4 +1,3 @@
-import { bounds } from '../../api/bounds.ts';
 import { assertNever } from '../../base/assert.ts';
 import { type Clock, formatTimestamp } from '../../base/clock.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
@@ -37,13 +36,11 @@ export function takeRecoveryResult({
   const { task } = tracking;
   if (task?.result === undefined) return undefined;
   const { result, intent, attempt } = task;
-  tracking.task = undefined;
-  const entry = recoveryRecord(task, clock.wallTimeMs());
-  if (entry !== undefined) tracking.ended = [entry, ...tracking.ended].slice(0, bounds.historyCountMax);
+  tracking.endTask(recoveryRecord(task, clock.wallTimeMs()));
   const { recipient } = intent;
   switch (result.kind) {
     case 'Recovered':
-      tracking.failed = undefined;
+      tracking.noteFailure(undefined);
       return task;
     case 'NotLoaded': {
       const loss = record.losses.get(recipient);
@@ -66,13 +63,13 @@ export function takeRecoveryResult({
       // A discarded plan waits, too: the cause may repeat itself, and each new fence raises terms.
       const count = result.kind === 'Discarded' && result.isByApiServer === true ? Math.max(1, attempt - 1) : attempt;
       const delayMs = retryDelayMs(count);
-      tracking.failed = {
+      tracking.noteFailure({
         count,
         nextAttemptAtMs: clock.monotonicMs() + delayMs,
         reason: result.kind === 'Failed' ? result.reason : 'RecoveryFailed',
         message: result.message,
         entry: { ...recoveryEntry(task), attempt: count, nextAttemptAt: formatTimestamp(clock.wallTimeMs() + delayMs) },
-      };
+      });
       return task;
     }
     // It keeps its evidence about disks, and queues again.

@@ -157,7 +157,7 @@ export class Executor {
     if (held !== undefined) return { planned, held };
     if (plan.kind === 'Fence') {
       const raised = await engine.refill(plan.refill, signal);
-      if (raised?.kind === 'Raised') observed.tracking.fence = plan.refill.fence;
+      if (raised?.kind === 'Raised') observed.tracking.keepFence(plan.refill.fence);
       if (raised?.kind === 'Raised' && raised.interrupts) this.options.metrics.elections.inc();
       return { planned };
     }
@@ -195,8 +195,7 @@ export class Executor {
       .toString(16)
       .padStart(8, '0');
     const task = new RecoveryTask(order, id, (tracking.failed?.count ?? 0) + 1, slot);
-    tracking.task = task;
-    tracking.fence = intent.fence;
+    tracking.begin(task);
     const start = () => {
       const running = task.run(signal).then(() => {
         this.running.delete(running);
@@ -211,7 +210,7 @@ export class Executor {
     };
     const drop = () => {
       slot[Symbol.dispose]();
-      tracking.task = undefined;
+      tracking.endTask();
     };
     return { kind: 'Pull', start, drop };
   }

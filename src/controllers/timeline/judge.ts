@@ -38,10 +38,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? standing.holders).includes(id)));
   record.learn({ standing, losses, positions: learnPositions(record.positions, planned) });
 
-  if (plan.kind === 'Settled' && tracking.task === undefined) {
-    tracking.failed = undefined;
-    tracking.fence = undefined;
-  }
+  if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
   const outcome = outcomeOf(observed, acted, waitedMs);

@@ -3,7 +3,7 @@ import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { answersOf, hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
-import { answeredSince, EMPTY_MEMORY, isStillMissing, remember } from '../../domain/recovery/recovery-memory.ts';
+import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-memory.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { readProcess } from '../access/connection/safekeeper-handle.ts';
 import { isNamedNowhere } from '../access/inventory/ownership.ts';
@@ -45,7 +45,7 @@ export async function observe(
 
 /** A person has set the annotation reconcile-at. */
 function retryAtOnce({ tracking, record, clock }: Subject): void {
-  if (tracking.failed !== undefined) tracking.failed = { ...tracking.failed, nextAttemptAtMs: clock.monotonicMs() };
+  tracking.endBackoff(clock.monotonicMs());
   record.learn({
     losses: new Map([...record.losses].map(([id, loss]) => [id, { ...loss, unloadableUntilMs: undefined }])),
   });
@@ -143,13 +143,9 @@ async function followLosses(
 
 /** The table knows better since when a replica is lost, and the scans since when a safekeeper is down. */
 function rememberReads({ cluster, record, tracking, clock }: Subject, observation: Observation): void {
-  tracking.readUntilMs = clock.monotonicMs();
   const isFirst = tracking.memory === EMPTY_MEMORY;
-  tracking.memory = remember(tracking.memory, observation, clock.monotonicMs());
-  for (const { id, answer } of observation.values()) {
-    const downSinceMs =
-      isFirst && answer.kind === 'Unreachable' ? cluster.inventory.views.get(id)?.downSinceMs : undefined;
-    const sinceMs = answer.kind === 'NotFound' ? record.losses.get(id)?.reportedSinceMs : downSinceMs;
-    if (sinceMs !== undefined) tracking.memory = answeredSince(tracking.memory, id, sinceMs);
-  }
+  tracking.remember(observation, clock.monotonicMs(), ({ id, answer }) => {
+    if (answer.kind === 'NotFound') return record.losses.get(id)?.reportedSinceMs;
+    return isFirst && answer.kind === 'Unreachable' ? cluster.inventory.views.get(id)?.downSinceMs : undefined;
+  });
 }

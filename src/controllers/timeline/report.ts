@@ -60,7 +60,7 @@ export class Reporter {
     if (object === undefined) this.reportOnCluster(subject, judged, outcome);
     else await this.reportOnObject(subject, object, judged, outcome, signal);
     // Only after the write, because the next reconcile repeats a failed one.
-    subject.tracking.ended = [];
+    subject.tracking.markReported();
     await inventory.prune(subject, judged, signal);
   }
 
@@ -133,14 +133,14 @@ export class Reporter {
     const { statusWriter, events, clock } = this.options;
     try {
       await statusWriter.write(object, status, signal);
-      tracking.refused = undefined;
+      tracking.noteRefusal(undefined);
     } catch (error) {
       if (!isRefusal(error)) throw error;
       const message = `The API server refuses the status, which the operator keeps in memory: ${describeError(error)}`;
       if (tracking.refused === undefined) events.record(object, { type: 'Warning', reason: 'InternalError', message });
       const { min, each, max } = REFUSED_RETRY_MS;
       const delayMs = Math.min(max, Math.max(min, cluster.trackings.size * each));
-      tracking.refused = { status, againMs: clock.monotonicMs() + delayMs };
+      tracking.noteRefusal({ status, againMs: clock.monotonicMs() + delayMs });
     }
   }
 
@@ -175,7 +175,7 @@ function newEvents(
   before: Reported,
   after: Reported,
   outcome: Outcome,
-  tracking?: Tracking,
+  tracking?: Readonly<Tracking>,
 ): (OutcomeEvent | undefined)[] {
   const condition = ({ conditions }: Reported, type: ConditionType) => conditions?.find((each) => each.type === type);
   const changed = (...types: ConditionType[]) =>

@@ -23,7 +23,7 @@ export interface Subject extends Observer {
   readonly key: ObjectKey;
   readonly cluster: ClusterRuntime;
   readonly record: TimelineRecord;
-  readonly tracking: Tracking;
+  readonly tracking: Readonly<Tracking>;
   /** It gives settings and people's decisions, and shows the result. */
   readonly object: SafekeeperTimeline | undefined;
   /** Of the object, as last reported. */
