@@ -1,9 +1,10 @@
 import type { Plan } from '../domain/recovery/plan.ts';
+import { summary } from '../domain/recovery/quorum-lost.ts';
 import type { Replica } from '../domain/replicas/replica-state.ts';
 
 /** Explains a refusal to the user of a command, who has no object to annotate or delete. */
 export function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: readonly Replica[]): string {
-  const states = replicas.map(({ id, state }) => `${id} ${state}`).join(', ');
+  const states = summary(replicas);
   switch (plan.reason) {
     case 'QuorumLost':
       return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or accept the loss with force-donor once the safekeeper runs.`;

@@ -57,7 +57,7 @@ test('replicas that a running compute has created again on every safekeeper are 
   await world.untilTimelines('Ready', 1, isReady);
   for (const id of [1, 2, 3]) world.exchange(id, 1, { ...emptyReplica(), term: 5, log: prefixOf(log, 0) });
   const timeline = await world.untilTimeline(1, 'an alarm', becomes('QuorumLost/-/QuorumLost'));
-  expect(timeline.status?.message).toContain('(1 Hollow, 2 Hollow, 3 Hollow)');
+  expect(timeline.status?.message).toContain('(safekeeper 1: Hollow, 2: Hollow, 3: Hollow)');
 });
 
 test('a replica that was restored unnoticed counts again, though it lacks what only the old one had', async () => {

@@ -62,7 +62,9 @@ test('disks that were all taken back on purpose have another way out than lost o
     expect(found).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost' });
     return 'message' in found ? found.message : '';
   };
-  expect(message({ 1: OK, 2: OK, 3: OK })).toContain('(1 Hollow, 2 Hollow, 3 Hollow). Bring the newer disks back');
+  expect(message({ 1: OK, 2: OK, 3: OK })).toContain(
+    '(safekeeper 1: Hollow, 2: Hollow, 3: Hollow). Bring the newer disks back',
+  );
   expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Bring a lost disk back, or restore from');
 });
 
@@ -73,7 +75,7 @@ test('the only whole replica is not called old, and can be copied when the unusa
     return 'message' in found ? found.message : '';
   };
   const idle = message('None', present({ flushLsn: 0 }));
-  expect(idle).toContain('(1 Present, 2 Hollow, 3 Hollow)');
+  expect(idle).toContain('(safekeeper 1: Present, 2: Hollow, 3: Hollow)');
   expect(idle).toContain(
     "Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeepers 2 and 3, move the timeline's directory away on each",
   );

@@ -178,7 +178,7 @@ describe('with too few witnesses', () => {
     first.script.lacksWal = true;
     const decision = await (await open()).decide(never);
     expect(decision).toMatchObject({ kind: 'Refused', reason: 'QuorumLost' });
-    expect(decision).toMatchObject({ message: expect.stringContaining('1 Damaged, 2 Present, 3 Lost') as string });
+    expect(decision).toMatchObject({ message: expect.stringContaining('1: Damaged, 2: Present, 3: Lost') as string });
   });
 });
 

@@ -74,7 +74,7 @@ export function describeUnreachable(unreachable: readonly SafekeeperId[]): strin
 }
 
 export function summary(replicas: readonly Replica[]): string {
-  return replicas.map(({ id, state }) => `${id} ${state}`).join(', ');
+  return `safekeeper ${replicas.map(({ id, state }) => `${id}: ${state}`).join(', ')}`;
 }
 
 function nameHolders(replicas: readonly Replica[]): string {
