@@ -126,7 +126,7 @@ test('has the documented columns for kubectl get', () => {
     spec.versions[0].additionalPrinterColumns.map(({ name, priority }) => (priority === 1 ? `${name} (wide)` : name)),
   );
   expect(columns).toEqual([
-    ['Ready', 'Status', 'Timelines', 'Degraded', 'Recovering', 'Blocked', 'Age', 'Message (wide)'],
+    ['Ready', 'Status', 'Timelines', 'Degraded', 'Recovering', 'Blocked', 'Protected', 'Age', 'Message (wide)'],
     ['Redundancy', 'Ready', 'Status', 'Donor', 'Age', 'Tenant (wide)', 'Timeline (wide)', 'Message (wide)'],
   ]);
 });

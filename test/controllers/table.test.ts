@@ -42,6 +42,7 @@ function judged(reason: string, witnesses = ALL, members = ALL) {
     serving: witnesses,
     having: witnesses,
     unanswered: [],
+    detached: reason === 'ReplicaStuck' ? ids(2) : undefined,
     isObsolete: reason === 'TimelineDeleted',
   };
   record.judge(verdict as never, Number.MAX_SAFE_INTEGER);

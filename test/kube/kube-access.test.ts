@@ -53,6 +53,7 @@ describe('credentials', () => {
     const path = kubeconfig({ server: 'http://127.0.0.1:1/' }, { token: 'secret' });
     expect(await access(path).current()).toEqual({
       server: 'http://127.0.0.1:1',
+      context: 'main',
       headers: { Authorization: 'Bearer secret' },
       tls: { verify: false },
       namespace: 'home',
