@@ -166,6 +166,12 @@ describe('a repair', () => {
     });
   });
 
+  test('that has lost a witness meanwhile does not delay the next one', () => {
+    const elsewhere = { ...begun, podUid: 'gone' };
+    expect(planRepair(recorded(elsewhere), wanted, 0).backoffs).toHaveLength(1);
+    expect(planRepair(recorded(elsewhere, [first, second]), wanted, 0).backoffs).toBeUndefined();
+  });
+
   test('spares a pod that nothing recreates, or whose data goes with it', () => {
     for (const changes of [
       { metadata: { ownerReferences: [] } },
@@ -214,7 +220,7 @@ describe('a repair', () => {
     };
 
     test('is repeated ever more rarely for the same replica', () => {
-      expect([next(79), next(80), next(3 * 24 * 60)]).toEqual(['None', 4, 1]);
+      expect([next(15), next(16), next(3 * 24 * 60)]).toEqual(['None', 4, 1]);
     });
 
     test('delays no other replica, here or elsewhere', () => {

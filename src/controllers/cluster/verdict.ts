@@ -1,6 +1,7 @@
 import { nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions/conditions.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
+import { sortedIds } from '../../domain/ids.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
 import type { Assessment } from '../state/assessment.ts';
 import type { Census, TimelineCounts } from './census.ts';
@@ -96,7 +97,13 @@ function describeAllDisksEmpty(count: number): string {
 
 /** Names the safekeepers that do not respond, and the first problem; undefined when all respond. */
 function describeAbsent(cluster: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
-  const ids = views.flatMap(({ id }) => (cluster.isWaiting(id) ? [id] : []));
+  // That of a replaced safekeeper waits for good, and is no longer expected.
+  const replacedIn = ({ waitingId }: { readonly waitingId?: number | undefined }) =>
+    [...cluster.spec.replace.keys()].filter((id) => Number(id) === waitingId);
+  const ids = sortedIds([
+    ...views.flatMap(({ id }) => (cluster.isWaiting(id) ? [id] : [])),
+    ...(cluster.podSearch?.pods?.flatMap(replacedIn) ?? []),
+  ]);
   const pods = cluster.podSearch?.pods?.filter(({ waitingId }) => ids.some((id) => Number(id) === waitingId)) ?? [];
   const others = views.filter(({ id }) => !ids.includes(id));
   const unreachable = describeUnreachable(cluster, others, new Set(pods.map(({ name }) => name)));

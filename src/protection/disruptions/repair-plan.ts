@@ -13,7 +13,7 @@ import { findRestore, findSafekeeper, isPersistent, readsRoster } from '../pods/
 import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
 import { isLabelled, isUnderWay, neededIds, podToRepair } from './budget-plan.ts';
 
-const FIRST_PAUSE_MS = 5 * 60_000;
+const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 const CRASHES_MIN = 2;
 
@@ -34,8 +34,9 @@ export function planRepair(view: ClusterView, wanted: ReadonlyMap<number, readon
   const othersThan = (id: number) => backoffs.filter(({ safekeeper }) => safekeeper !== id);
   if (last !== undefined && isUnderWay(last)) {
     const repair = advanceRepair(view, last, wanted.has(last.safekeeper));
-    // Only a restart that took place delays the next one.
-    if (isUnderWay(repair) || podToRepair(view) !== undefined) return result(repair);
+    // Only a restart that took place, and had its witnesses, delays the next one.
+    if (isUnderWay(repair) || podToRepair(view) !== undefined || !doOthersServe(view, last.safekeeper))
+      return result(repair);
     return result(
       repair,
       [...othersThan(last.safekeeper), backoffAfter(last, nowMs)].slice(-bounds.safekeeperCountMax),
@@ -91,13 +92,17 @@ export function crashingIds(view: ClusterView): number[] {
 
 /** Whether the pod comes back, with its disk and a `restore` that reads the roster, and all others still serve. */
 export function mayRestart(view: ClusterView, pod: Pod): boolean {
-  const serves = (id: number) =>
-    view.pods.some((each) => entryOf(view, each)?.id === id && isReady(each) && !isTerminating(each));
   return (
     !isTerminating(pod) &&
     ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '') &&
     isPersistent(layoutOf(pod, view.identities)) &&
     (findRestore(pod) === undefined || readsRoster(pod)) &&
-    neededIds(view).every((id) => id === idOf(view, pod) || serves(id))
+    doOthersServe(view, idOf(view, pod))
   );
+}
+
+function doOthersServe(view: ClusterView, ownId: number | undefined): boolean {
+  const serves = (id: number) =>
+    view.pods.some((each) => entryOf(view, each)?.id === id && isReady(each) && !isTerminating(each));
+  return neededIds(view).every((id) => id === ownId || serves(id));
 }

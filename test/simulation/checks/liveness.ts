@@ -99,5 +99,7 @@ function needsPerson(world: World): boolean {
     neon.liveTimelines.some((each) => each.members.includes(id) && !(neon.isReachable(id) && world.isIntact(each, id))),
   );
   const isStorm = resources.status.state === 'StormBrake' && lacking.length > 1;
-  return isStorm || revenantsOf(world).length > 0 || [...unlisted].some((id) => !retired.has(id));
+  // The pod of a replaced safekeeper has to be removed, whether it runs or waits in `restore`.
+  const isBack = revenantsOf(world).length > 0 || [...retired].some((id) => world.isInitializing(neon.safekeeper(id)));
+  return isStorm || isBack || [...unlisted].some((id) => !retired.has(id));
 }

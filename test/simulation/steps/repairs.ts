@@ -31,7 +31,7 @@ export function* followAdvice(world: World): Generator<string> {
   }
   for (const safekeeper of neon.safekeepers) {
     const { id } = safekeeper;
-    if (retired.has(id) && safekeeper.process) {
+    if (retired.has(id) && (safekeeper.process || world.isInitializing(safekeeper))) {
       world.deletePod(safekeeper);
       yield `stops safekeeper ${id}`;
     } else if (unlisted.has(id) && !retired.has(id)) {
