@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { recover, type RecoveryOrder } from '../../src/controllers/recoveries/run-recovery.ts';
 import { takeRecoveryResult } from '../../src/controllers/timeline/ended.ts';
 import type { RecoveryTask } from '../../src/controllers/recoveries/recovery-task.ts';
-import type { Tracking } from '../../src/controllers/state/tracking.ts';
+import { Tracking } from '../../src/controllers/state/tracking.ts';
 import { EMPTY_MEMORY } from '../../src/domain/recovery/recovery-memory.ts';
 import { KnownDisks } from '../../src/recovery/known-disks.ts';
 import { FakeClock } from '../support/fake-clock.ts';
@@ -43,7 +43,8 @@ test('a recovery that does not get its turn gives up its place, which is no fail
   expect(gaveUp).toHaveLength(1);
 
   const task = { result, intent: order.intent, attempt: 1 } as unknown as RecoveryTask;
-  const tracking = { task, ended: [], failed: undefined, disks: new Map() } as unknown as Tracking;
+  const tracking = new Tracking({ damaged: [] }, {}, new FakeClock());
+  tracking.begin(task);
   expect(takeRecoveryResult({ tracking, clock: new FakeClock() } as never)).toBe(task);
   expect(tracking).toMatchObject({ task: undefined, ended: [], failed: undefined });
 });

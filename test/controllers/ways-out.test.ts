@@ -41,7 +41,7 @@ test('disks that were all taken back on purpose are taken as they are once the o
   await world.untilTimelines('Ready', 1, isReady);
   for (const id of [1, 2, 3]) world.exchange(id, 1, { ...world.replica(id), term: 1 });
   const areAllBack = (skt: Parameters<typeof reasonsOf>[0]) =>
-    reasonsOf(skt) === 'QuorumLost/-/QuorumLost' && skt.status?.message?.includes('3 Hollow') === true;
+    reasonsOf(skt) === 'QuorumLost/-/QuorumLost' && skt.status?.message?.includes('3: Hollow') === true;
   const { metadata, status } = await world.untilTimeline(1, 'told', areAllBack);
   const command = `kubectl delete -n ${metadata.namespace} skt ${metadata.name}`;
   expect(status?.message).toContain('you can delete this object');
