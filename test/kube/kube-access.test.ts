@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import type { TLSSocket } from 'node:tls';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { type KubeAccess, kubeConfigAccess } from '../../src/kube/access/kube-access.ts';
 import { KubeClient } from '../../src/kube/kube-client.ts';
@@ -139,6 +139,9 @@ describe('a credential plugin', () => {
     ['waits for ever', 'exec sleep 1000', {}, /plugin took longer than 0\.5 s$/],
     ['leaves somebody behind who holds its output', 'sleep 1000 & exit 0', {}, /plugin took longer than 0\.5 s$/],
   ])('that %s is an error in one sentence', async (_what, script, exec, message) => {
+    // A folder on the PATH that this user cannot read would turn "not found" into "permission denied".
+    if ('command' in exec) vi.stubEnv('PATH', folder);
+    onTestFinished(() => void vi.unstubAllEnvs());
     const terms = { isAttended: false, timeoutMs: script.includes('sleep') ? 500 : 30_000 };
     const source = kubeConfigAccess({ kubeconfigPath: plugin(script, exec) }, new FakeClock(), terms);
     await expect(source.current()).rejects.toMatchObject({
