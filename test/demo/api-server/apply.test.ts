@@ -128,7 +128,9 @@ describe('server-side apply', () => {
       metadata: { generation: 1 },
     });
     expect(managers(first.body)).toEqual(['Apply ctl status', 'Apply one']);
-    const again = await api.apply(`${W}/status`, 'ctl', status([ready, { type: 'Paused', status: 'False' }], 'hi'));
+    // With a spec that differs, kube-apiserver renews the manager's time before it discards that spec.
+    const same = { ...status([ready, { type: 'Paused', status: 'False' }], 'hi'), spec: undefined };
+    const again = await api.apply(`${W}/status`, 'ctl', same);
     expect(again.body.metadata.resourceVersion).toBe(first.body.metadata.resourceVersion);
     const fewer = await api.apply(`${W}/status`, 'ctl', status([ready]));
     expect(fewer.body.status).toEqual({ conditions: [ready] });
