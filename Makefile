@@ -54,7 +54,7 @@ test-real: test-tools build envtest
 
 ## envtest: install the real kube-apiserver and etcd from conda-forge once, outside of this directory
 envtest: node_modules/.installed
-	@npx tsx test/envtest/build.ts
+	@npx tsx test/support/kubernetes/install-envtest.ts
 
 ## test-node: install, break things and heal on a real Kubernetes node (root on Debian; docs/internals/contributing.md)
 test-node: test-tools build
@@ -90,15 +90,15 @@ build: node_modules/.installed
 
 ## bench-transfer: measure copying of timelines, against curl and tar (BENCH_SCALE=0.1 for a quick look)
 bench-transfer: build
-	@npx tsx test/bench/bench-transfer.ts $(ARGS)
+	@npx tsx bench/bench-transfer.ts $(ARGS)
 
 ## bench-control: measure the operator on a real kube-apiserver, against a minimal controller in Go (BENCH_SCALE=0.1 for a quick look)
 bench-control: build envtest
-	@npx tsx test/bench/bench-control.ts $(ARGS)
+	@npx tsx bench/bench-control.ts $(ARGS)
 
 ## bench-restore: measure refilling of an empty disk, against a safekeeper's own pulls and cp (SAFEKEEPER=path of Neon's program; BENCH_SCALE=0.1)
 bench-restore: build
-	@npx tsx test/bench/bench-restore.ts $(ARGS)
+	@npx tsx bench/bench-restore.ts $(ARGS)
 
 ## crds: generate the CRD manifests from src/api, and copy them and deploy/monitoring into the chart
 crds: build
@@ -111,10 +111,10 @@ release:
 
 ## docs: generate the pages of docs/ that come from the code
 docs: node_modules/.installed
-	@npx tsx test/docs/write.ts
+	@npx tsx scripts/docs/write.ts
 
 ## picture: render docs/guides/status-page.webp, the README's picture (needs chromium)
 picture: node_modules/.installed
-	@npx tsx test/docs/picture.ts
+	@npx tsx scripts/docs/picture.ts
 
 .PHONY: picture test-tools image deploy example undeploy docs help demo release test test-real test-node test-neon envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

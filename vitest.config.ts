@@ -1,13 +1,13 @@
 import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { PATIENCE_MS } from './test/support/eventually.ts';
-import { filesWithOwnProcess } from './test/support/own-process.ts';
-import Sequencer from './test/support/sequencer.ts';
+import { filesWithOwnProcess } from './test/support/runner/own-process.ts';
+import Sequencer from './test/support/runner/sequencer.ts';
 
 /** Nothing here, and no test, depends on how fast the machine is: these bounds only end what hangs. */
 export const COMMON: TestUserConfig = {
-  reporters: ['./test/support/reporter.ts'],
+  reporters: ['./test/support/runner/reporter.ts'],
   sequence: { sequencer: Sequencer },
-  setupFiles: ['./test/support/property-seed.ts'],
+  setupFiles: ['./test/support/runner/property-seed.ts'],
   pool: 'forks',
   execArgv: [
     // Tests allocate whole WAL segments, for which V8 would mark its small heap again and again.

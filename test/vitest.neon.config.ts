@@ -1,6 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { COMMON } from '../vitest.config.ts';
-import { steps } from './support/step-reporter.ts';
+import { steps } from './support/runner/step-reporter.ts';
 
 /** `make test-neon`: one history at a time, each against a whole Neon of its own. */
 export default defineConfig({

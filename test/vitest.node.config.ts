@@ -1,6 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { COMMON } from '../vitest.config.ts';
-import { steps } from './support/step-reporter.ts';
+import { steps } from './support/runner/step-reporter.ts';
 
 /** `make test-node`: each step goes on where the one before it ended. */
 export default defineConfig({

@@ -10,10 +10,10 @@ export default defineConfig({
       'test/controllers/sockets/*.test.ts',
       'test/kube/api-server.test.ts',
       'test/demo/api-server/*.test.ts',
-      'test/{cli,status}/*-api.test.ts',
+      'test/{cli,status}/**/*-api.test.ts',
       'test/**/*.real.test.ts',
     ],
     exclude: ['test/**/*.embedded.test.ts'],
-    globalSetup: ['test/envtest/global-setup.ts'],
+    globalSetup: ['test/support/kubernetes/global-setup.ts'],
   },
 });

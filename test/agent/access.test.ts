@@ -3,9 +3,9 @@ import { systemClock } from '../../src/base/clock.ts';
 import { TokenVerifier, openPublicKeys } from '../../src/http/token-verifier.ts';
 import { createLogger } from '../../src/base/log.ts';
 import { tokenIssuer } from '../support/tokens.ts';
-import { exchange } from './exchange.ts';
-import { readRecordedCase, requestBody } from './recorded-case.ts';
-import { placeTimeline, startTestAgent, TENANT } from './test-agent.ts';
+import { exchange } from '../support/agent/exchange.ts';
+import { readRecordedCase, requestBody } from '../support/agent/recorded-case.ts';
+import { placeTimeline, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const OF_TIMELINE = `/v1/tenant/${TENANT}/timeline/${TIMELINE}`;

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { agentCommand } from '../../src/cli/agent.ts';
-import { PROGRAM } from '../cli/run-built.ts';
+import { PROGRAM } from '../support/cli/run-built.ts';
 import { tokenIssuer } from '../support/tokens.ts';
-import { exchange } from './exchange.ts';
-import { gate } from './gate.ts';
-import { placeTimeline, startTestAgent, TENANT } from './test-agent.ts';
+import { exchange } from '../support/agent/exchange.ts';
+import { gate } from '../support/agent/gate.ts';
+import { placeTimeline, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 

@@ -2,10 +2,10 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
-import { exchange, rawExchange } from './exchange.ts';
-import { gate } from './gate.ts';
-import { readRecordedCase, requestBody } from './recorded-case.ts';
-import { agentOptions, placeTimeline, startTestAgent, TENANT } from './test-agent.ts';
+import { exchange, rawExchange } from '../support/agent/exchange.ts';
+import { gate } from '../support/agent/gate.ts';
+import { readRecordedCase, requestBody } from '../support/agent/recorded-case.ts';
+import { agentOptions, placeTimeline, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 import { startAgent } from '../../src/agent/agent.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;

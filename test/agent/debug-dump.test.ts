@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { term } from '../../src/domain/term.ts';
 import { parseLosslessJson } from '../../src/http/json.ts';
-import { exchange, rawExchange } from './exchange.ts';
-import { readRecordedCase } from './recorded-case.ts';
-import { faultyFileSystem } from '../transfer/faulty-file-system.ts';
-import { placeTimeline, startTestAgent, TENANT, type TestAgent } from './test-agent.ts';
+import { exchange, rawExchange } from '../support/agent/exchange.ts';
+import { readRecordedCase } from '../support/agent/recorded-case.ts';
+import { faultyFileSystem } from '../support/transfer/faulty-file-system.ts';
+import { placeTimeline, startTestAgent, TENANT, type TestAgent } from '../support/agent/test-agent.ts';
 
 type Json = Record<string, unknown>;
 const TIME = /^2\d{3}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z$/;

@@ -3,8 +3,8 @@ import { readFileSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { INVALID_LSN } from '../../src/domain/lsn.ts';
-import { exchange } from './exchange.ts';
-import { placeTimeline, startTestAgent, TENANT, type TestAgent } from './test-agent.ts';
+import { exchange } from '../support/agent/exchange.ts';
+import { placeTimeline, startTestAgent, TENANT, type TestAgent } from '../support/agent/test-agent.ts';
 
 const RESIDENT = `a${'1'.padStart(31, '0')}`;
 const DAMAGED = `a${'2'.padStart(31, '0')}`;

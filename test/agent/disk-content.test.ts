@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { dumpDiskContent } from '../../src/agent/disk-content.ts';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
 import { TransferMemory } from '../../src/transfer/transfer-memory.ts';
-import { faultyFileSystem } from '../transfer/faulty-file-system.ts';
-import { never, temporaryDirectory } from '../transfer/harness.ts';
+import { faultyFileSystem } from '../support/transfer/faulty-file-system.ts';
+import { never, temporaryDirectory } from '../support/transfer/harness.ts';
 
 const SEGMENT_BYTES = 16 * 1024 * 1024;
 const NAME = '000000010000000000000001';

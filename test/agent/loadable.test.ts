@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { parseMembershipBody } from '../../src/agent/request-bodies.ts';
 import { decodeControlFile, encodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
-import { recordedSnapshot } from '../transfer/harness.ts';
+import { recordedSnapshot } from '../support/transfer/harness.ts';
 
 test('a member is stored only if it can be loaded again', async () => {
   const parse = (host: string) =>

@@ -5,9 +5,9 @@ import { describe, expect, test } from 'vitest';
 import { CONTROL_FILE_NAME } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { createRegistry, registerProcessMetrics } from '../../src/observability/metrics.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { exchange } from './exchange.ts';
-import { gate } from './gate.ts';
-import { placeTimeline, startTestAgent, TENANT } from './test-agent.ts';
+import { exchange } from '../support/agent/exchange.ts';
+import { gate } from '../support/agent/gate.ts';
+import { placeTimeline, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const SNAPSHOT_PATH = `/v1/tenant/${TENANT}/timeline/${TIMELINE}/snapshot/4`;

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, test } from 'vitest';
 import { CONTROL_FILE_NAME } from '../../src/safekeeper/control-file/control-file-codec.ts';
-import { exchange, type Answered } from './exchange.ts';
-import { gate } from './gate.ts';
+import { exchange, type Answered } from '../support/agent/exchange.ts';
+import { gate } from '../support/agent/gate.ts';
 import {
   type PlacedTimeline,
   placeTimeline,
@@ -13,7 +13,7 @@ import {
   TENANT,
   type TestAgent,
   type TestAgentOptions,
-} from './test-agent.ts';
+} from '../support/agent/test-agent.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const PLACED: PlacedTimeline = { snapshot: 'resident_14_segments', timelineId: TIMELINE };

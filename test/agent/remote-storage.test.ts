@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { pullOffloaded, uploadedKey } from './offloaded.ts';
+import { pullOffloaded, uploadedKey } from '../support/agent/offloaded.ts';
 
 // test/remote-storage does the same with S3 and Azure.
 test('agents with a common directory hand over an offloaded timeline', async () => {

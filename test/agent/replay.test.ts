@@ -6,10 +6,10 @@ import { parseLosslessJson, stringifyLosslessJson } from '../../src/http/json.ts
 import { openRemoteStorage } from '../../src/remote-storage/open-remote-storage.ts';
 import type { RemoteStorage } from '../../src/remote-storage/remote-storage.ts';
 import { listFixtures } from '../support/fixtures.ts';
-import { exchange } from './exchange.ts';
-import { type RecordedCase, readRecordedCase, requestBody } from './recorded-case.ts';
-import { NOT_REPLAYED, placeBrokenDirectories, SCENARIOS, type Scenario, TIES } from './replay-plan.ts';
-import { placeTimeline, startTestAgent, type TestAgent } from './test-agent.ts';
+import { exchange } from '../support/agent/exchange.ts';
+import { type RecordedCase, readRecordedCase, requestBody } from '../support/agent/recorded-case.ts';
+import { NOT_REPLAYED, placeBrokenDirectories, SCENARIOS, type Scenario, TIES } from '../support/agent/replay-plan.ts';
+import { placeTimeline, startTestAgent, type TestAgent } from '../support/agent/test-agent.ts';
 
 const GROUPS = [
   'node',

@@ -7,7 +7,7 @@ import {
 } from '../../src/agent/request-bodies.ts';
 import { Failure } from '../../src/base/failure.ts';
 import { formatLsn } from '../../src/domain/lsn.ts';
-import { readRecordedCase, requestBody } from './recorded-case.ts';
+import { readRecordedCase, requestBody } from '../support/agent/recorded-case.ts';
 
 const TENANT = '1'.repeat(32);
 const TIMELINE = 'a'.repeat(32);

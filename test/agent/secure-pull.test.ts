@@ -10,7 +10,7 @@ import { fixedToken } from '../../src/http/token-file.ts';
 import { openPublicKeys, TokenVerifier } from '../../src/http/token-verifier.ts';
 import { fixturePath } from '../support/fixtures.ts';
 import { tokenIssuer } from '../support/tokens.ts';
-import { placeTimeline, startTestAgent, TENANT, type TestAgent } from './test-agent.ts';
+import { placeTimeline, startTestAgent, TENANT, type TestAgent } from '../support/agent/test-agent.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const never = new AbortController().signal;

@@ -9,8 +9,8 @@ import { CONTROL_FILE_NAME, encodeControlFile } from '../../src/safekeeper/contr
 import { segmentFileName, segmentNumber, segmentsOf } from '../../src/safekeeper/wal/wal-segment.ts';
 import { ZERO_RUNS, ZeroRunDecoder } from '../../src/transfer/stream/zero-runs.ts';
 import { readGzipFixture } from '../support/fixtures.ts';
-import { exchange, rawExchange } from './exchange.ts';
-import { gate } from './gate.ts';
+import { exchange, rawExchange } from '../support/agent/exchange.ts';
+import { gate } from '../support/agent/gate.ts';
 import {
   agentOptions,
   placeTimeline,
@@ -19,7 +19,7 @@ import {
   TENANT,
   type TestAgent,
   type TestAgentOptions,
-} from './test-agent.ts';
+} from '../support/agent/test-agent.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const SNAPSHOT_PATH = `/v1/tenant/${TENANT}/timeline/${TIMELINE}/snapshot/3`;

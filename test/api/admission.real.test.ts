@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { openApi } from '../api-server/api-server.ts';
-import { Api } from '../demo/api-server/api.ts';
-import { acceptedClusters, acceptedTimelines, refusedClusters, refusedTimelines } from './cases.ts';
-import { clusterObject, timelineObject } from './objects.ts';
+import { openApi } from '../support/kubernetes/api-server.ts';
+import { Api } from '../support/demo/api.ts';
+import { acceptedClusters, acceptedTimelines, refusedClusters, refusedTimelines } from '../support/api/cases.ts';
+import { clusterObject, timelineObject } from '../support/api/objects.ts';
 
 // The cases of admission.test.ts, which applies the rules with our own code.
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { parseClusterSpec, parseTimelineSpec } from '../../src/api/parse.ts';
-import { admitterOf } from './admit.ts';
-import { acceptedClusters, acceptedTimelines, refusedClusters, refusedTimelines } from './cases.ts';
-import { clusterObject, timelineObject } from './objects.ts';
+import { admitterOf } from '../support/api/admit.ts';
+import { acceptedClusters, acceptedTimelines, refusedClusters, refusedTimelines } from '../support/api/cases.ts';
+import { clusterObject, timelineObject } from '../support/api/objects.ts';
 
 describe.each([
   { kind: 'SafekeeperCluster', cases: refusedClusters, parse: parseClusterSpec },

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { customResourceDefinitions } from '../../src/api/crd.ts';
 import { structuralErrors } from '../../demo/api-server/schema/structural.ts';
 import { validate } from '../../demo/api-server/schema/validate.ts';
-import { openApiSchema, rulesOf } from './admit.ts';
-import { type SchemaNode, schemaNodes } from './schema-nodes.ts';
+import { openApiSchema, rulesOf } from '../support/api/admit.ts';
+import { type SchemaNode, schemaNodes } from '../support/api/schema-nodes.ts';
 
 // Requirements of `apiextensions.k8s.io/v1` for definitions, and of its cost estimate for CEL rules.
 const ALLOWED_KEYS = new Set(

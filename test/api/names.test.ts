@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { inventoryLabels, isMadeByInventory, timelineObjectName } from '../../src/api/names.ts';
 import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
-import { TENANT, TIMELINE } from './objects.ts';
+import { TENANT, TIMELINE } from '../support/api/objects.ts';
 
 const id = { tenantId: parseTenantId(TENANT)!, timelineId: parseTimelineId(TIMELINE)! };
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseClusterSpec, parseTimelineSpec, parseTimelineStatus } from '../../src/api/parse.ts';
-import { clusterObject, TENANT, TIMELINE, timelineObject, withoutSpecField } from './objects.ts';
+import { clusterObject, TENANT, TIMELINE, timelineObject, withoutSpecField } from '../support/api/objects.ts';
 
 test('a minimal cluster has the documented defaults', () => {
   expect(parseClusterSpec(clusterObject())).toEqual({

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { parseClusterSpec, parseTimelineSpec } from '../../src/api/parse.ts';
-import { admitterOf } from './admit.ts';
+import { admitterOf } from '../support/api/admit.ts';
 
 const SAMPLES = resolve(import.meta.dirname, '../../deploy/samples');
 const files = readdirSync(SAMPLES, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.yaml'));

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { complete, type GivenNames } from '../../src/cli/completion/candidates.ts';
 import { NameArgument } from '../../src/cli/completion/name-argument.ts';
 import { completionScript, SHELLS } from '../../src/cli/completion/scripts.ts';
-import { ObjectsWorld } from './api-objects.ts';
-import { runHere } from './run-here.ts';
+import { ObjectsWorld } from '../support/cli/api-objects.ts';
+import { runHere } from '../support/cli/run-here.ts';
 import {
   clusterObject,
   PULLING,
@@ -16,7 +16,7 @@ import {
   quorumLostStatus,
   redundantStatus,
   timelineObject,
-} from '../status/status-objects.ts';
+} from '../support/status/objects.ts';
 
 function program(): Command {
   return new Command('tool')

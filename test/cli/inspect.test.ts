@@ -7,10 +7,10 @@ import { stripVTControlCharacters } from 'node:util';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { runProgram } from '../../src/cli/program.ts';
 import { parseLosslessJson } from '../../src/http/json.ts';
-import { placeTimeline, startTestAgent, TENANT } from '../agent/test-agent.ts';
-import { activeWalBytes, layTimeline } from '../bench/timelines.ts';
-import { snapshotOf, testDirectory } from '../inspect/inspected.ts';
-import { timelineId } from '../transfer/harness.ts';
+import { placeTimeline, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
+import { activeWalBytes, layTimeline } from '../../bench/timelines.ts';
+import { snapshotOf, testDirectory } from '../support/inspect/inspected.ts';
+import { timelineId } from '../support/transfer/harness.ts';
 
 const PROGRAM = resolve(import.meta.dirname, '../../dist/safekeeper-operator.js');
 const SEGMENT = '000000010000000000000047';

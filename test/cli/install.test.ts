@@ -13,7 +13,7 @@ import { generation, type Membership } from '../../src/domain/membership.ts';
 import type { Term } from '../../src/domain/term.ts';
 import type { ControlFile } from '../../src/safekeeper/control-file/control-file.ts';
 import { decodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
-import { exchange } from '../agent/exchange.ts';
+import { exchange } from '../support/agent/exchange.ts';
 import {
   type PlacedTimeline,
   placeTimeline,
@@ -21,14 +21,14 @@ import {
   TENANT,
   type TestAgent,
   type TestAgentOptions,
-} from '../agent/test-agent.ts';
+} from '../support/agent/test-agent.ts';
 import { readGzipFixture } from '../support/fixtures.ts';
-import { expectFence } from '../support/fences.ts';
+import { expectFence } from '../support/domain/fences.ts';
 import { freePort } from '../support/free-port.ts';
 import { tokenIssuer } from '../support/tokens.ts';
-import { fingerprints, silentLog } from '../transfer/harness.ts';
-import { ended, type Ran, startBuilt } from './run-built.ts';
-import { runHere } from './run-here.ts';
+import { fingerprints, silentLog } from '../support/transfer/harness.ts';
+import { ended, type Ran, startBuilt } from '../support/cli/run-built.ts';
+import { runHere } from '../support/cli/run-here.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const NAME = `${TENANT}/${TIMELINE}`;

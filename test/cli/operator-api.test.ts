@@ -4,9 +4,9 @@ import { parseOne } from '../../src/status/objects/targets.ts';
 import { approve } from '../../src/cli/verbs/approve.ts';
 import { forceDonor } from '../../src/cli/verbs/force-donor.ts';
 import { pause, resume } from '../../src/cli/verbs/pause.ts';
-import { conditionOf, isReady, reasonsOf } from '../controllers/conditions.ts';
-import { place, TestWorld } from '../controllers/sockets/test-operator.ts';
-import { FakeConsole, NEVER } from './api-objects.ts';
+import { conditionOf, isReady, reasonsOf } from '../support/controllers/conditions.ts';
+import { place, TestWorld } from '../support/controllers/test-operator.ts';
+import { FakeConsole, NEVER } from '../support/cli/api-objects.ts';
 
 const sessionOf = ({ client, api }: TestWorld, console = new FakeConsole(), clock: Clock = systemClock) => ({
   client,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { startOperatorProcess } from '../deploy/operator-process.ts';
-import { ObjectsWorld } from './api-objects.ts';
-import { PROGRAM } from './run-built.ts';
-import { clusterObject, REDUNDANT } from '../status/status-objects.ts';
+import { startOperatorProcess } from '../support/deploy/operator-process.ts';
+import { ObjectsWorld } from '../support/cli/api-objects.ts';
+import { PROGRAM } from '../support/cli/run-built.ts';
+import { clusterObject, REDUNDANT } from '../support/status/objects.ts';
 
 test('an operator of a namespace without clusters says so, as for a mistyped name', { timeout: 90_000 }, async () => {
   await using world = await ObjectsWorld.open();

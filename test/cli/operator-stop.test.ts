@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { LEASES } from '../../src/kube/leadership/lease-record.ts';
-import { isReady } from '../controllers/conditions.ts';
-import { onRequest } from '../controllers/sockets/proxy.ts';
-import { place, TestWorld } from '../controllers/sockets/test-operator.ts';
-import { startOperatorProcess } from '../deploy/operator-process.ts';
+import { isReady } from '../support/controllers/conditions.ts';
+import { onRequest } from '../support/controllers/proxy.ts';
+import { place, TestWorld } from '../support/controllers/test-operator.ts';
+import { startOperatorProcess } from '../support/deploy/operator-process.ts';
 import { eventually } from '../support/eventually.ts';
 
 const PROGRAM = ['node', resolve(import.meta.dirname, '../../dist/safekeeper-operator.js')];

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { OWN_ID, startPeer, TENANT, TIMELINES } from '../restore/harness.ts';
+import { OWN_ID, startPeer, TENANT, TIMELINES } from '../support/restore/harness.ts';
 import { becoming, publicDirectory, publicProgram } from '../support/other-user.ts';
-import { ended } from './run-built.ts';
+import { ended } from '../support/cli/run-built.ts';
 
 /** The safekeeper, another user, and a group of both. */
 const [SAFEKEEPER, OTHER, GROUP] = [4_242, 4_243, 4_343];

@@ -12,13 +12,13 @@ import {
   WAL_PAGE_BYTES,
   walPageMagic,
 } from '../../src/safekeeper/wal/wal-page.ts';
-import { placeTimeline, readTar, startTestAgent, TENANT } from '../agent/test-agent.ts';
+import { placeTimeline, readTar, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 import { readGzipFixture } from '../support/fixtures.ts';
-import { expectFence } from '../support/fences.ts';
+import { expectFence } from '../support/domain/fences.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import { seededRandom } from '../support/seeded-random.ts';
-import { generateWal, randomRecords, SYSTEM_ID } from '../support/wal-generator.ts';
-import { runHere } from './run-here.ts';
+import { generateWal, randomRecords, SYSTEM_ID } from '../support/safekeeper/wal-generator.ts';
+import { runHere } from '../support/cli/run-here.ts';
 
 const TIMELINE = `a${'7'.padStart(31, '0')}`;
 const NAME = `${TENANT}/${TIMELINE}`;

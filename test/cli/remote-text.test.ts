@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryData, TENANT } from '../restore/harness.ts';
+import { temporaryData, TENANT } from '../support/restore/harness.ts';
 import { startHttpStub } from '../support/http-stub.ts';
-import { runBuilt } from './run-built.ts';
+import { runBuilt } from '../support/cli/run-built.ts';
 
 const SECRET = 'made0up0for0this0test';
 const CONTROLS = ['\u001b]0;title', '\u009b2J', '\u202e'];

@@ -7,8 +7,8 @@ import type { KubeClient } from '../../src/kube/kube-client.ts';
 import type { SafekeeperCluster } from '../../src/api/resources.ts';
 import { EventRecorder } from '../../src/kube/reporting/events.ts';
 import { LEASES } from '../../src/kube/leadership/lease-record.ts';
-import { NEVER, ObjectsWorld } from './api-objects.ts';
-import { clusterObject, proposedStatus, REDUNDANT, timelineObject } from '../status/status-objects.ts';
+import { NEVER, ObjectsWorld } from '../support/cli/api-objects.ts';
+import { clusterObject, proposedStatus, REDUNDANT, timelineObject } from '../support/status/objects.ts';
 
 let world: ObjectsWorld;
 beforeEach(async () => {

@@ -17,14 +17,22 @@ import { peerUrlsOf } from '../../src/cli/restore/options.ts';
 import { readTimelinesFile } from '../../src/cli/restore/timelines-file.ts';
 import { UNFINISHED_FILE_NAME } from '../../src/disk/data-directory.ts';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
-import { startTestAgent } from '../agent/test-agent.ts';
-import { configuration, OWN_ID, place, startPeer, temporaryData, TENANT, TIMELINES } from '../restore/harness.ts';
+import { startTestAgent } from '../support/agent/test-agent.ts';
+import {
+  configuration,
+  OWN_ID,
+  place,
+  startPeer,
+  temporaryData,
+  TENANT,
+  TIMELINES,
+} from '../support/restore/harness.ts';
 import { PATIENCE_MS } from '../support/eventually.ts';
 import { PEER_WAIT_MS, skipWait } from '../support/deadlines.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { runBuilt } from './run-built.ts';
+import { runBuilt } from '../support/cli/run-built.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
 

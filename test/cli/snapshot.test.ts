@@ -18,14 +18,14 @@ import { TokenVerifier, openPublicKeys } from '../../src/http/token-verifier.ts'
 import { systemClock } from '../../src/base/clock.ts';
 import { readTexts } from '../../src/disk/read-texts.ts';
 import { decodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
-import { gate } from '../agent/gate.ts';
-import { placeTimeline, readTar, startTestAgent, TENANT } from '../agent/test-agent.ts';
+import { gate } from '../support/agent/gate.ts';
+import { placeTimeline, readTar, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 import { readGzipFixture } from '../support/fixtures.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { fingerprints, silentLog } from '../transfer/harness.ts';
+import { fingerprints, silentLog } from '../support/transfer/harness.ts';
 import { tokenIssuer } from '../support/tokens.ts';
-import { ended, runBuilt, startBuilt } from './run-built.ts';
-import { runHere } from './run-here.ts';
+import { ended, runBuilt, startBuilt } from '../support/cli/run-built.ts';
+import { runHere } from '../support/cli/run-here.ts';
 
 const TIMELINE = `a${'1'.padStart(31, '0')}`;
 const NAME = `${TENANT}/${TIMELINE}`;

@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { runKubectlPlugin, runProgram } from '../../src/cli/program.ts';
-import { ObjectsWorld } from './api-objects.ts';
-import { runHere } from './run-here.ts';
+import { ObjectsWorld } from '../support/cli/api-objects.ts';
+import { runHere } from '../support/cli/run-here.ts';
 import {
   clusterObject,
   PULLING,
@@ -15,7 +15,7 @@ import {
   REDUNDANT,
   redundantStatus,
   timelineObject,
-} from '../status/status-objects.ts';
+} from '../support/status/objects.ts';
 
 const DIST = resolve(import.meta.dirname, '../../dist');
 

@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { placeTimeline, readTar } from '../agent/test-agent.ts';
+import { placeTimeline, readTar } from '../support/agent/test-agent.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { ended, PROGRAM, type Ran } from './run-built.ts';
+import { ended, PROGRAM, type Ran } from '../support/cli/run-built.ts';
 
 /** Mounts that only the command sees; most systems let everybody have them. */
 const OWN_MOUNTS = ['--user', '--map-root-user', '--mount'];

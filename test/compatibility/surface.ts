@@ -7,9 +7,9 @@ import { annotations, labels } from '../../src/api/names.ts';
 import { kubectlProgram } from '../../src/cli/kubectl-program.ts';
 import { loadProgram } from '../../src/cli/program.ts';
 import { REASONS } from '../../src/domain/conditions/reasons.ts';
-import { runHere } from '../cli/run-here.ts';
-import { metricsPage } from '../docs/metrics.ts';
-import { OWN_ID, startPeer, temporaryData, TIMELINES } from '../restore/harness.ts';
+import { runHere } from '../support/cli/run-here.ts';
+import { metricsPage } from '../../scripts/docs/metrics.ts';
+import { OWN_ID, startPeer, temporaryData, TIMELINES } from '../support/restore/harness.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');

@@ -9,8 +9,8 @@ import { createRegistry } from '../../src/observability/metrics.ts';
 import { createOperatorMetrics } from '../../src/observability/operator-metrics.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { ClusterController } from './cluster-controller.ts';
-import { conditionOf } from './conditions.ts';
+import { ClusterController } from '../support/controllers/cluster-controller.ts';
+import { conditionOf } from '../support/controllers/conditions.ts';
 
 const KEY = 'default/main' as ObjectKey;
 const never = new AbortController().signal;

@@ -5,9 +5,9 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { startOwnKubeApiserver } from '../api-server/api-server.ts';
-import { type KubeApiserver, kubeconfigOf } from '../envtest/kube-apiserver.ts';
-import { findHelm } from './helm.ts';
+import { startOwnKubeApiserver } from '../support/kubernetes/api-server.ts';
+import { type KubeApiserver, kubeconfigOf } from '../support/kubernetes/kube-apiserver.ts';
+import { findHelm } from '../support/deploy/helm.ts';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 const CHART = join(ROOT, 'deploy/chart');

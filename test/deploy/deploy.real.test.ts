@@ -6,12 +6,12 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type RunningAgent, startAgent } from '../../src/agent/agent.ts';
-import { agentOptions, placeTimeline, safekeeperId, TENANT } from '../agent/test-agent.ts';
-import { startOwnKubeApiserver } from '../api-server/api-server.ts';
-import { openDoor } from '../api-server/door.ts';
-import { type KubeApiserver, kubeconfigOf } from '../envtest/kube-apiserver.ts';
-import { type BuiltImage, buildImage } from './image.ts';
-import { complaints, type OperatorProcess, startOperatorProcess } from './operator-process.ts';
+import { agentOptions, placeTimeline, safekeeperId, TENANT } from '../support/agent/test-agent.ts';
+import { startOwnKubeApiserver } from '../support/kubernetes/api-server.ts';
+import { openDoor } from '../support/kubernetes/door.ts';
+import { type KubeApiserver, kubeconfigOf } from '../support/kubernetes/kube-apiserver.ts';
+import { type BuiltImage, buildImage } from '../support/deploy/image.ts';
+import { complaints, type OperatorProcess, startOperatorProcess } from '../support/deploy/operator-process.ts';
 
 const REPOSITORY = resolve(import.meta.dirname, '../..');
 const SYSTEM = 'safekeeper-operator';

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { version } from '../../package.json';
-import { type BuiltImage, buildImage } from './image.ts';
+import { type BuiltImage, buildImage } from '../support/deploy/image.ts';
 
 const DEPLOY = resolve(import.meta.dirname, '../../deploy');
 const documents = (file: string) =>

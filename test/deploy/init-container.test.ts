@@ -5,8 +5,8 @@ import { parse, parseAllDocuments } from 'yaml';
 import { systemClock } from '../../src/base/clock.ts';
 import { createLogger } from '../../src/base/log.ts';
 import { openPublicKeys, TokenVerifier } from '../../src/http/token-verifier.ts';
-import { runBuilt } from '../cli/run-built.ts';
-import { configuration, startPeer, temporaryData, TENANT, TIMELINES, walOf } from '../restore/harness.ts';
+import { runBuilt } from '../support/cli/run-built.ts';
+import { configuration, startPeer, temporaryData, TENANT, TIMELINES, walOf } from '../support/restore/harness.ts';
 import { freePort } from '../support/free-port.ts';
 import { tokenIssuer } from '../support/tokens.ts';
 

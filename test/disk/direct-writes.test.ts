@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { allocateAligned, DirectWrites } from '../../src/disk/direct-writes.ts';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
-import { temporaryDirectory } from '../transfer/harness.ts';
+import { temporaryDirectory } from '../support/transfer/harness.ts';
 
 const BATCH_BYTES = 512 * 1024;
 

@@ -6,7 +6,7 @@ import { ensureDirectory, moveDirectory, readSmallFile, writeFileDurably } from 
 import type { FileSystem } from '../../src/disk/file-system.ts';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
 import { createTempDirectory, sweepTempDirectories } from '../../src/disk/temp-directory.ts';
-import { faultyFileSystem, systemError } from '../transfer/faulty-file-system.ts';
+import { faultyFileSystem, systemError } from '../support/transfer/faulty-file-system.ts';
 
 async function temporary(): Promise<AsyncDisposable & { path: string }> {
   const path = await mkdtemp(join(tmpdir(), 'durable-'));

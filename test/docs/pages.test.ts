@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { pages } from './pages.ts';
+import { pages } from '../../scripts/docs/pages.ts';
 
 const DOCS = resolve(import.meta.dirname, '../../docs');
 

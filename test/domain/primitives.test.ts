@@ -6,8 +6,8 @@ import { formatLsn, lsn, parseLsn } from '../../src/domain/lsn.ts';
 import { generation, quorumSize, witnessBound } from '../../src/domain/membership.ts';
 import { retryDelayMs } from '../../src/domain/recovery/recovery-policy.ts';
 import { lastLogTerm, term, termAbove } from '../../src/domain/term.ts';
-import { lsns } from '../support/arbitraries.ts';
-import { configuration, id, ids, statuses, statusOf } from './support.ts';
+import { lsns } from '../support/domain/arbitraries.ts';
+import { configuration, id, ids, statuses, statusOf } from '../support/domain/observations.ts';
 
 test('ids have 32 hex digits of either case, and are kept in lower case', () => {
   for (const parse of [parseTenantId, parseTimelineId]) {

@@ -11,7 +11,7 @@ import {
   segmentStart,
 } from '../../src/safekeeper/wal/wal-segment.ts';
 import { readGzipFixture } from '../support/fixtures.ts';
-import { inspect, problemsOf, type TestDirectory, testDirectory } from './inspected.ts';
+import { inspect, problemsOf, type TestDirectory, testDirectory } from '../support/inspect/inspected.ts';
 
 const MIB = 1024 * 1024;
 const PAGE = 8192n;

@@ -11,7 +11,7 @@ import { explainFinding } from '../../src/inspect/explain-finding.ts';
 import { type Finding, severityOf } from '../../src/inspect/finding.ts';
 import { writeSeal } from '../../src/disk/seal.ts';
 import { CONTROL_FILE_NAME } from '../../src/safekeeper/control-file/control-file-codec.ts';
-import { inspect, snapshotOf, TENANT, testDirectory } from './inspected.ts';
+import { inspect, snapshotOf, TENANT, testDirectory } from '../support/inspect/inspected.ts';
 
 const OLD = '000000010000000000000046';
 const MIDDLE = '000000010000000000000047';

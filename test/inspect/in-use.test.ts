@@ -7,9 +7,9 @@ import { lsn } from '../../src/domain/lsn.ts';
 import { checkStretch } from '../../src/inspect/check-stretch.ts';
 import { checkInThisThread } from '../../src/inspect/stretch-threads.ts';
 import { allocateWalBuffers } from '../../src/safekeeper/wal/verify-wal.ts';
-import { SparseWal } from '../support/sparse-wal.ts';
-import { generateWal, SYSTEM_ID, type WalPiece } from '../support/wal-generator.ts';
-import { inspect, testDirectory } from './inspected.ts';
+import { SparseWal } from '../support/safekeeper/sparse-wal.ts';
+import { generateWal, SYSTEM_ID, type WalPiece } from '../support/safekeeper/wal-generator.ts';
+import { inspect, testDirectory } from '../support/inspect/inspected.ts';
 
 const MIB = 1024 * 1024;
 const PG_VERSION = 170_005;

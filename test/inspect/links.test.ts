@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { explainFinding } from '../../src/inspect/explain-finding.ts';
 import { severityOf } from '../../src/inspect/finding.ts';
-import { inspect, snapshotOf, TENANT, testDirectory } from './inspected.ts';
+import { inspect, snapshotOf, TENANT, testDirectory } from '../support/inspect/inspected.ts';
 
 const SEGMENT = '000000010000000000000047';
 

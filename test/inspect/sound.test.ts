@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import { formatLsn, lsn, parseLsn } from '../../src/domain/lsn.ts';
 import type { ControlFile } from '../../src/safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, encodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
-import { activeWalBytes, layTimeline } from '../bench/timelines.ts';
+import { activeWalBytes, layTimeline } from '../../bench/timelines.ts';
 import { listFixtures, readJsonFixture } from '../support/fixtures.ts';
-import { readTarFixture } from '../support/tar-fixtures.ts';
-import { timelineId } from '../transfer/harness.ts';
-import { inspect, snapshotOf, TENANT, testDirectory } from './inspected.ts';
+import { readTarFixture } from '../support/transfer/tar-fixtures.ts';
+import { timelineId } from '../support/transfer/harness.ts';
+import { inspect, snapshotOf, TENANT, testDirectory } from '../support/inspect/inspected.ts';
 
 /** Recorded for safekeeper 1; all others are for 4. */
 const OF_ANOTHER = 'offloaded_same_node';

@@ -10,7 +10,7 @@ import type { ControlFile } from '../../src/safekeeper/control-file/control-file
 import { allocateWalBuffers, verifyWal, type WalStretch } from '../../src/safekeeper/wal/verify-wal.ts';
 import { segmentNumber } from '../../src/safekeeper/wal/wal-segment.ts';
 import { seededRandom } from '../support/seeded-random.ts';
-import { SparseWal } from '../support/sparse-wal.ts';
+import { SparseWal } from '../support/safekeeper/sparse-wal.ts';
 import {
   generateWal,
   randomRecords,
@@ -18,7 +18,7 @@ import {
   SYSTEM_ID,
   type WalPiece,
   type WrittenRecord,
-} from '../support/wal-generator.ts';
+} from '../support/safekeeper/wal-generator.ts';
 
 const MIB = 1024 * 1024;
 const CLUSTER_SEGMENT_BYTES = 16 * MIB;

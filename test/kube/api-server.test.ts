@@ -9,10 +9,10 @@ import { keyOf, type ResourceType } from '../../src/kube/object.ts';
 import { Reflector } from '../../src/kube/watching/reflector.ts';
 import { intentChanged, watches } from '../../src/kube/queue/source.ts';
 import { StatusWriter } from '../../src/kube/reporting/status-writer.ts';
-import { openApi } from '../api-server/api-server.ts';
-import { installDefinition } from '../api-server/definitions.ts';
+import { openApi } from '../support/kubernetes/api-server.ts';
+import { installDefinition } from '../support/kubernetes/definitions.ts';
 import { eventually } from '../support/eventually.ts';
-import { testClient, testRuntime, type Widget, WIDGETS as SOME_WIDGETS } from './support/runtime.ts';
+import { testClient, testRuntime, type Widget, WIDGETS as SOME_WIDGETS } from '../support/kube/runtime.ts';
 
 /** A separate group, because all tests may share the server. */
 const WIDGETS: ResourceType<Widget> = { ...SOME_WIDGETS, group: 'painted.example.dev' };

@@ -5,8 +5,8 @@ import type { AccessSource, KubeAccess } from '../../src/kube/access/kube-access
 import { KubeClient } from '../../src/kube/kube-client.ts';
 import { eventually } from '../support/eventually.ts';
 import { FakeClock } from '../support/fake-clock.ts';
-import { testClient, testRuntime, WIDGETS, type Widget, widget } from './support/runtime.ts';
-import { json, type Step, startScriptedApi, status } from './support/scripted-api.ts';
+import { testClient, testRuntime, WIDGETS, type Widget, widget } from '../support/kube/runtime.ts';
+import { json, type Step, startScriptedApi, status } from '../support/kube/scripted-api.ts';
 
 const AT = { namespace: 'ns', name: 'a' };
 const signal = new AbortController().signal;

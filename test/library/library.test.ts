@@ -12,7 +12,7 @@ import {
   Safekeeper,
   type TimelineAnswer,
 } from '../../src/library/library.ts';
-import { placeTimeline, safekeeperId, startTestAgent, TENANT } from '../agent/test-agent.ts';
+import { placeTimeline, safekeeperId, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 import { readGzipFixture } from '../support/fixtures.ts';
 
 const TIMELINE = '2'.repeat(32);

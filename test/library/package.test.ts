@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { transform } from 'esbuild';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { DEMO_TIMELINES } from '../../demo/timelines.ts';
-import { placeTimeline, startTestAgent, TENANT } from '../agent/test-agent.ts';
+import { placeTimeline, startTestAgent, TENANT } from '../support/agent/test-agent.ts';
 import { commandLines } from '../support/command-lines.ts';
 import { npmEnvironment } from '../support/npm-environment.ts';
 

@@ -26,7 +26,7 @@ import {
   seenSince,
   SILENT,
   statusOf,
-} from '../domain/support.ts';
+} from '../support/domain/observations.ts';
 import type { ConfirmedRecovery, PlannedRecovery } from './decision.ts';
 import { type Bounds, type Generation, has, type Layout, layoutOf, type Member } from './layout.ts';
 import { HOLLOW_LOG, type LogId, type Logs, type ModelTerm, NO_ANSWER, NO_LOG, toModelTerm, toTerm } from './logs.ts';

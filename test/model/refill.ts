@@ -4,7 +4,16 @@ import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { ProcessStart } from '../../src/domain/observation.ts';
 import type { Refill } from '../../src/domain/recovery/plan.ts';
 import { planRecovery } from '../../src/domain/recovery/recovery-plan.ts';
-import { configuration, id, inspected, observe, planInput, present, PROCESS, seenSince } from '../domain/support.ts';
+import {
+  configuration,
+  id,
+  inspected,
+  observe,
+  planInput,
+  present,
+  PROCESS,
+  seenSince,
+} from '../support/domain/observations.ts';
 import { type Emit, isUp } from './consensus.ts';
 import type { Member } from './layout.ts';
 import { EMPTY_LOG, HOLLOW_LOG, type Logs, NO_LOG, toModelTerm, toTerm } from './logs.ts';

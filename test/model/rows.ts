@@ -1,6 +1,6 @@
 import { type Membership, NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { term } from '../../src/domain/term.ts';
-import { configuration, type StatusValues } from '../domain/support.ts';
+import { configuration, type StatusValues } from '../support/domain/observations.ts';
 import type { Invariant } from './consensus.ts';
 import { type Bounds, FINAL } from './layout.ts';
 import {

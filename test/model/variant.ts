@@ -1,6 +1,6 @@
 import type { RecoveryIntent } from '../../src/domain/recovery/recovery-intent.ts';
 import type { Witness } from '../../src/domain/replicas/replica-state.ts';
-import type { StatusValues } from '../domain/support.ts';
+import type { StatusValues } from '../support/domain/observations.ts';
 
 export type Bend = (intent: RecoveryIntent, witnesses: readonly Witness[]) => RecoveryIntent;
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ended } from '../cli/run-built.ts';
+import { ended } from '../support/cli/run-built.ts';
 import { HISTORIES } from './histories.ts';
 import { ISOLATE } from './programs.ts';
 import type { Mode, Verdict } from './site.ts';

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
-import { PROGRAM } from '../cli/run-built.ts';
-import { type KubeApiserver, kubeconfigOf, startKubeApiserver } from '../envtest/kube-apiserver.ts';
+import { PROGRAM } from '../support/cli/run-built.ts';
+import { type KubeApiserver, kubeconfigOf, startKubeApiserver } from '../support/kubernetes/kube-apiserver.ts';
 import { DIRECTORY, run, start, until } from './machine.ts';
 
 export const PODS = '/api/v1/namespaces/default/pods';

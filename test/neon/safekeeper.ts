@@ -3,7 +3,7 @@ import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } fr
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { podMarks } from '../../src/api/protection.ts';
-import { PROGRAM } from '../cli/run-built.ts';
+import { PROGRAM } from '../support/cli/run-built.ts';
 import { type Kubernetes, PODS } from './kubernetes.ts';
 import { ask, DIRECTORY, kill, say, sleep, start, until } from './machine.ts';
 import { addressOf, BROKER, gatePortOf, HTTP_PORT, urlOf, WAL_PORT } from './neon.ts';

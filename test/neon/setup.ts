@@ -1,4 +1,4 @@
-import { findEnvtest } from '../envtest/find.ts';
+import { findEnvtest } from '../support/kubernetes/find-envtest.ts';
 import { findMissing } from './programs.ts';
 
 /** Histories have no network, so kube-apiserver is installed before them. */

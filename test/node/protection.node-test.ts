@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { isReady, isTerminating, type Pod } from '../../src/protection/pods/pod.ts';
-import { placeTimeline, TENANT } from '../agent/test-agent.ts';
+import { placeTimeline, TENANT } from '../support/agent/test-agent.ts';
 import { follow, run } from './commands.ts';
 import { LAYOUTS } from './layouts.ts';
 import { explainFailure, removeAll, ROLLED_OUT, diskOf as diskOfExample } from './safekeepers.ts';

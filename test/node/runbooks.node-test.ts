@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { TENANT } from '../agent/test-agent.ts';
+import { TENANT } from '../support/agent/test-agent.ts';
 import { follow, paste, type Placeholders, run } from './commands.ts';
 import { type ShellBlock, shellBlocks } from './markdown.ts';
 import { diskOf, fillDisks, removeAll, ROLLED_OUT, TIMELINES } from './safekeepers.ts';

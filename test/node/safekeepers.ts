@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, onTestFailed } from 'vitest';
-import { placeTimeline, TENANT } from '../agent/test-agent.ts';
-import { configuration } from '../restore/harness.ts';
+import { placeTimeline, TENANT } from '../support/agent/test-agent.ts';
+import { configuration } from '../support/restore/harness.ts';
 import { run } from './commands.ts';
 
 const SNAPSHOTS = ['resident_partial', 'full_segments_no_partial', 'resident_14_segments'];

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { startOwnKubeApiserver } from '../api-server/api-server.ts';
-import { PROGRAM, runBuilt } from '../cli/run-built.ts';
-import { complaints, type OperatorProcess, startOperatorProcess } from '../deploy/operator-process.ts';
-import { type KubeApiserver, kubeconfigOf } from '../envtest/kube-apiserver.ts';
+import { startOwnKubeApiserver } from '../support/kubernetes/api-server.ts';
+import { PROGRAM, runBuilt } from '../support/cli/run-built.ts';
+import { complaints, type OperatorProcess, startOperatorProcess } from '../support/deploy/operator-process.ts';
+import { type KubeApiserver, kubeconfigOf } from '../support/kubernetes/kube-apiserver.ts';
 import { PATIENCE_MS } from '../support/eventually.ts';
 import { freePort } from '../support/free-port.ts';
 

@@ -11,7 +11,7 @@ import {
 } from '../../src/protection/disruptions/workloads.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
 import { Verification } from '../../src/protection/verification.ts';
-import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from './views.ts';
+import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
 
 const labels = { ...VERIFIED, ...GUARDED };
 const [first, second, third] = threePods({ labels }) as [Pod, Pod, Pod];

@@ -5,7 +5,7 @@ import { groupSafekeepers, proposeSpec, selectorFor } from '../../src/protection
 import { permissionsFor } from '../../src/protection/check/installation.ts';
 import { type Evidence, runChecks } from '../../src/protection/findings/checks.ts';
 import { FINDING_REASONS } from '../../src/protection/findings/finding.ts';
-import { pod, SELECTOR, threePods, viewOf } from './views.ts';
+import { pod, SELECTOR, threePods, viewOf } from '../support/protection/views.ts';
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const surveys = (changes = {}, isOld = false) => {

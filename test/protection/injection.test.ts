@@ -7,7 +7,7 @@ import { declaredId } from '../../src/protection/pods/layout.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
 import { quarantinesOf, updateRestores } from '../../src/protection/pods/restores.ts';
 import { admit } from '../../src/protection/webhook/admit.ts';
-import { pod, threePods, VERIFIED, viewOf } from './views.ts';
+import { pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
 
 function create(view: ClusterView, { metadata, spec }: Pod) {
   const fresh = { metadata: { ...metadata, uid: undefined }, spec } as Pod;

@@ -5,8 +5,8 @@ import { SECRETS } from '../../src/kube/core-objects.ts';
 import { ensureCertificate } from '../../src/protection/webhook/certificate.ts';
 import { admissionHandler } from '../../src/protection/webhook/handler.ts';
 import { listen } from '../../src/http/server.ts';
-import { place, TestWorld } from '../controllers/sockets/test-operator.ts';
-import { pod } from './views.ts';
+import { place, TestWorld } from '../support/controllers/test-operator.ts';
+import { pod } from '../support/protection/views.ts';
 
 const never = new AbortController().signal;
 const YEAR_MS = 365 * 24 * 3_600_000;

@@ -7,8 +7,8 @@ import {
   type RecordVerdict,
   sharedSegments,
 } from '../../src/recovery/compare-wal.ts';
-import { safekeeperId } from '../agent/test-agent.ts';
-import { never, timelineId } from '../transfer/harness.ts';
+import { safekeeperId } from '../support/agent/test-agent.ts';
+import { never, timelineId } from '../support/transfer/harness.ts';
 
 const TIMELINE = timelineId('1'.repeat(32), '2'.repeat(32));
 

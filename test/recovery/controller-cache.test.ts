@@ -3,10 +3,10 @@ import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../src
 import { HttpClient } from '../../src/http/client.ts';
 import { ControllerCache } from '../../src/recovery/controller-cache.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
-import { safekeeperId } from '../agent/test-agent.ts';
+import { safekeeperId } from '../support/agent/test-agent.ts';
 import { FakeClock } from '../support/fake-clock.ts';
-import { error } from '../support/controller-answer.ts';
-import { type Scope, TestStorageController } from '../support/storage-controller.ts';
+import { error } from '../support/safekeeper/controller-answer.ts';
+import { type Scope, TestStorageController } from '../support/safekeeper/storage-controller.ts';
 
 const never = new AbortController().signal;
 const [TENANT, FIRST, SECOND] = ['a'.repeat(32), '1'.repeat(32), '2'.repeat(32)];

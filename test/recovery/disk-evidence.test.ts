@@ -9,7 +9,7 @@ import { readDisk, readSomeOfDisk } from '../../src/recovery/disk-evidence.ts';
 import { SafekeeperClient } from '../../src/safekeeper/http-api/client.ts';
 import type { WalPlacement } from '../../src/safekeeper/http-api/debug-dump.ts';
 import type { WalDigest, WalRange } from '../../src/safekeeper/http-api/wal-digest.ts';
-import { placeTimeline, startTestAgent, TENANT, type TestAgent } from '../agent/test-agent.ts';
+import { placeTimeline, startTestAgent, TENANT, type TestAgent } from '../support/agent/test-agent.ts';
 
 const never = new AbortController().signal;
 const SEGMENT_BYTES = 1024 * 1024;

@@ -6,10 +6,10 @@ import { HttpClient } from '../../src/http/client.ts';
 import { OwnRecovery, type OwnRecoveryOptions } from '../../src/recovery/own-recovery.ts';
 import { Peers } from '../../src/recovery/peers.ts';
 import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
-import { FENCE_TERM as FENCE } from '../domain/support.ts';
+import { FENCE_TERM as FENCE } from '../support/domain/observations.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 import { freePort } from '../support/free-port.ts';
-import { REPLICA, type ScriptedPeer, startScriptedPeer, TENANT, TIMELINE } from './scripted-peer.ts';
+import { REPLICA, type ScriptedPeer, startScriptedPeer, TENANT, TIMELINE } from '../support/recovery/scripted-peer.ts';
 
 const OWN_ID = 3n as SafekeeperId;
 const UNKNOWN_TIMEOUT_MS = 60_000;

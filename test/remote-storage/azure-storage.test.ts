@@ -5,11 +5,18 @@ import { describeError } from '../../src/base/failure.ts';
 import { parseRemoteStorageLocation } from '../../src/remote-storage/location.ts';
 import { openRemoteStorage } from '../../src/remote-storage/open-remote-storage.ts';
 import type { RemoteStorage } from '../../src/remote-storage/remote-storage.ts';
-import { pullOffloaded, uploadedKey } from '../agent/offloaded.ts';
+import { pullOffloaded, uploadedKey } from '../support/agent/offloaded.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
-import { ACCESS_KEY, ACCOUNT, type AzureServer, CONTAINER, findAzurite, startAzurite } from './azurite.ts';
-import { FROM, testCopiesAndReads, TO } from './service-behaviour.ts';
+import {
+  ACCESS_KEY,
+  ACCOUNT,
+  type AzureServer,
+  CONTAINER,
+  findAzurite,
+  startAzurite,
+} from '../support/remote-storage/azurite.ts';
+import { FROM, testCopiesAndReads, TO } from '../support/remote-storage/service-behaviour.ts';
 
 const never = new AbortController().signal;
 

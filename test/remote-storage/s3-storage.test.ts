@@ -6,9 +6,15 @@ import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vite
 import { parseRemoteStorageLocation } from '../../src/remote-storage/location.ts';
 import { openRemoteStorage } from '../../src/remote-storage/open-remote-storage.ts';
 import type { RemoteStorage } from '../../src/remote-storage/remote-storage.ts';
-import { pullOffloaded, uploadedKey } from '../agent/offloaded.ts';
-import { FROM, testCopiesAndReads, TO } from './service-behaviour.ts';
-import { BUCKET, CREDENTIALS, findVersitygw, type S3Server, startVersitygw } from './versitygw.ts';
+import { pullOffloaded, uploadedKey } from '../support/agent/offloaded.ts';
+import { FROM, testCopiesAndReads, TO } from '../support/remote-storage/service-behaviour.ts';
+import {
+  BUCKET,
+  CREDENTIALS,
+  findVersitygw,
+  type S3Server,
+  startVersitygw,
+} from '../support/remote-storage/versitygw.ts';
 
 const never = new AbortController().signal;
 

@@ -4,10 +4,10 @@ import { mkdirSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { verdictOf } from '../../src/restore/outcome.ts';
-import { startTestAgent } from '../agent/test-agent.ts';
+import { startTestAgent } from '../support/agent/test-agent.ts';
 import { bundleProgram } from '../support/bundle-program.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { faultyFileSystem, systemError } from '../transfer/faulty-file-system.ts';
+import { faultyFileSystem, systemError } from '../support/transfer/faulty-file-system.ts';
 import {
   directoryOf,
   filesOf,
@@ -19,10 +19,10 @@ import {
   TENANT,
   TIMELINES,
   walOf,
-} from './harness.ts';
+} from '../support/restore/harness.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
-const PROGRAM = bundleProgram(new URL('killed-restore.ts', import.meta.url));
+const PROGRAM = bundleProgram(new URL('../support/restore/killed-restore.ts', import.meta.url));
 
 describe('a restore changes nothing', () => {
   test('in an unreadable directory', async () => {

@@ -5,8 +5,8 @@ import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { HttpClient } from '../../src/http/client.ts';
 import { verdictOf } from '../../src/restore/outcome.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
-import { TestStorageController } from '../support/storage-controller.ts';
-import { type Change, run, startPeer, temporaryData, TENANT, TIMELINES } from './harness.ts';
+import { TestStorageController } from '../support/safekeeper/storage-controller.ts';
+import { type Change, run, startPeer, temporaryData, TENANT, TIMELINES } from '../support/restore/harness.ts';
 
 const [LIVE = '', OTHER = ''] = TIMELINES;
 const plain: Change = (file) => ({ ...file, membership: NO_MEMBERSHIP });

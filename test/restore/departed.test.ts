@@ -10,12 +10,12 @@ import { restore, type RestoreResult } from '../../src/restore/restore.ts';
 import type { RestoreOptions } from '../../src/restore/restore-options.ts';
 import { membershipToJson } from '../../src/safekeeper/control-file/shared-json.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
-import { agentOptions } from '../agent/test-agent.ts';
-import { onRequest, type Proxy, startProxy } from '../controllers/sockets/proxy.ts';
+import { agentOptions } from '../support/agent/test-agent.ts';
+import { onRequest, type Proxy, startProxy } from '../support/controllers/proxy.ts';
 import { PEER_WAIT_MS, skipWait } from '../support/deadlines.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
-import { TestStorageController } from '../support/storage-controller.ts';
+import { TestStorageController } from '../support/safekeeper/storage-controller.ts';
 import {
   configuration,
   directoryOf,
@@ -27,7 +27,7 @@ import {
   temporaryData,
   TENANT,
   TIMELINES,
-} from './harness.ts';
+} from '../support/restore/harness.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
 const never = new AbortController().signal;

@@ -11,8 +11,16 @@ import { stoppedSafekeeper } from '../../src/restore/stopped-safekeeper.ts';
 import { type RestoreContext, TimelineRestore } from '../../src/restore/timeline-restore.ts';
 import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
 import { TimelineMap } from '../../src/transfer/timelines/timeline-map.ts';
-import { safekeeperId, type TestAgent } from '../agent/test-agent.ts';
-import { OWN_ID, restoreOptions, startPeer, temporaryData, TENANT, type TestDirectory, TIMELINES } from './harness.ts';
+import { safekeeperId, type TestAgent } from '../support/agent/test-agent.ts';
+import {
+  OWN_ID,
+  restoreOptions,
+  startPeer,
+  temporaryData,
+  TENANT,
+  type TestDirectory,
+  TIMELINES,
+} from '../support/restore/harness.ts';
 
 const MIB = 1024n * 1024n;
 const [FIRST = '', SECOND = ''] = TIMELINES;

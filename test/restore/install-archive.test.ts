@@ -20,9 +20,9 @@ import { ArchiveSorter } from '../../src/transfer/archive/sorted-archive.ts';
 import { deleteTimeline } from '../../src/transfer/timelines/delete-timeline.ts';
 import { openArchive } from '../../src/transfer/recipient/receive.ts';
 import type { SnapshotBody } from '../../src/transfer/stream/watched-body.ts';
-import { archive } from '../transfer/archive.ts';
-import { BAD_BODIES } from '../transfer/bad-archives.ts';
-import { faultyFileSystem, type Operation, systemError } from '../transfer/faulty-file-system.ts';
+import { archive } from '../support/transfer/archive.ts';
+import { BAD_BODIES } from '../support/transfer/bad-archives.ts';
+import { faultyFileSystem, type Operation, systemError } from '../support/transfer/faulty-file-system.ts';
 import {
   configuration,
   fingerprints,
@@ -35,8 +35,8 @@ import {
   recordedSnapshot,
   statusText,
   temporaryDirectory,
-} from '../transfer/harness.ts';
-import { temporaryData } from './harness.ts';
+} from '../support/transfer/harness.ts';
+import { temporaryData } from '../support/restore/harness.ts';
 
 const OWN_ID = 3n;
 const FLOOR = term(1_029n);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
 import { measureQuarantine } from '../../src/restore/quarantine.ts';
-import { temporaryData } from './harness.ts';
+import { temporaryData } from '../support/restore/harness.ts';
 
 test('the quarantine is measured with what a person has moved there', async () => {
   using data = temporaryData();

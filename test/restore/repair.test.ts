@@ -22,7 +22,7 @@ import {
   TENANT,
   TIMELINES,
   walOf,
-} from './harness.ts';
+} from '../support/restore/harness.ts';
 
 const [ID = ''] = TIMELINES;
 const SEGMENT = '000000010000000000000047';

@@ -24,12 +24,12 @@ import { restore } from '../../src/restore/restore.ts';
 import { NO_LISTENER, Tally } from '../../src/restore/tally.ts';
 import { decodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
-import { safekeeperId } from '../agent/test-agent.ts';
-import { expectFence } from '../support/fences.ts';
+import { safekeeperId } from '../support/agent/test-agent.ts';
+import { expectFence } from '../support/domain/fences.ts';
 import { PEER_WAIT_MS, skipWait } from '../support/deadlines.ts';
 import { freePort } from '../support/free-port.ts';
 import { startHttpStub } from '../support/http-stub.ts';
-import { TestStorageController } from '../support/storage-controller.ts';
+import { TestStorageController } from '../support/safekeeper/storage-controller.ts';
 import {
   type Change,
   configuration,
@@ -45,7 +45,7 @@ import {
   TENANT,
   TIMELINES,
   walOf,
-} from './harness.ts';
+} from '../support/restore/harness.ts';
 
 const [FIRST = '', SECOND = ''] = TIMELINES;
 /** Higher than any fence of this century. */

@@ -8,8 +8,8 @@ import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { verdictOf } from '../../src/restore/outcome.ts';
 import { NOTHING_TOLD } from '../../src/restore/restore-options.ts';
 import { NO_LISTENER, Tally } from '../../src/restore/tally.ts';
-import { agentOptions, safekeeperId } from '../agent/test-agent.ts';
-import { onRequest, startProxy } from '../controllers/sockets/proxy.ts';
+import { agentOptions, safekeeperId } from '../support/agent/test-agent.ts';
+import { onRequest, startProxy } from '../support/controllers/proxy.ts';
 import { freePort } from '../support/free-port.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 import {
@@ -26,7 +26,7 @@ import {
   type TestRun,
   TIMELINES,
   walOf,
-} from './harness.ts';
+} from '../support/restore/harness.ts';
 
 const [FIRST = ''] = TIMELINES;
 const withoutGeneration: Change = (file) => ({ ...file, membership: NO_MEMBERSHIP });

@@ -7,11 +7,11 @@ import {
   parsePlacement,
   parseTenantTimelines,
 } from '../../src/safekeeper/storage-controller-answers.ts';
-import { safekeeperId } from '../agent/test-agent.ts';
+import { safekeeperId } from '../support/agent/test-agent.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
-import { error } from '../support/controller-answer.ts';
-import { TestStorageController } from '../support/storage-controller.ts';
+import { error } from '../support/safekeeper/controller-answer.ts';
+import { TestStorageController } from '../support/safekeeper/storage-controller.ts';
 
 const never = new AbortController().signal;
 const [A, B] = ['a'.repeat(32), 'b'.repeat(32)];

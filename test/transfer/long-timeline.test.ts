@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { placeTimeline, startTestAgent } from '../agent/test-agent.ts';
+import { placeTimeline, startTestAgent } from '../support/agent/test-agent.ts';
 import {
   fingerprints,
   layTimeline,
@@ -8,8 +8,8 @@ import {
   readLiveTimeline,
   recordedSnapshot,
   temporaryDirectory,
-} from './harness.ts';
-import { startWalServing } from './wal-service.ts';
+} from '../support/transfer/harness.ts';
+import { startWalServing } from '../support/transfer/wal-service.ts';
 
 // The recorded timeline has 14 segments. Safekeepers would refuse a snapshot of more than a thousand.
 vi.mock('../../src/base/limits.ts', async (importOriginal) => {

@@ -6,7 +6,7 @@ import {
   startRecordedDonor,
   startScriptedDonor,
   temporaryDirectory,
-} from './harness.ts';
+} from '../support/transfer/harness.ts';
 
 describe('asking all hosts', () => {
   test('needs max(hosts - 1, 1) answers; a malformed host counts as one that does not answer', async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isReady, stateOf } from '../conditions.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { isReady, stateOf } from '../../support/controllers/conditions.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 test('an API server restarts, and is away while a disk is lost', async () => {
   await using world = await TestWorld.start(3, place(2), { ownApi: true });

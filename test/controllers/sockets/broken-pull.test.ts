@@ -2,9 +2,9 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
-import { isReady, reasonsOf } from '../conditions.ts';
-import { onRequest, type Reaction } from './proxy.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { isReady, reasonsOf } from '../../support/controllers/conditions.ts';
+import { onRequest, type Reaction } from '../../support/controllers/proxy.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 async function readyWith(spec: Record<string, unknown> = {}): Promise<TestWorld> {
   const world = await TestWorld.start(3, place(1));

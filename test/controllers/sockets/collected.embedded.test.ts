@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
-import { isReady } from '../conditions.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { isReady } from '../../support/controllers/conditions.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 test('timelines that go with their cluster raise no alarm', async () => {
   await using world = await TestWorld.start(3, place(2));

@@ -7,13 +7,13 @@ import type { CredentialSource } from '../../../src/http/reloaded.ts';
 import { openServerTls } from '../../../src/http/tls.ts';
 import { fixedToken } from '../../../src/http/token-file.ts';
 import { openPublicKeys, TokenVerifier } from '../../../src/http/token-verifier.ts';
-import { TENANT } from '../../agent/test-agent.ts';
+import { TENANT } from '../../support/agent/test-agent.ts';
 import { readFixture } from '../../support/fixtures.ts';
 import { startHttpStub } from '../../support/http-stub.ts';
 import { tokenIssuer } from '../../support/tokens.ts';
-import { conditionOf, isReady, reasonsOf } from '../conditions.ts';
-import { onRequest } from './proxy.ts';
-import { place, TestWorld, timelineId } from './test-operator.ts';
+import { conditionOf, isReady, reasonsOf } from '../../support/controllers/conditions.ts';
+import { onRequest } from '../../support/controllers/proxy.ts';
+import { place, TestWorld, timelineId } from '../../support/controllers/test-operator.ts';
 
 const never = new AbortController().signal;
 const TOKEN_REF = { auth: { tokenSecretRef: { name: 'safekeeper-token' } } };

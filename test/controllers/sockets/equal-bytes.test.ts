@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { TENANT } from '../../agent/test-agent.ts';
-import { isReady, stateOf } from '../conditions.ts';
-import { onRequest } from './proxy.ts';
-import { place, TestWorld, timelineId } from './test-operator.ts';
+import { TENANT } from '../../support/agent/test-agent.ts';
+import { isReady, stateOf } from '../../support/controllers/conditions.ts';
+import { onRequest } from '../../support/controllers/proxy.ts';
+import { place, TestWorld, timelineId } from '../../support/controllers/test-operator.ts';
 
 const SEGMENT = '000000010000000000000047';
 

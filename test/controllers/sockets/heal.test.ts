@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { placeTimeline, TENANT } from '../../agent/test-agent.ts';
-import { conditionOf, isReady } from '../conditions.ts';
-import { TestWorld } from './test-operator.ts';
+import { placeTimeline, TENANT } from '../../support/agent/test-agent.ts';
+import { conditionOf, isReady } from '../../support/controllers/conditions.ts';
+import { TestWorld } from '../../support/controllers/test-operator.ts';
 
 const SNAPSHOTS = ['resident_partial', 'full_segments_no_partial', 'gen0_v9', 'uninitialized'];
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isReady } from '../conditions.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { isReady } from '../../support/controllers/conditions.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 const HELD = { metadata: { finalizers: ['example.com/backup'] } };
 const FREE = { metadata: { finalizers: [] } };

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { TENANT } from '../../agent/test-agent.ts';
-import { isReady, reasonsOf, stateOf } from '../conditions.ts';
-import { place, TestWorld, timelineId } from './test-operator.ts';
+import { TENANT } from '../../support/agent/test-agent.ts';
+import { isReady, reasonsOf, stateOf } from '../../support/controllers/conditions.ts';
+import { place, TestWorld, timelineId } from '../../support/controllers/test-operator.ts';
 
 /** A file that safekeeper 1 needs, and a way to put it back. */
 function loseFile(world: TestWorld, digit: string): () => void {

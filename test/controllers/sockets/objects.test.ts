@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { TIMELINE_RESOURCE } from '../../../src/api/names.ts';
 import type { SafekeeperTimeline } from '../../../src/api/resources.ts';
 import { REFUSING_URL } from '../../support/refusing-url.ts';
-import { conditionOf, isReady, reasonsOf } from '../conditions.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { conditionOf, isReady, reasonsOf } from '../../support/controllers/conditions.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 const never = new AbortController().signal;
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { customResourceDefinitions } from '../../../src/api/crd.ts';
-import { installDefinition } from '../../api-server/definitions.ts';
-import { conditionOf, isReady, stateOf } from '../conditions.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { installDefinition } from '../../support/kubernetes/definitions.ts';
+import { conditionOf, isReady, stateOf } from '../../support/controllers/conditions.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 interface Definition {
   readonly spec: {

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { listNamedPods } from '../../../src/controllers/access/connection/named-pods.ts';
 import { DISRUPTION_BUDGETS, type PodDisruptionBudget } from '../../../src/protection/disruptions/budget.ts';
 import { eventually } from '../../support/eventually.ts';
-import { isReady, stateOf } from '../conditions.ts';
-import { createPod, LABELS, PodNetwork } from './pod-network.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { isReady, stateOf } from '../../support/controllers/conditions.ts';
+import { createPod, LABELS, PodNetwork } from '../../support/controllers/pod-network.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 const never = new AbortController().signal;
 

@@ -2,11 +2,11 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import type { SafekeeperCluster } from '../../../src/api/resources.ts';
-import { complaints, type OperatorProcess, startOperatorProcess } from '../../deploy/operator-process.ts';
+import { complaints, type OperatorProcess, startOperatorProcess } from '../../support/deploy/operator-process.ts';
 import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
-import { conditionOf, isReady } from '../conditions.ts';
-import { onRequest } from './proxy.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { conditionOf, isReady } from '../../support/controllers/conditions.ts';
+import { onRequest } from '../../support/controllers/proxy.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 // Operators in separate processes, in real time. A lease lasts 15 s, and so does the shortest grace period, so the
 // tests run at the same time.

@@ -7,8 +7,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CLUSTER_RESOURCE } from '../../../src/api/names.ts';
 import type { SafekeeperTimeline } from '../../../src/api/resources.ts';
 import { eventually, PATIENCE_MS } from '../../support/eventually.ts';
-import { conditionOf, isReady, reasonsOf, stateOf } from '../conditions.ts';
-import { place, TestWorld } from './test-operator.ts';
+import { conditionOf, isReady, reasonsOf, stateOf } from '../../support/controllers/conditions.ts';
+import { place, TestWorld } from '../../support/controllers/test-operator.ts';
 
 const never = new AbortController().signal;
 const PAGE = readFileSync(resolve(import.meta.dirname, '../../../docs/guides/cluster.md'), 'utf8');

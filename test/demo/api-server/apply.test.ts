@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Api, type Json, items, startWithWidgets, TENANT, text, WIDGETS, widget } from './api.ts';
+import { type Api, type Json, items, startWithWidgets, TENANT, text, WIDGETS, widget } from '../../support/demo/api.ts';
 
 const W = `${WIDGETS}/w`;
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { items, type Json, startWithWidgets, TENANT, text, WIDGETS, widget } from './api.ts';
+import { items, type Json, startWithWidgets, TENANT, text, WIDGETS, widget } from '../../support/demo/api.ts';
 
 function causesOf(body: Json): string[] {
   return items(body.details.causes).map((cause) => `${text(cause.field)}: ${text(cause.reason)}`);

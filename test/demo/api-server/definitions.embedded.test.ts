@@ -8,7 +8,7 @@ import {
   WIDGETS,
   widget,
   widgetDefinition,
-} from './api.ts';
+} from '../../support/demo/api.ts';
 
 describe('definitions', () => {
   test('are established and served at once, and removed with their objects', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Api, configMap, items, startApi, text } from './api.ts';
+import { type Api, configMap, items, startApi, text } from '../../support/demo/api.ts';
 
 const MAPS = '/api/v1/namespaces/{namespace}/configmaps';
 

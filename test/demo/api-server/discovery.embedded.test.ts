@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { CRDS, items, startEmbedded, startEmbeddedWithWidgets, text } from './api.ts';
+import { CRDS, items, startEmbedded, startEmbeddedWithWidgets, text } from '../../support/demo/api.ts';
 
 const AGGREGATED = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json';
 

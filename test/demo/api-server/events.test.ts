@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { items, startApi, text } from './api.ts';
+import { items, startApi, text } from '../../support/demo/api.ts';
 
 const CORE = '/api/v1/namespaces/{namespace}/events';
 const VIEW = '/apis/events.k8s.io/v1/namespaces/{namespace}/events';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { configMap, startEmbedded, text } from './api.ts';
+import { configMap, startEmbedded, text } from '../../support/demo/api.ts';
 
 const MAPS = '/api/v1/namespaces/{namespace}/configmaps';
 const revisionOf = async (api: Awaited<ReturnType<typeof startEmbedded>>) =>

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type Api, configMap, items, startEmbedded, text } from './api.ts';
+import { type Api, configMap, items, startEmbedded, text } from '../../support/demo/api.ts';
 
 const MAPS = '/api/v1/namespaces/{namespace}/configmaps';
 

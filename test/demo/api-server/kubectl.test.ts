@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type ApiServer, openApi } from '../../api-server/api-server.ts';
-import { TENANT } from './api.ts';
+import { type ApiServer, openApi } from '../../support/kubernetes/api-server.ts';
+import { TENANT } from '../../support/demo/api.ts';
 
 const hasKubectl = spawnSync('kubectl', ['version', '--client']).status === 0;
 if (!hasKubectl) console.warn('SKIPPED: kubectl is not on the PATH, so the API was not tried with it');
@@ -28,7 +28,7 @@ describe.skipIf(!hasKubectl)('kubectl', () => {
     api = await openApi();
     directory = await mkdtemp(join(tmpdir(), 'dev-cluster-kubectl-'));
     await writeFile(join(directory, 'kubeconfig'), api.kubeconfig());
-    await kubectl('apply', '-f', join(import.meta.dirname, 'widget-crd.yaml'));
+    await kubectl('apply', '-f', join(import.meta.dirname, '../../support/demo/widget-crd.yaml'));
     await kubectl('wait', '--for=condition=Established', 'crd/widgets.example.dev', '--timeout=10s');
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { configMap, startApi, startWithWidgets, TENANT, text, WIDGETS, widget } from './api.ts';
+import { configMap, startApi, startWithWidgets, TENANT, text, WIDGETS, widget } from '../../support/demo/api.ts';
 
 const MAPS = '/api/v1/namespaces/{namespace}/configmaps';
 

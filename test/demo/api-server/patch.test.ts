@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { applyJsonPatch } from '../../../demo/api-server/objects/json-patch.ts';
 import { applyMergePatch, applyStrategicMergePatch } from '../../../demo/api-server/objects/merge-patch.ts';
 import type { Schema } from '../../../demo/api-server/schema/structural.ts';
-import { configMap, startApi, startWithWidgets, WIDGETS, widget } from './api.ts';
+import { configMap, startApi, startWithWidgets, WIDGETS, widget } from '../../support/demo/api.ts';
 
 describe('JSON patch', () => {
   const document = { a: { b: [1, 2, 3] }, 'x/y': 1, 'm~n': 2 };

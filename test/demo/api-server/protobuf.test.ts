@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { decodeProtobuf } from '../../../demo/api-server/requests/protobuf.ts';
-import { startApi } from './api.ts';
+import { startApi } from '../../support/demo/api.ts';
 
 // The body of `kubectl create configmap cm1 --from-literal=a=b`, kubectl 1.32.
 const CONFIG_MAP = Buffer.from(

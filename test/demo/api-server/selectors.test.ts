@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { KubeObject } from '../../../demo/api-server/object.ts';
 import { parseFieldSelector, parseLabelSelector } from '../../../demo/api-server/watching/selectors.ts';
-import { items, startWithWidgets, WIDGETS, widget } from './api.ts';
+import { items, startWithWidgets, WIDGETS, widget } from '../../support/demo/api.ts';
 
 const object: KubeObject = {
   apiVersion: 'v1',

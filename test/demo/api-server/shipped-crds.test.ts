@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { CRDS, type Json, startApi, TENANT, text } from './api.ts';
+import { CRDS, type Json, startApi, TENANT, text } from '../../support/demo/api.ts';
 
 const directory = join(import.meta.dirname, '../../../crds');
 const definitions = readdirSync(directory)

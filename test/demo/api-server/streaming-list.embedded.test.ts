@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { configMap, startApi } from './api.ts';
+import { configMap, startApi } from '../../support/demo/api.ts';
 
 const MAPS = '/api/v1/namespaces/{namespace}/configmaps';
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { compileJsonPath } from '../../../demo/api-server/schema/json-path.ts';
 import { formatAge } from '../../../demo/api-server/schema/table.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
-import { items, startEmbeddedWithWidgets, TENANT, WIDGETS, widget } from './api.ts';
+import { items, startEmbeddedWithWidgets, TENANT, WIDGETS, widget } from '../../support/demo/api.ts';
 
 const TABLE = { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io,application/json' };
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { configMap, items, startApi, text } from './api.ts';
+import { configMap, items, startApi, text } from '../../support/demo/api.ts';
 
 const MAPS = '/api/v1/namespaces/{namespace}/configmaps';
 const revisionOf = async (api: Awaited<ReturnType<typeof startApi>>) =>

@@ -1,0 +1,93 @@
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { TenantTimelineId } from '../../src/domain/ids.ts';
+import { compareInPairs, type Run } from '../pairs.ts';
+import type { ServerProcess } from '../processes.ts';
+import { pullFromAny } from '../pull.ts';
+import { donorKind, startDonor, startPeer } from '../safekeepers.ts';
+import { layTimeline } from '../timelines.ts';
+import { type BenchCluster, createObjects } from './cluster.ts';
+import { OperatorProcess, sum } from './operator.ts';
+import { pause } from './start.ts';
+
+const RECIPIENT_ID = 2;
+const TIMEOUT_MS = 600_000;
+const POLL_MS = 100;
+const PAIRS = 3;
+const SPEC = { recovery: { gracePeriod: '15s' }, inventory: { interval: '5s' } };
+
+/**
+ * A safekeeper with idle timelines loses its disk. Compares the operator's recoveries, from the first to the last, with
+ * the safekeeper's own pulls one after another. Without SAFEKEEPER an agent stands in for it.
+ */
+export async function benchHealVsPulls(cluster: BenchCluster, root: string, ids: readonly TenantTimelineId[]) {
+  const namespace = 'heal-vs-pulls';
+  const kind = donorKind([]);
+  const directoryOf = (id: number) => join(root, `heal-vs-pulls-${id}`);
+  for (const id of [1, RECIPIENT_ID, 3]) {
+    await mkdir(directoryOf(id));
+    for (const timeline of ids) await layTimeline(directoryOf(id), timeline);
+  }
+  await using one = await startDonor(kind, directoryOf(1), 1);
+  await using three = await startDonor(kind, directoryOf(3), 3);
+  let recipient = await startPeer(kind, directoryOf(RECIPIENT_ID), RECIPIENT_ID);
+  const port = Number(new URL(recipient.url).port);
+  const loseDisk = async () => {
+    await recipient[Symbol.asyncDispose]();
+    await rm(directoryOf(RECIPIENT_ID), { recursive: true });
+    await mkdir(directoryOf(RECIPIENT_ID));
+    recipient = await startPeer(kind, directoryOf(RECIPIENT_ID), RECIPIENT_ID, port);
+  };
+  const safekeepers = [one, recipient, three].map(({ url }, at) => ({ id: at + 1, url }));
+  await createObjects(cluster.client, namespace, safekeepers, SPEC, ids);
+  {
+    // It must know that the timelines were there.
+    await using operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
+    await operator.untilTimelines('AllReplicasPresent', ids.length, TIMEOUT_MS);
+  }
+  try {
+    const ours = operatorRun(cluster, namespace, ids.length, loseDisk);
+    const baseline = pullsRun(() => recipient, [one, three], ids, loseDisk);
+    return { heal_vs_pulls: await compareInPairs(`heal, donors: ${kind}`, ours, baseline, PAIRS) };
+  } finally {
+    await recipient[Symbol.asyncDispose]();
+  }
+}
+
+/** The grace period is not timed. */
+function operatorRun(cluster: BenchCluster, namespace: string, count: number, loseDisk: () => Promise<void>): Run {
+  let operator: OperatorProcess | undefined;
+  const until = async (name: string, label: string, least: number) => {
+    const endMs = performance.now() + TIMEOUT_MS;
+    while (sum((await operator?.metrics().catch(() => '')) ?? '', name, label) < least) {
+      if (performance.now() > endMs) throw new Error(`${name} does not become ${least}`);
+      await pause(POLL_MS);
+    }
+  };
+  return {
+    prepare: async () => {
+      await loseDisk();
+      operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
+      await until('safekeeper_operator_recoveries_running', '', 1);
+    },
+    run: () => until('safekeeper_operator_recoveries_total', 'result="Recovered"', count),
+    cleanUp: async () => {
+      await operator?.untilTimelines('AllReplicasPresent', count, TIMEOUT_MS);
+      await operator?.[Symbol.asyncDispose]();
+    },
+  };
+}
+
+function pullsRun(
+  recipient: () => ServerProcess,
+  donors: readonly ServerProcess[],
+  ids: readonly TenantTimelineId[],
+  loseDisk: () => Promise<void>,
+): Run {
+  return {
+    prepare: loseDisk,
+    run: async () => {
+      for (const id of ids) await pullFromAny(recipient(), donors, id);
+    },
+  };
+}

@@ -1,0 +1,42 @@
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { buildOnce, go } from '../../test/support/go-build.ts';
+
+const SOURCE = join(import.meta.dirname, 'minimal-controller');
+const FILES = ['go.mod', 'go.sum', 'main.go'];
+
+/** What a run of the controller has used. */
+export interface ControllerCosts {
+  readonly cpuSeconds: number;
+  readonly peakMib: number;
+}
+
+/** Builds the Go program once. Throws when there is no Go. */
+export async function buildMinimalController(): Promise<string> {
+  const texts = await Promise.all(FILES.map((name) => readFile(join(SOURCE, name), 'utf8')));
+  const key = createHash('sha256').update(texts.join('\0')).digest('hex').slice(0, 16);
+  const built = await buildOnce(`minimal-controller-${key}`, async (path) => {
+    console.log('building the minimal controller once; this takes some minutes');
+    await go(['build', '-trimpath', '-buildvcs=false', '-mod=readonly', '-o', path, '.'], { cwd: SOURCE });
+  });
+  if ('missing' in built) throw new Error(built.missing);
+  return built.path;
+}
+
+/** Resolves when the controller has written a status for `count` timelines of the namespace. */
+export async function runMinimalController(
+  program: string,
+  kubeconfigPath: string,
+  namespace: string,
+  count: number,
+): Promise<ControllerCosts> {
+  const flags = ['--kubeconfig', kubeconfigPath, '--namespace', namespace, '--count', String(count)];
+  const child = spawn(program, flags, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit') as Promise<[number | null]>]);
+  if (code !== 0) throw new Error(`the minimal controller ended with ${code}`);
+  return JSON.parse(output) as ControllerCosts;
+}

@@ -1,0 +1,214 @@
+import { describe, expect, test } from 'vitest';
+import { type Question, viewCluster } from '../../../src/status/model/cluster.ts';
+import { describeState } from '../../../src/status/model/timeline.ts';
+import { isAllRedundant } from '../../../src/status/model/overview.ts';
+import { slimTimeline } from '../../../src/status/reading/slim.ts';
+import {
+  absentNotice,
+  type Claims,
+  conditions,
+  lost,
+  present,
+  proposedStatus,
+  PULLING,
+  pullingStatus,
+  quorumLostStatus,
+  RECOVERED,
+  REDUNDANT,
+  redundantStatus,
+  viewContext,
+} from '../../support/status/objects.ts';
+import {
+  dataOf,
+  healthy,
+  lostDisk,
+  many,
+  outage,
+  type Scene,
+  waitingStatus,
+  withStatus,
+} from '../../support/status/scenes.ts';
+
+const viewOf = (scene: Scene) => viewCluster(scene.cluster, dataOf(scene).overview, viewContext());
+const withoutObjects = (scene: Scene) => ({ ...scene, timelines: [] });
+/** The cluster's status has not caught up with these. */
+const having = (timelines: Scene['timelines']) => ({ ...healthy(timelines.length), timelines });
+const claiming = (claims: Claims, messages = {}) =>
+  withStatus(healthy(1), { conditions: conditions({ ...REDUNDANT, ...claims }, messages) });
+
+function ask(question: Question, scene: Scene): string {
+  const { style, verdict, notes } = viewOf(scene).answers[question];
+  return [`${style} ${verdict}:`, ...notes.flatMap(({ text, command }) => [text, command]).filter(Boolean)].join(' ');
+}
+
+describe('can the databases commit', () => {
+  test('with one lost disk they can', () => {
+    expect(ask('commits', lostDisk(14))).toMatch(/^green Yes/);
+  });
+
+  test.each([
+    ['this', outage(8)],
+    ['an earlier', outage(8, {})],
+  ])('without a majority it is red, with %s operator', (_which, scene) => {
+    expect(ask('commits', scene)).toBe(
+      'red Probably not: 8 of 8 timelines have no majority. The operator cannot reach safekeepers 1 and 3.',
+    );
+    expect(ask('commits', withoutObjects(scene))).toMatch(/^red Probably not/);
+    expect(ask('todo', scene)).toMatch(/^red Needs you: Bring back safekeepers 1 and 3.* kubectl get pods -o wide/);
+    expect(ask('maintenance', scene)).toBe('yellow No: Timelines have no majority even now.');
+    expect(dataOf(scene).overview.timelineCounts.Unavailable).toBe(8);
+    expect(isAllRedundant(dataOf(scene).overview)).toBe(false);
+  });
+
+  test('timelines without an object count', () => {
+    const timelines = { total: 10, redundant: 6, degraded: 4, recovering: 0, blocked: 0, unavailable: 3 };
+    const scene = withStatus(withoutObjects(outage(10)), { timelines });
+    expect(ask('commits', scene)).toMatch(/^red Not all: 3 of 10 timelines/);
+    expect(viewOf(scene).ungrouped.map(({ count, state }) => `${count} ${state}`)).toEqual([
+      '3 No majority',
+      '1 Degraded',
+      '6 Redundant',
+    ]);
+    expect(viewOf(scene).counts).toBe('10 timelines known: 3 unable to commit, 1 at risk, 6 redundant');
+  });
+
+  test('commits that wait for a recovery are red, but ask nothing of a person', () => {
+    const scene = claiming({ Available: ['False', 'CommitsWaiting'] }, { Available: 'Commits wait.' });
+    expect(ask('commits', scene)).toBe('red Not all: Commits wait.');
+    expect(ask('todo', scene)).toBe('green Nothing:');
+  });
+
+  test('timelines whose commits wait are shown as unable to commit', () => {
+    const waits: Claims = { ...PULLING, Reconciling: ['True', 'GracePeriod'], Available: ['False', 'CommitsWaiting'] };
+    const timelines = many(3, 'waiting', { ...waitingStatus('GracePeriod'), conditions: conditions(waits) });
+    const scene = withStatus({ ...healthy(3), timelines }, { conditions: conditions(waits) });
+    expect(ask('commits', scene)).toBe('red No: Commits wait for a recovery.');
+    expect(viewOf(scene)).toMatchObject({ severity: 'Unavailable', counts: '3 timelines known: 3 unable to commit' });
+    expect(describeState(timelines[0]!)).toBe('GracePeriod, commits wait');
+    // The operator does not count them as unavailable, so these two have no object.
+    const counts = { total: 5, redundant: 0, degraded: 5, recovering: 0, blocked: 0, unavailable: 2 };
+    expect(viewOf(withStatus(scene, { timelines: counts })).counts).toBe('5 timelines known: 5 unable to commit');
+  });
+
+  test('what is not known is no yes', () => {
+    expect(ask('commits', withoutObjects(lostDisk(14)))).toMatch(/^dim Unknown/);
+    expect(ask('commits', claiming({ Available: ['Unknown', 'Observing'] }))).toMatch(/^dim Unknown/);
+    expect(ask('commits', having(many(1, 'gone', quorumLostStatus())))).toMatch(/^red In doubt/);
+    const scene = healthy(3);
+    const { answers } = viewCluster(
+      scene.cluster,
+      { ...dataOf(scene).overview, notices: [absentNotice()] },
+      viewContext(),
+    );
+    expect([answers.commits.verdict, answers.maintenance.verdict]).toEqual(['Unknown', 'Unknown']);
+  });
+});
+
+test('a safekeeper may be stopped only if cluster and timelines agree', () => {
+  const scene = healthy(3);
+  expect(ask('maintenance', scene)).toMatch(/^green Yes/);
+  expect(ask('maintenance', lostDisk(14))).toMatch(/^yellow No: .* 7 timelines have no replica to spare/);
+  expect(ask('maintenance', having(many(1, 'new', pullingStatus())))).toMatch(/^yellow Not now/);
+  const two = withStatus(scene, { safekeepers: scene.cluster.status?.safekeepers?.slice(1) });
+  expect(ask('maintenance', two)).toMatch(/^yellow With downtime/);
+});
+
+describe('what is being done, and until when', () => {
+  test('a queue goes on at the pace that it has had, in a watch too', () => {
+    const scene = lostDisk(14);
+    const expected = 'cyan Restoring: 6 timelines to go, 4 of them queued. Done in about 4m (12:04 UTC).';
+    expect(ask('work', scene)).toBe(expected);
+    expect(ask('work', { ...scene, timelines: scene.timelines.map(slimTimeline) })).toBe(expected);
+  });
+
+  test('recoveries of an earlier loss give no pace', () => {
+    const earlier = many(5, 'old', { ...redundantStatus(), history: [RECOVERED] });
+    expect(ask('work', having([...earlier, ...many(2, 'new', waitingStatus('Queued'))]))).toContain(
+      'cannot be estimated',
+    );
+  });
+
+  test('the last copies end by their rate', () => {
+    expect(ask('work', having(many(2, 'last', pullingStatus())))).toContain('Done in about 30s.');
+  });
+
+  test('a grace period has an end', () => {
+    const { cluster, timelines } = having(many(2, 'lost', waitingStatus('GracePeriod')));
+    const spec = { ...cluster.spec, recovery: { gracePeriod: '15m' } };
+    expect(ask('work', { cluster: { ...cluster, spec }, timelines })).toContain('grace period, 3m more (12:03 UTC).');
+  });
+
+  test('a replacement shows its progress', () => {
+    const replacements = [
+      { safekeeper: 3, by: 4, timelines: 1_000, copied: 812, waiting: 2 },
+      { safekeeper: 1, by: 5, timelines: 10, copied: 10, waiting: 0 },
+      { safekeeper: 7, by: 8, timelines: 10, copied: 9, waiting: 0, problem: 'safekeeper 8 does not exist' },
+      { safekeeper: 2, by: 6, timelines: 0, copied: 0, waiting: 0 },
+    ];
+    const scene = withStatus(healthy(1), { replacements });
+    const text = ask('work', scene);
+    expect(text).toContain('812 of 1,000 timelines copied, 2 computes need their new list');
+    expect(text).toContain('all 10 timelines copied.');
+    expect(text).toContain('no timeline has begun to move');
+    expect(text).toContain('9 of 10 timelines copied; held up: safekeeper 8 does not exist');
+    expect(ask('todo', scene)).toContain('Give 2 computes the new neon.safekeepers.');
+  });
+});
+
+describe('what should I do', () => {
+  test('nothing while the operator restores', () => {
+    expect(ask('todo', having(many(2, 'pulling', pullingStatus())))).toBe('green Nothing:');
+  });
+
+  test('one command approves many, and none gives up WAL', () => {
+    const text = ask('todo', having([...many(9, 'a', proposedStatus()), ...many(1, 'gone', quorumLostStatus())]));
+    expect(text).toMatch(/status skt\/gone-0 -n neon .* approve -l safekeeper.dev\/cluster=main -n neon$/);
+    expect(text).not.toContain('force-donor');
+  });
+
+  test('a replaced safekeeper is not to be brought back', () => {
+    const { cluster, timelines } = outage(1);
+    const spec = { ...cluster.spec, replace: [{ safekeeper: 3, by: 4 }] };
+    expect(ask('todo', { cluster: { ...cluster, spec }, timelines })).toContain('Bring back safekeeper 1:');
+  });
+
+  test('problems of the cluster and of the installation are steps', () => {
+    expect(ask('todo', claiming({ Stalled: ['True', 'StormBrake'] }))).toMatch(/^red .*StormBrake/);
+    expect(ask('todo', claiming({ Protected: ['False', 'NotProtected'] }))).toContain('safekeepers check -n neon');
+    expect(ask('todo', claiming({ Protected: ['True', 'Protected'] }))).toBe('green Nothing:');
+    expect(
+      ask('todo', claiming({ AnotherOperator: ['True', 'AnotherOperator'] }, { AnotherOperator: 'Stop one.' })),
+    ).toContain('Stop one.');
+  });
+});
+
+test('timelines are folded by their faults, wherever their healthy replicas are', () => {
+  const on = (...replicas: ReturnType<typeof present>[]) => ({ ...waitingStatus('Queued'), replicas });
+  const { groups } = viewOf(
+    having([
+      ...many(2, 'a', on(present(1), lost(2), present(3))),
+      ...many(3, 'b', on(present(4), lost(2), present(1))),
+      ...many(1, 'c', on(present(1), present(2), lost(3))),
+    ]),
+  );
+  expect(groups.map(({ count }) => count)).toEqual([5, 1]);
+  expect([1, 2, 3, 4].map((id) => groups[0]?.replicas.get(id)?.count)).toEqual([5, 5, 2, 3]);
+});
+
+test.each([
+  ['ReplicaHollow', 'Repair the replica soon, unless the message says that a compute refills it.'],
+  ['RecoveryDisabled', 'Set spec.recovery.mode to Automatic or Propose, or restore the replica by hand.'],
+  ['OfANewerOperator', 'Read its message.'],
+])('the step for %s is the first sentence of its runbook, as plain text', (reason, sentence) => {
+  const status = { ...waitingStatus('Idle'), conditions: conditions({ ...PULLING, Stalled: ['True', reason] }) };
+  expect(ask('todo', having(many(2, 'blocked', status)))).toContain(
+    `${reason} of 2 timelines: ${sentence} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`,
+  );
+});
+
+test('an unprotected cluster says what its first finding is', () => {
+  const scene = claiming({ Protected: ['False', 'MajorityInOneZone'] }, { Protected: 'All in one zone. Spread them.' });
+  expect(ask('todo', scene)).toMatch(
+    /^yellow 1 step: Protect the cluster\. All in one zone\. kubectl safekeepers check/,
+  );
+});
