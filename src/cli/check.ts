@@ -21,7 +21,7 @@ import { withExamples } from './process/help.ts';
 import { print } from './process/output.ts';
 import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
 import { knowsUnicode } from '../terminal/output.ts';
-import { type Checked, checkNamespace, type Scope } from '../protection/check/check-namespace.ts';
+import { type Checked, checkNamespace, type CheckedNamespace } from '../protection/check/check-namespace.ts';
 import { groupSafekeepers } from '../protection/check/find-safekeepers.ts';
 import { findInstallation, listAll } from '../protection/check/installation.ts';
 import { patchCommands } from '../protection/check/patches.ts';
@@ -76,12 +76,16 @@ async function check(flags: CheckFlags): Promise<number> {
   return isProtected || flags.patch === true ? EXIT.done : EXIT.failed;
 }
 
-async function findScopes(client: KubeClient, only: string | undefined, signal: AbortSignal): Promise<Scope[]> {
+async function findScopes(
+  client: KubeClient,
+  only: string | undefined,
+  signal: AbortSignal,
+): Promise<CheckedNamespace[]> {
   const allPods = byNamespace((await listAll(client, PODS, only, signal)).filter((pod) => !hasEnded(pod)));
   const allClusters = byNamespace(
     (await unlessMissing(listAll<SafekeeperCluster>(client, CLUSTER_RESOURCE, only, signal))) ?? [],
   );
-  const scopes: Scope[] = [];
+  const scopes: CheckedNamespace[] = [];
   for (const namespace of new Set([...allClusters.keys(), ...allPods.keys()])) {
     const [pods, clusters] = [allPods.get(namespace) ?? [], allClusters.get(namespace) ?? []];
     if (clusters.length + groupSafekeepers(pods).length === 0) continue;
@@ -103,7 +107,11 @@ function byNamespace<T extends KubeObject>(objects: readonly T[]): Map<string, T
   return groups;
 }
 
-async function patchesOf({ client, installation: { image }, signal }: Scope, { view }: Checked, flags: CheckFlags) {
+async function patchesOf(
+  { client, installation: { image }, signal }: CheckedNamespace,
+  { view }: Checked,
+  flags: CheckFlags,
+) {
   if (image === undefined)
     throw new Failure(
       'NoOperator',

@@ -42,7 +42,7 @@ export interface RunControllersOptions {
   readonly namespace: string | undefined;
   /** Whether no other operator can be leading. */
   readonly isLeading: () => boolean;
-  /** Shows others that the controllers run; undefined without one. */
+  /** The leader-election Lease, if enabled. */
   readonly lease?: OperatorLease | undefined;
   /** Undefined when this operator serves none. */
   readonly webhook?: WebhookEndpoint | undefined;

@@ -77,7 +77,7 @@ export async function* inspectDirectory(
   const entries = await followOrReport(files, dataDirectory, sorted(await files.list(dataDirectory)), findings);
   const safekeeperId = await inspectSafekeeperId(files, dataDirectory, findings);
   const inspection: TimelineInspection = { files, deep: options.deep, checker: options.checker, safekeeperId };
-  const unmanaged = new UnmanagedObjects();
+  const misplaced = new MisplacedTimelines();
   let timelineCount = 0;
   const inspect = async (id: TenantTimelineId) => await inspectTwice(inspection, id, dataDirectory, signal);
   for (const entry of entries) {
@@ -91,13 +91,13 @@ export async function* inspectDirectory(
     const chosen = ids.filter(({ timelineId }) => (options.timelineId ?? timelineId) === timelineId);
     for await (const report of inSlidingWindow(chosen, limits.inspectTimelinesMax, inspect)) {
       timelineCount++;
-      unmanaged.remember(report);
+      misplaced.remember(report);
       yield report;
     }
   }
   const asked = [options.tenantId, options.timelineId].filter((id) => id !== undefined).join('/');
   if (timelineCount === 0 && asked !== '') findings.add({ kind: 'NoSuchTimeline', asked });
-  findings.add(...(await unmanaged.twins(files, dataDirectory)));
+  findings.add(...(await misplaced.twins(files, dataDirectory)));
   return { path: dataDirectory, safekeeperId, inUseBy, findings: findings.list() };
 }
 
@@ -117,7 +117,7 @@ async function inspectTwice(
 }
 
 /** Directories whose control files belong to other timelines. */
-class UnmanagedObjects {
+class MisplacedTimelines {
   private readonly pathsById = new Map<string, { readonly id: TenantTimelineId; readonly paths: string[] }>();
 
   remember({ id, path, controlFile }: TimelineReport): void {

@@ -24,11 +24,11 @@ export interface ControllerCacheOptions {
   readonly client: Client;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Called when the token is valid, but lacks a scope without which something cannot be known. */
-  readonly onMissingScope: (scope: Scope) => void;
+  readonly onMissingScope: (scope: TokenScope) => void;
 }
 
 /** `admin` shows the safekeepers of a timeline, `pageserverapi` whether it was deleted. */
-export type Scope = 'admin' | 'pageserverapi';
+export type TokenScope = 'admin' | 'pageserverapi';
 
 /** Monotonic times in ms: of the first request without a response, and of the next one. */
 interface Silence {
@@ -136,7 +136,7 @@ export class ControllerCache {
    * exist.
    */
   private async unlessForbidden<Value>(
-    scope: Scope,
+    scope: TokenScope,
     id: SafekeeperId,
     signal: AbortSignal,
     ask: () => Promise<Value>,

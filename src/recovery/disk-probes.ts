@@ -87,7 +87,7 @@ export class DiskProbes {
   }
 
   /** Why the last request about the timeline has no response, for people. */
-  describeUnreachablePeer(timeline: TenantTimelineId): string {
+  lastProbeError(timeline: TenantTimelineId): string {
     const key = formatTenantTimelineId(timeline);
     return this.unanswered.get(key)?.problem ?? 'it is still reading';
   }

@@ -39,13 +39,13 @@ export async function readInOrder(
   others: readonly SafekeeperId[],
   signal: AbortSignal,
 ): Promise<Observation> {
-  const unmanaged = new Map<SafekeeperId, string>();
-  const read = (id: SafekeeperId) => readIdentified(source, id, unmanaged, signal);
+  const idsAtWrongAddress = new Map<SafekeeperId, string>();
+  const read = (id: SafekeeperId) => readIdentified(source, id, idsAtWrongAddress, signal);
   const rest = await readAgain(toObservation(await Promise.all(others.map(read))), read);
   const target = await read(recipient);
   return toObservation(
     [...rest.values(), target].map((reading) => {
-      const problem = unmanaged.get(reading.id);
+      const problem = idsAtWrongAddress.get(reading.id);
       return problem === undefined ? reading : { ...reading, answer: { kind: 'Unknown', problem } };
     }),
   );
@@ -62,11 +62,11 @@ async function readAgain(observation: Observation, read: (id: SafekeeperId) => P
   return toObservation([...observation.values(), ...(await Promise.all(early.map(reread)))]);
 }
 
-/** `unmanaged` collects ids that responded at a wrong address. */
+/** `idsAtWrongAddress` collects ids that responded at a wrong address. */
 async function readIdentified(
   source: ReplicaSource,
   id: SafekeeperId,
-  unmanaged: Map<SafekeeperId, string>,
+  idsAtWrongAddress: Map<SafekeeperId, string>,
   signal: AbortSignal,
 ): Promise<Reading> {
   const startedMs = source.clock.monotonicMs();
@@ -75,7 +75,7 @@ async function readIdentified(
     const node = await source.identify(id, signal);
     if (node === undefined || node.id === id) return await readReplica(source, id, signal);
     const problem = `${node.url} responds with id ${node.id}`;
-    unmanaged.set(node.id, problem);
+    idsAtWrongAddress.set(node.id, problem);
     return unread({ kind: 'Unknown', problem });
   } catch (error) {
     signal.throwIfAborted();

@@ -31,12 +31,12 @@ const MARKER_DEPTH = 2;
  * What a restore covers, as its mark in the data directory stores it: everything that belongs here, or the digest of a
  * list.
  */
-export type Scope = string;
-export const EVERYTHING: Scope = '';
+export type Coverage = string;
+export const EVERYTHING: Coverage = '';
 const SCOPE_BYTES_MAX = 64;
 
 /** The digest does not depend on the order of the list. */
-export function scopeOf(list: readonly TenantTimelineId[] | undefined): Scope {
+export function scopeOf(list: readonly TenantTimelineId[] | undefined): Coverage {
   if (list === undefined) return EVERYTHING;
   const names = [...new Set(list.map(formatTenantTimelineId))].sort();
   return createHash('sha256').update(names.join('\n')).digest('hex');
@@ -45,7 +45,7 @@ export function scopeOf(list: readonly TenantTimelineId[] | undefined): Scope {
 export type Contents =
   | { readonly kind: 'Empty' }
   /** An earlier restore was interrupted or incomplete, and has to continue. */
-  | { readonly kind: 'Unfinished'; readonly scope: Scope }
+  | { readonly kind: 'Unfinished'; readonly scope: Coverage }
   | { readonly kind: 'Timelines'; readonly count: number }
   /** There are no timelines, but other data: probably it is the wrong directory. */
   | { readonly kind: 'Foreign'; readonly names: readonly string[] };
@@ -100,7 +100,7 @@ async function listTimelinesOf(
  * Marks the data directory so that a later run continues the restore, however this one ends. Throws a Failure
  * `DiskFull` or `DiskFailed`.
  */
-export async function markUnfinished(files: FileSystem, dataDirectory: string, scope: Scope): Promise<void> {
+export async function markUnfinished(files: FileSystem, dataDirectory: string, scope: Coverage): Promise<void> {
   await explainDiskFailures('the data directory cannot be written', () =>
     writeFileDurably(files, join(dataDirectory, UNFINISHED_FILE_NAME), Buffer.from(scope)),
   );

@@ -35,7 +35,7 @@ export class RestoringPeerClient extends PeerClient {
 /** Address at which the restored safekeeper will listen. */
 export type PeerServerAddress = Pick<ListenOptions, 'tls'> & { readonly url: string };
 
-interface Answer {
+interface PeerResponse {
   readonly status: number;
   readonly body: unknown;
 }
@@ -68,7 +68,7 @@ export function answerFromDisk(contents: DiskContents): RequestListener {
     })),
   });
   return ({ method, url = '', headers }, response) => {
-    const send = ({ status, body }: Answer) => {
+    const send = ({ status, body }: PeerResponse) => {
       response.writeHead(status, { 'content-type': 'application/json', connection: 'close' });
       response.end(stringifyLosslessJson(body));
     };
@@ -126,7 +126,7 @@ export function createListener(map: TimelineMap, isSealed: (id: TenantTimelineId
       .map(formatTenantTimelineId),
   );
   const list = () => onDisk().map(({ tenantId, timelineId }) => ({ tenant_id: tenantId, timeline_id: timelineId }));
-  const router = new Router<(params: Readonly<Record<string, string>>) => Answer>()
+  const router = new Router<(params: Readonly<Record<string, string>>) => PeerResponse>()
     .add('GET', '/v1/status', () => ({ status: 200, body: { id: map.safekeeperId } }))
     .add('GET', '/v1/tenant/timeline', () => ({ status: 200, body: list() }))
     .add('GET', '/v1/tenant/:tenant/timeline/:timeline', ({ tenant = '', timeline = '' }) => {
@@ -144,27 +144,27 @@ export function createListener(map: TimelineMap, isSealed: (id: TenantTimelineId
   };
 }
 
-const STARTING: Answer = {
+const STARTING: PeerResponse = {
   status: 503,
   body: { msg: BEING_RESTORED },
 };
 
 function answerOf(
-  router: Router<(params: Readonly<Record<string, string>>) => Answer>,
+  router: Router<(params: Readonly<Record<string, string>>) => PeerResponse>,
   { method = '', url = '', headers }: IncomingMessage,
-): Answer {
+): PeerResponse {
   if (headers[RESTORE_HEADER] === undefined) return STARTING;
   const match = router.match(method, url.split('?')[0] ?? '');
   return match === undefined ? notFound('no such path') : match.handler(match.params);
 }
 
 /** With the messages of safekeepers. */
-function timelineAnswer(map: TimelineMap, id: TenantTimelineId): Answer {
+function timelineAnswer(map: TimelineMap, id: TenantTimelineId): PeerResponse {
   const isDeleted = map.find(id).kind === 'Deleted';
   const msg = `NotFound: timeline ${formatTenantTimelineId(id)} ${isDeleted ? 'deleted' : 'not found'}`;
   return { status: 404, body: { msg, restoring: true } };
 }
 
-function notFound(message: string): Answer {
+function notFound(message: string): PeerResponse {
   return { status: 404, body: { msg: `NotFound: ${message}` } };
 }

@@ -16,7 +16,14 @@ import { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
 import { pullFrom } from '../transfer/recipient/pull.ts';
 import { claimDataDirectory, readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
-import { type Contents, listTimelineIds, markFinished, markUnfinished, readContents, type Scope } from './contents.ts';
+import {
+  type Contents,
+  listTimelineIds,
+  markFinished,
+  markUnfinished,
+  readContents,
+  type Coverage,
+} from './contents.ts';
 import { checkDisk, type Faults } from './disk-check.ts';
 import { answerAt, type PeerServerAddress } from './peer-server.ts';
 import { moveToQuarantine, readQuarantinedTerms, replaceDirectory, settleReplacements } from './quarantine.ts';
@@ -57,7 +64,7 @@ export interface StoppedSafekeeper {
   unseal(id: TenantTimelineId): Promise<void>;
   /** Never throws, because the safekeeper can start all the same. */
   removeLeftovers(): Promise<void>;
-  markUnfinished(scope: Scope): Promise<void>;
+  markUnfinished(scope: Coverage): Promise<void>;
   markFinished(): Promise<void>;
   /** Whether a person has ordered the start. */
   isOrdered(): Promise<boolean>;

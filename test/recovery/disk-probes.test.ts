@@ -34,7 +34,7 @@ test('simultaneous callers share a request, also when one of them leaves', async
   caller.abort(new Error('left'));
   await expect(left).rejects.toThrow('left');
   const both = [questions.ask(timeline, never), questions.ask(timeline, never)];
-  expect(questions.describeUnreachablePeer(timeline)).toBe('it is still reading');
+  expect(questions.lastProbeError(timeline)).toBe('it is still reading');
   asked[0]?.answer();
   expect(await Promise.all(both)).toEqual([{ kind: 'NotApplicable' }, { kind: 'NotApplicable' }]);
   expect(asked).toHaveLength(1);
@@ -50,7 +50,7 @@ test('a request that may still be running there is repeated with growing pauses'
     clock.nowMs += pauseMs - 1;
     expect(await questions.ask(timeline, never)).toBeUndefined();
     expect(asked).toHaveLength(count + 1);
-    expect(questions.describeUnreachablePeer(timeline)).toBe('the digest took longer than 60 s');
+    expect(questions.lastProbeError(timeline)).toBe('the digest took longer than 60 s');
     clock.nowMs += 1;
   }
   const answered = questions.ask(timeline, never);

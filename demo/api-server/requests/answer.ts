@@ -4,7 +4,7 @@ import { apiVersionOf, type ResourceType } from '../schema/resource-type.ts';
 import type { Representation } from './negotiation.ts';
 import { partialMetadata, tableOf } from '../schema/table.ts';
 
-export interface Answer {
+export interface ApiResponse {
   readonly status: number;
   readonly body: unknown;
   readonly contentType?: string;

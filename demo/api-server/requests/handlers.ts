@@ -1,5 +1,5 @@
 import { type Clock } from '../../../src/base/clock.ts';
-import { type Answer, renderList, renderObject } from './answer.ts';
+import { type ApiResponse, renderList, renderObject } from './answer.ts';
 import { decodeJson, decodeObjectBody, decodeYaml, mediaTypeOf } from './body.ts';
 import type { Deletions } from '../objects/delete.ts';
 import { applyJsonPatch } from '../objects/json-patch.ts';
@@ -47,7 +47,7 @@ export class Handlers {
   }
 
   /** Returns undefined when the request was a watch, which was sent to `sink` and has ended. */
-  async handle(request: ApiRequest, sink: WatchSink, signal: AbortSignal): Promise<Answer | undefined> {
+  async handle(request: ApiRequest, sink: WatchSink, signal: AbortSignal): Promise<ApiResponse | undefined> {
     const target = resolveTarget(this.to.types, request.path);
     const { name } = target;
     switch (request.method) {
@@ -73,11 +73,11 @@ export class Handlers {
     }
   }
 
-  private get(request: ApiRequest, target: Target, name: string): Answer {
+  private get(request: ApiRequest, target: Target, name: string): ApiResponse {
     return this.one(request, target, 200, this.to.objects.get(target.type, target.namespace, name));
   }
 
-  private list(request: ApiRequest, target: Target): Answer {
+  private list(request: ApiRequest, target: Target): ApiResponse {
     const { store, objects, clock } = this.to;
     const representation = chooseRepresentation(request.accept, request.query.get('includeObject'));
     const page = listPage(store, objects, target.type, target.namespace, request.query);
@@ -92,7 +92,7 @@ export class Handlers {
     await this.to.watches.run({ type, namespace, query: request.query, render, sink }, signal);
   }
 
-  private create(request: ApiRequest, target: Target): Answer {
+  private create(request: ApiRequest, target: Target): ApiResponse {
     const body = decodeObjectBody(request.body, request.contentType);
     const stated = textOf(fieldOf(body.value, 'metadata'), 'namespace');
     const namespace = target.type.namespaced ? (target.namespace ?? stated) : undefined;
@@ -102,13 +102,13 @@ export class Handlers {
     return this.one(request, target, 201, this.to.writes.create(write, body), write.warnings);
   }
 
-  private update(request: ApiRequest, target: Target, name: string): Answer {
+  private update(request: ApiRequest, target: Target, name: string): ApiResponse {
     const write = this.writeRequest(request, target);
     const body = decodeObjectBody(request.body, request.contentType);
     return this.one(request, target, 200, this.to.writes.update(write, name, body), write.warnings);
   }
 
-  private patch(request: ApiRequest, target: Target, name: string): Answer {
+  private patch(request: ApiRequest, target: Target, name: string): ApiResponse {
     const mediaType = mediaTypeOf(request.contentType);
     const write = this.writeRequest(request, target);
     const { query } = request;
@@ -126,7 +126,7 @@ export class Handlers {
     return this.one(request, target, 200, object, write.warnings);
   }
 
-  private delete(request: ApiRequest, target: Target, name: string): Answer {
+  private delete(request: ApiRequest, target: Target, name: string): ApiResponse {
     const { type, namespace } = target;
     const options = deleteOptionsOf(request);
     const deletion = this.to.deletions.delete(type, this.to.objects.get(type, namespace, name), options);
@@ -135,7 +135,7 @@ export class Handlers {
     return { status: 200, body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', details } };
   }
 
-  private deleteCollection(request: ApiRequest, target: Target): Answer {
+  private deleteCollection(request: ApiRequest, target: Target): ApiResponse {
     const { type, namespace } = target;
     const selects = selectorOf(type, request.query);
     const options = { ...deleteOptionsOf(request), uid: '', resourceVersion: '' };
@@ -156,7 +156,7 @@ export class Handlers {
     status: number,
     object: KubeObject,
     warnings: readonly string[] = [],
-  ): Answer {
+  ): ApiResponse {
     const representation = chooseRepresentation(request.accept, request.query.get('includeObject'));
     return { status, body: renderObject(target.type, object, representation, this.to.clock.wallTimeMs()), warnings };
   }

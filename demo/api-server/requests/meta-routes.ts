@@ -1,5 +1,5 @@
 import { Router } from '../../../src/http/router.ts';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import { aggregatedDiscovery, coreVersions, groupDocument, groupList, resourceList, VERSION } from './discovery.ts';
 import { wantsAggregatedDiscovery } from './negotiation.ts';
 import { openApiDocument, openApiIndex } from './openapi.ts';
@@ -7,7 +7,7 @@ import type { ApiRequest } from './request.ts';
 import type { ResourceTypes } from '../schema/resource-type.ts';
 import { NoSuchPath, notAcceptable } from '../status-error.ts';
 
-type MetaHandler = (request: ApiRequest, params: Readonly<Record<string, string>>) => Answer;
+type MetaHandler = (request: ApiRequest, params: Readonly<Record<string, string>>) => ApiResponse;
 
 const OPENAPI_V2 = 'application/com.github.proto-openapi.spec.v2.v1.0+protobuf';
 const AGGREGATED = 'application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList';
@@ -38,19 +38,19 @@ export function metaRoutes(types: ResourceTypes): Router<MetaHandler> {
   );
 }
 
-function found(body: unknown): Answer {
+function found(body: unknown): ApiResponse {
   if (body === undefined) throw new NoSuchPath();
   return { status: 200, body };
 }
 
-function discovery(types: ResourceTypes, root: 'core' | 'groups', accept: string | undefined): Answer {
+function discovery(types: ResourceTypes, root: 'core' | 'groups', accept: string | undefined): ApiResponse {
   if (wantsAggregatedDiscovery(accept)) {
     return { status: 200, body: aggregatedDiscovery(types, root), contentType: AGGREGATED };
   }
   return found(root === 'core' ? coreVersions() : groupList(types));
 }
 
-function openApi(types: ResourceTypes, group: string, version: string, accept: string | undefined): Answer {
+function openApi(types: ResourceTypes, group: string, version: string, accept: string | undefined): ApiResponse {
   const jsonAccepted = /application\/json|\*\/\*/.test(accept ?? '*/*');
   if (!jsonAccepted) throw notAcceptable();
   return found(openApiDocument(types, group, version));

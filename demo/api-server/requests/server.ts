@@ -3,7 +3,7 @@ import { describeError, Failure } from '../../../src/base/failure.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { Logger } from '../../../src/base/log.ts';
 import { readRequestBytes } from '../../../src/http/server.ts';
-import type { Answer } from './answer.ts';
+import type { ApiResponse } from './answer.ts';
 import type { Handlers } from './handlers.ts';
 import type { metaRoutes } from './meta-routes.ts';
 import type { ApiRequest } from './request.ts';
@@ -44,7 +44,7 @@ async function readRequest(incoming: IncomingMessage): Promise<ApiRequest> {
   };
 }
 
-function errorAnswer(error: unknown, log: Logger): Answer {
+function errorAnswer(error: unknown, log: Logger): ApiResponse {
   const status = asStatusError(error);
   if (status !== error && status.code === 500) log.error({ error: describeError(error) }, 'request failed');
   if (status instanceof NoSuchPath)
@@ -60,7 +60,7 @@ function asStatusError(error: unknown): StatusError {
   return new StatusError(500, 'InternalError', `Internal error occurred: ${describeError(error)}`);
 }
 
-function writeAnswer(response: ServerResponse, answer: Answer): void {
+function writeAnswer(response: ServerResponse, answer: ApiResponse): void {
   const contentType = answer.contentType ?? 'application/json';
   const body = typeof answer.body === 'string' ? answer.body : JSON.stringify(answer.body);
   const warnings = (answer.warnings ?? []).map((text) => `299 - ${JSON.stringify(text)}`);

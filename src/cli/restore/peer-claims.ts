@@ -30,7 +30,7 @@ export interface PeerClaims extends AsyncDisposable {
   readonly hasDisk: (url: string, signal: AbortSignal) => Promise<boolean>;
 }
 
-type Answer = 'Exists' | 'NotFound' | 'Unknown';
+type Existence = 'Exists' | 'NotFound' | 'Unknown';
 
 export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): PeerClaims {
   const access = accessOf({});
@@ -42,7 +42,7 @@ export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): Pe
     warned.add(message);
   };
 
-  const lookUp = async (claim: string, signal: AbortSignal): Promise<Answer> => {
+  const lookUp = async (claim: string, signal: AbortSignal): Promise<Existence> => {
     try {
       await client.get(CLAIMS, { namespace: await namespaceOf({}, access), name: claim }, signal);
       return 'Exists';

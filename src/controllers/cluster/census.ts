@@ -46,7 +46,7 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
     if (assessment.state === 'Uncounted') continue;
     tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
-    if (assessment.holdsMaintenance || (record.standing.replaced.length > 0 && isMigrating(record)))
+    if (assessment.holdsMaintenance || (record.memberFacts.replaced.length > 0 && isMigrating(record)))
       holding.push(record);
     if (
       assessment.holdsMaintenance &&

@@ -12,7 +12,7 @@ import type { ReconcileResult } from '../../kube/queue/controller.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
 import type { Store } from '../../kube/watching/store.ts';
 import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
-import { judgeDeletion } from '../deletion.ts';
+import { judgeTerminating } from '../terminating.ts';
 import { hasSameSettings } from '../../api/up-to-date.ts';
 import { TimelineTable } from '../state/table.ts';
 import { splitTimelineKey, timelineKeyOf, type TimelineStore } from '../state/timeline-keys.ts';
@@ -60,7 +60,7 @@ export class ClusterReconciler {
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
     const { clusters, registry, clock } = this.options;
     const object = clusters.get(key);
-    const deletion = object === undefined ? undefined : judgeDeletion(object, clock);
+    const deletion = object === undefined ? undefined : judgeTerminating(object, clock);
     if (object === undefined || deletion !== undefined) {
       if (object !== undefined && deletion?.kind === 'Held') {
         await this.refuse(object, 'BeingDeleted', deletion.message, signal);

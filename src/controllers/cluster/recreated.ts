@@ -23,7 +23,7 @@ export async function findRecreated(
   for (const { id, process } of inventory.views.values()) {
     const [earlier, client] = [before.views.get(id), safekeepers.get(id)?.client];
     if (client === undefined || process === undefined || (earlier?.process ?? process) === process) continue;
-    const had = (name: string) => table.get(name)?.standing.holders.includes(id) === true;
+    const had = (name: string) => table.get(name)?.memberFacts.holders.includes(id) === true;
     const timelines = await writtenFromStart(client, had, signal).catch(() => []);
     signal.throwIfAborted();
     if (timelines.length > 0) found.push({ id, timelines });

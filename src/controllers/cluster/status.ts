@@ -39,7 +39,7 @@ export function buildClusterStatus(
 ): SafekeeperClusterStatus {
   const { key, timelines, migrations } = cluster;
   const census = takeCensus(timelines, ({ name }) => migrations?.isRunning(timelineKey(key, name.key)) === true);
-  const { unstoredCount, ...stored } = timelines.ledger.write(timelines.values(), [...cluster.safekeepers.keys()]);
+  const { unstoredCount, ...stored } = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
   const views = [...cluster.inventory.views.values()];
   const verdict = judgeCluster(cluster, census);
   const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);

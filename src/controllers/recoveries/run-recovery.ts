@@ -275,7 +275,7 @@ function confirm(
   const confirmation = order.engine.confirm(intent, {
     ...order,
     ...finalRead,
-    reads: withTombstones(finalRead.reads, order.record.standing),
+    reads: withTombstones(finalRead.reads, order.record.memberFacts),
     raisedAtMs,
   });
   return confirmation.kind === 'Discarded' ? discarded(confirmation.message) : confirmation;

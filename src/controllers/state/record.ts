@@ -1,7 +1,12 @@
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
 import type { Condition } from '../../domain/conditions/reasons.ts';
-import { NO_POSITIONS, NO_STANDING, type Positions, type Standing } from '../../domain/replicas/timeline-facts.ts';
+import {
+  NO_POSITIONS,
+  NO_MEMBER_FACTS,
+  type Positions,
+  type MemberFacts,
+} from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineName } from '../access/inventory/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import { packPositions, unpackPositions } from './packed-positions.ts';
@@ -9,7 +14,7 @@ import { shared } from './shared.ts';
 
 /** What is stored of a timeline: in its object, or in its cluster's status. */
 export interface Facts {
-  readonly standing: Standing;
+  readonly memberFacts: MemberFacts;
   readonly positions: Positions;
   readonly losses: Losses;
 }
@@ -65,7 +70,7 @@ export class TimelineRecord {
   readonly isInherited: boolean;
   /** The object that shows it. `isStored`: the object's status has the facts. */
   object: { readonly uid: string | undefined; readonly name: string; readonly isStored: boolean } | undefined;
-  private currentStanding = NO_STANDING;
+  private currentMemberFacts = NO_MEMBER_FACTS;
   private currentLosses = NO_LOSSES;
   private packed = '-';
   private lastVerdict: TimelineVerdict | undefined;
@@ -77,8 +82,8 @@ export class TimelineRecord {
     this.isInherited = isInherited;
   }
 
-  get standing(): Standing {
-    return this.currentStanding;
+  get memberFacts(): MemberFacts {
+    return this.currentMemberFacts;
   }
 
   get positions(): Positions {
@@ -105,28 +110,28 @@ export class TimelineRecord {
 
   /** Whether a safekeeper is known to have had it, even one that was replaced since. An object alone may have a wrong id. */
   get wasSeen(): boolean {
-    const { holders, membersWhenWhole, deletedOn } = this.currentStanding;
+    const { holders, membersWhenWhole, deletedOn } = this.currentMemberFacts;
     return this.isInherited || holders.length + membersWhenWhole.length + deletedOn.length > 0;
   }
 
   /** Whether the timeline has, or had, anything to do with the safekeeper. */
   involves(id: SafekeeperId): boolean {
-    const { members, holders, replaced } = this.currentStanding;
+    const { members, holders, replaced } = this.currentMemberFacts;
     return members.length === 0 || members.includes(id) || holders.includes(id) || replaced.includes(id);
   }
 
-  learn({ standing, positions, losses }: Partial<Facts>): void {
-    if (standing !== undefined) this.currentStanding = shared(standing);
+  learn({ memberFacts, positions, losses }: Partial<Facts>): void {
+    if (memberFacts !== undefined) this.currentMemberFacts = shared(memberFacts);
     if (positions !== undefined) this.packed = packPositions(positions);
     if (losses !== undefined) this.currentLosses = losses.size === 0 ? NO_LOSSES : losses;
   }
 
   /** The timeline was reported to be deleted on these safekeepers, which lack it. */
   learnDeletion(ids: readonly SafekeeperId[], by: 'Safekeeper' | 'Controller'): void {
-    const { standing } = this;
-    const isDeletedAtController = standing.isDeletedAtController || by === 'Controller';
+    const { memberFacts } = this;
+    const isDeletedAtController = memberFacts.isDeletedAtController || by === 'Controller';
     this.learn({
-      standing: { ...standing, isDeletedAtController, deletedOn: sortedIds([...standing.deletedOn, ...ids]) },
+      memberFacts: { ...memberFacts, isDeletedAtController, deletedOn: sortedIds([...memberFacts.deletedOn, ...ids]) },
     });
   }
 
@@ -148,10 +153,10 @@ export class TimelineRecord {
   accept(): void {
     const verdict = this.lastVerdict;
     const isAlive = verdict !== undefined && verdict.sets.length > 0 && areMajority(verdict.having, verdict.sets);
-    if (isAlive) this.learn({ standing: { ...this.standing, deletedOn: [] } });
+    if (isAlive) this.learn({ memberFacts: { ...this.memberFacts, deletedOn: [] } });
     // Beside a sound majority a hollow replica is repaired, not accepted.
     const hasNoQuorum = verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False');
-    if (hasNoQuorum === true && this.standing.hollow.length > 0)
-      this.learn({ standing: { ...this.standing, hollow: [] }, positions: NO_POSITIONS });
+    if (hasNoQuorum === true && this.memberFacts.hollow.length > 0)
+      this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: NO_POSITIONS });
   }
 }

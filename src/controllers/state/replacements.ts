@@ -37,11 +37,11 @@ export function countReplacements(
   return [...moves].map(([id, by]) => {
     const view = table.inventory.views.get(id);
     // The storage controller deletes what a safekeeper did not give up, and with it WAL in remote storage.
-    const hasLeft = ({ standing, name }: TimelineRecord) =>
-      standing.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
-    const moving = records.filter(({ standing }) => standing.replaced.includes(id));
+    const hasLeft = ({ memberFacts, name }: TimelineRecord) =>
+      memberFacts.hasMoved && !(view?.state.kind === 'Reachable' && view.timelines?.has(name.key) === true);
+    const moving = records.filter(({ memberFacts }) => memberFacts.replaced.includes(id));
     const others = records.filter(
-      ({ standing: { replaced, members, holders } }) =>
+      ({ memberFacts: { replaced, members, holders } }) =>
         !replaced.includes(id) && (members.length > 0 ? members : holders).includes(id),
     );
     return {
@@ -49,7 +49,7 @@ export function countReplacements(
       by: Number(by),
       timelines: moving.length + others.length,
       copied: moving.filter((record) => hasLeft(record) && assess(record).state === 'Redundant').length,
-      waiting: moving.filter(({ standing }) => !standing.computeHasList).length,
+      waiting: moving.filter(({ memberFacts }) => !memberFacts.computeHasList).length,
       // Always that of the same timeline, so that the status stays the same.
       problem: moving.flatMap(({ verdict }) => verdict?.migrationProblem ?? []).sort()[0],
     };

@@ -9,7 +9,7 @@ import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import { type Generation, generation } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { parseTerm } from '../../domain/term.ts';
-import type { KnownPosition, Standing } from '../../domain/replicas/timeline-facts.ts';
+import type { KnownPosition, MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { lossEntry, parseLosses } from './losses.ts';
 import type { Facts } from './record.ts';
@@ -25,7 +25,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
   const idsOf = (fits: (entry: ReplicaEntry) => boolean) =>
     replicas.filter(fits).map(({ safekeeperId }) => safekeeperId);
   const whole = (ready?.status === 'True' ? members : membersWhenWhole) ?? [];
-  const standing: Standing = {
+  const memberFacts: MemberFacts = {
     members: parseIds(members),
     membersWhenWhole: parseIds(whole),
     holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
@@ -45,18 +45,22 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     ),
   };
   const lost = replicas.filter(({ state, lostSince }) => lostSince !== undefined || state === 'Corrupt');
-  return { standing, positions, losses: parseLosses(lost, clock) };
+  return { memberFacts, positions, losses: parseLosses(lost, clock) };
 }
 
 /** The fields that {@link factsOf} reads, but for `replicas` and `replacement`. */
-export function factEntries({ standing, positions: { baseline } }: Facts, isReady: boolean): SafekeeperTimelineStatus {
+export function factEntries(
+  { memberFacts, positions: { baseline } }: Facts,
+  isReady: boolean,
+): SafekeeperTimelineStatus {
   const entry = (ids: readonly SafekeeperId[]) => idEntries(ids)?.slice(0, bounds.memberCountMax);
   return {
-    members: entry(standing.members),
-    membersWhenWhole: isReady || standing.isConfigured ? undefined : entry(standing.membersWhenWhole),
-    holders: isReady && standing.holders.length === standing.members.length ? undefined : entry(standing.holders),
-    deletedOn: entry(standing.deletedOn),
-    isDeletedAtController: standing.isDeletedAtController || undefined,
+    members: entry(memberFacts.members),
+    membersWhenWhole: isReady || memberFacts.isConfigured ? undefined : entry(memberFacts.membersWhenWhole),
+    holders:
+      isReady && memberFacts.holders.length === memberFacts.members.length ? undefined : entry(memberFacts.holders),
+    deletedOn: entry(memberFacts.deletedOn),
+    isDeletedAtController: memberFacts.isDeletedAtController || undefined,
     baseline:
       baseline === undefined
         ? undefined
@@ -69,7 +73,7 @@ export function factEntries({ standing, positions: { baseline } }: Facts, isRead
 }
 
 /** The facts of one replica. */
-export function replicaEntry({ id, state }: Replica, { standing, positions, losses }: Facts): ReplicaEntry {
+export function replicaEntry({ id, state }: Replica, { memberFacts, positions, losses }: Facts): ReplicaEntry {
   const at = positions.replicas.get(id) ?? {};
   const loss = losses.get(id);
   return {
@@ -85,8 +89,8 @@ export function replicaEntry({ id, state }: Replica, { standing, positions, loss
       : {}),
     commitLsn: at.commitLsn === undefined ? undefined : formatLsn(at.commitLsn),
     ...(loss === undefined ? {} : lossEntry(id, loss)),
-    wasHollow: (state !== 'Hollow' && standing.hollow.includes(id)) || undefined,
-    wasDamaged: (state !== 'Damaged' && standing.damaged.includes(id)) || undefined,
+    wasHollow: (state !== 'Hollow' && memberFacts.hollow.includes(id)) || undefined,
+    wasDamaged: (state !== 'Damaged' && memberFacts.damaged.includes(id)) || undefined,
   };
 }
 

@@ -2,7 +2,7 @@ import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.
 import type { Clock } from '../../base/clock.ts';
 import { type SafekeeperId, sortedIds, type TenantTimelineId } from '../../domain/ids.ts';
 import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
-import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { listedBefore } from '../access/discovery/discover.ts';
 import { EmptiedCluster } from '../access/inventory/emptied.ts';
 import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
@@ -10,7 +10,7 @@ import type { Ownership } from '../access/inventory/ownership.ts';
 import { parseTimelineKey, TimelineNames } from '../access/inventory/timeline-names.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from './timeline-keys.ts';
-import { Ledger } from './ledger.ts';
+import { StoredRecords } from './stored-records.ts';
 import { type Facts, soundMembers, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
@@ -31,7 +31,7 @@ export class TimelineTable {
   /** UID of the SafekeeperCluster: a later object may have the same name. */
   readonly uid: string | undefined;
   readonly names = new TimelineNames();
-  readonly ledger: Ledger;
+  readonly stored: StoredRecords;
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
   private readonly emptied: EmptiedCluster;
@@ -43,13 +43,13 @@ export class TimelineTable {
     const { metadata, status = {} } = cluster;
     this.uid = metadata.uid;
     this.clock = clock;
-    this.ledger = new Ledger(status, clock);
+    this.stored = new StoredRecords(status, clock);
     this.lastCounts = listedBefore(cluster);
     this.emptied = new EmptiedCluster(
       Math.max(0, (status.missing?.count ?? 0) - (status.missing?.names.length ?? 0)),
       this.lastCounts,
     );
-    for (const id of this.ledger.names.flatMap((name) => parseTimelineKey(name) ?? [])) this.add(id, true);
+    for (const id of this.stored.names.flatMap((name) => parseTimelineKey(name) ?? [])) this.add(id, true);
     for (const object of objects) {
       const id = timelineIdOf(object);
       if (id !== undefined) this.bind(this.add(id), object);
@@ -96,7 +96,7 @@ export class TimelineTable {
     const known = this.records.get(name.key);
     if (known !== undefined) return known;
     const record = new TimelineRecord(name, isInherited);
-    record.learn(this.ledger.claim(name.key));
+    record.learn(this.stored.claim(name.key));
     this.records.set(name.key, record);
     return record;
   }
@@ -148,16 +148,17 @@ export class TimelineTable {
     const departed = this.holders().filter((id) => !now.views.has(id));
     for (const { id, timelines } of reachable) {
       const isInherited = before.views.get(id)?.timelines === undefined && (this.lastCounts.get(id) ?? 0) > 0;
-      const withHolder = memoized((standing: Standing) =>
+      const withHolder = memoized((memberFacts: MemberFacts) =>
         shared({
-          ...standing,
-          holders: sortedIds([...standing.holders, id, ...(standing.members.length === 0 ? departed : [])]),
+          ...memberFacts,
+          holders: sortedIds([...memberFacts.holders, id, ...(memberFacts.members.length === 0 ? departed : [])]),
         }),
       );
       for (const [key, timeline] of timelines ?? []) {
         const record = this.records.get(key) ?? this.add(timeline, isInherited);
-        const { verdict, standing } = record;
-        if (verdict === undefined && standing.members.length === 0) record.learn({ standing: withHolder(standing) });
+        const { verdict, memberFacts } = record;
+        if (verdict === undefined && memberFacts.members.length === 0)
+          record.learn({ memberFacts: withHolder(memberFacts) });
         if (isOlder(record) && verdict?.having.includes(id) === false && !verdict.unanswered.includes(id))
           contradicted.add(record);
       }
@@ -170,9 +171,10 @@ export class TimelineTable {
         const view = now.views.get(id);
         return view?.state.kind === 'Reachable' && view.timelines?.has(record.name.key) === false;
       };
-      const { verdict, standing } = record;
+      const { verdict, memberFacts } = record;
       const seemsLost = () =>
-        standing.members.some(isUnlisted) || standing.holders.length < Math.min(USUAL_MEMBER_COUNT, reachable.length);
+        memberFacts.members.some(isUnlisted) ||
+        memberFacts.holders.length < Math.min(USUAL_MEMBER_COUNT, reachable.length);
       const isLost = verdict === undefined ? seemsLost() : isOlder(record) && verdict.having.some(isUnlisted);
       if (isLost) contradicted.add(record);
       else if (changed.some((id) => record.involves(id) || !before.views.has(id))) unread.push(record);
@@ -188,7 +190,7 @@ export class TimelineTable {
       }),
     );
     this.emptied.follow(now, expected, ownership, this.size);
-    if (expected.length > 0 && expected.every(({ timelines }) => timelines !== undefined)) this.ledger.dropUnclaimed();
+    if (expected.length > 0 && expected.every(({ timelines }) => timelines !== undefined)) this.stored.dropUnclaimed();
     this.names.keepOnly(this.records);
     return {
       contradicted: [...contradicted],
@@ -199,16 +201,16 @@ export class TimelineTable {
   /** Replicas that the storm brake counts: those that were there and are gone, of timelines that can still be restored. */
   *lostReplicas(): Generator<LostReplica> {
     for (const record of this.records.values()) {
-      const { losses, standing, name } = record;
+      const { losses, memberFacts, name } = record;
       if (
         losses.size === 0 ||
-        standing.deletedOn.length > 0 ||
+        memberFacts.deletedOn.length > 0 ||
         record.verdict?.isObsolete === true ||
-        standing.holders.every((id) => losses.has(id))
+        memberFacts.holders.every((id) => losses.has(id))
       )
         continue;
       for (const [safekeeperId, { sinceMs, unloadableUntilMs }] of losses) {
-        const wasThere = standing.holders.includes(safekeeperId) && !standing.replaced.includes(safekeeperId);
+        const wasThere = memberFacts.holders.includes(safekeeperId) && !memberFacts.replaced.includes(safekeeperId);
         if (wasThere && unloadableUntilMs === undefined) yield { ...name, safekeeperId, sinceMs };
       }
     }
@@ -218,10 +220,10 @@ export class TimelineTable {
   isVerified(id: SafekeeperId): boolean {
     if (this.lastScan.views.get(id)?.state.kind !== 'Reachable') return false;
     for (const record of this.records.values()) {
-      const { verdict, standing } = record;
+      const { verdict, memberFacts } = record;
       if (
         verdict?.isObsolete === true ||
-        !(standing.members.length === 0 ? standing.holders : standing.members).includes(id)
+        !(memberFacts.members.length === 0 ? memberFacts.holders : memberFacts.members).includes(id)
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
@@ -232,33 +234,33 @@ export class TimelineTable {
   /** Whether a timeline has, or may have, the safekeeper as a member. */
   needs(id: SafekeeperId): boolean {
     if (this.lastCounts.get(id) === 0) return false;
-    const mayName = ({ members, membersWhenWhole, deletedOn }: Standing) =>
+    const mayName = ({ members, membersWhenWhole, deletedOn }: MemberFacts) =>
       deletedOn.length === 0 && (members.length === 0 || members.includes(id) || membersWhenWhole.includes(id));
-    return this.standings().some(mayName);
+    return this.allMemberFacts().some(mayName);
   }
 
   /** Safekeepers that hold timelines without a configuration. */
   private holders(): SafekeeperId[] {
-    const held = this.standings().flatMap(({ isConfigured, holders, deletedOn }) =>
+    const held = this.allMemberFacts().flatMap(({ isConfigured, holders, deletedOn }) =>
       isConfigured || deletedOn.length > 0 ? [] : holders,
     );
-    return sortedIds([...held, ...this.ledger.holders]);
+    return sortedIds([...held, ...this.stored.holders]);
   }
 
-  private standings(): Standing[] {
-    const standings = new Set<Standing>();
-    for (const { standing } of this.records.values()) standings.add(standing);
-    return [...standings];
+  private allMemberFacts(): MemberFacts[] {
+    const allMemberFacts = new Set<MemberFacts>();
+    for (const { memberFacts } of this.records.values()) allMemberFacts.add(memberFacts);
+    return [...allMemberFacts];
   }
 }
 
 /** An object's status is outdated when the API server has refused later ones. The cluster's status has the news then. */
-function withWarnings(facts: Facts, { standing: other, positions }: Facts): Facts {
-  const stored = facts.standing;
+function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): Facts {
+  const stored = facts.memberFacts;
   const both = (name: 'deletedOn' | 'hollow' | 'damaged') => sortedIds([...stored[name], ...other[name]]);
   const base = other.replaced.length > stored.replaced.length ? other : stored;
   return {
-    standing: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
+    memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
     // They show what the hollow replicas lack.
     positions: other.hollow.length > 0 && positions.replicas.size > 0 ? positions : facts.positions,
     losses: facts.losses,

@@ -1,7 +1,7 @@
 import { bounds } from '../../api/bounds.ts';
 import { NAMED_TIMELINES_MAX, type ProtectionStatus, type TimelineGroup } from '../../api/protection.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineRecord } from './record.ts';
 import type { TimelineTable } from './table.ts';
 
@@ -14,28 +14,28 @@ export function toldTimelines(table: TimelineTable): NonNullable<ProtectionStatu
   const fitsAll = seen.length <= NAMED_TIMELINES_MAX;
   const named = fitsAll ? seen : [0, 1, 2].flatMap((rank) => seen.filter((record) => rankOf(record) === rank));
   const groups = new Map<string, TimelineGroup>();
-  for (const { standing, name } of named
+  for (const { memberFacts, name } of named
     .slice(0, NAMED_TIMELINES_MAX)
     .sort((a, b) => (a.name.key < b.name.key ? -1 : 1))) {
-    const common = describe(standing);
+    const common = describe(memberFacts);
     const key = JSON.stringify(common);
     const group = groups.get(key) ?? { ...common, names: [] };
     group.names.push(name.key);
     groups.set(key, group);
   }
   const exist =
-    table.unnamedCount + table.unseenCount > 0 || seen.some(({ standing }) => standing.deletedOn.length === 0);
+    table.unnamedCount + table.unseenCount > 0 || seen.some(({ memberFacts }) => memberFacts.deletedOn.length === 0);
   return { exist, groups: [...groups.values()] };
 }
 
-function rankOf({ verdict, standing, losses }: TimelineRecord): number | undefined {
+function rankOf({ verdict, memberFacts, losses }: TimelineRecord): number | undefined {
   if (verdict?.acceptedLoss !== undefined) return 0;
-  if (standing.deletedOn.length > 0) return 2;
+  if (memberFacts.deletedOn.length > 0) return 2;
   return losses.size > 0 ? 1 : undefined;
 }
 
-function describe(standing: Standing): Omit<TimelineGroup, 'names'> {
-  const { members, holders, replaced, hasMoved, isConfigured, deletedOn } = standing;
+function describe(memberFacts: MemberFacts): Omit<TimelineGroup, 'names'> {
+  const { members, holders, replaced, hasMoved, isConfigured, deletedOn } = memberFacts;
   if (deletedOn.length > 0) return { isDeleted: true };
   const fits = members.length <= bounds.memberCountMax && members.every((id) => Number.isSafeInteger(Number(id)));
   const listed = (ids: readonly SafekeeperId[]) => (fits && ids.length > 0 ? ids.map(Number) : undefined);

@@ -8,7 +8,7 @@ import type { Observation, Reading } from '../../domain/observation.ts';
 import type { FailedAttempts } from '../../domain/recovery/plan.ts';
 import { answeredSince, EMPTY_MEMORY, remember } from '../../domain/recovery/recovery-memory.ts';
 import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
-import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { KnownDisks } from '../../recovery/known-disks.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import type { TimelineRecord } from './record.ts';
@@ -41,7 +41,7 @@ export class Tracking {
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
 
   /** A restarted operator continues with the fence and the failed attempts in the status. */
-  constructor({ damaged }: Pick<Standing, 'damaged'>, status: SafekeeperTimelineStatus, clock: Clock) {
+  constructor({ damaged }: Pick<MemberFacts, 'damaged'>, status: SafekeeperTimelineStatus, clock: Clock) {
     this.disks = new KnownDisks(clock, damaged);
     this.failed = failedBefore(status, clock);
     this.fence = rememberedFence(status);
@@ -161,7 +161,7 @@ export class Trackings {
   }
 
   of(record: TimelineRecord, status: SafekeeperTimelineStatus, clock: Clock): Readonly<Tracking> {
-    const tracking = this.all.get(record) ?? new Tracking(record.standing, status, clock);
+    const tracking = this.all.get(record) ?? new Tracking(record.memberFacts, status, clock);
     this.all.set(record, tracking);
     return tracking;
   }

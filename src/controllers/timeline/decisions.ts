@@ -5,7 +5,7 @@ import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Decisions, Plan } from '../../domain/recovery/plan.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
-import type { Subject } from './steps.ts';
+import type { ReconcileContext } from './steps.ts';
 
 type Handled = Pick<
   SafekeeperTimelineStatus,
@@ -84,7 +84,7 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
 }
 
 /** Whether a person wants everything to be read and tried again now. */
-export function isReconcileRequested({ object, status }: Subject): boolean {
+export function isReconcileRequested({ object, status }: ReconcileContext): boolean {
   return status.lastHandledReconcileAt !== valueOf(object, annotations.reconcileAt);
 }
 

@@ -4,7 +4,7 @@ import { answersOf, type Observation, type Reading } from '../../domain/observat
 import { DISK_RECHECK_MS } from '../../recovery/known-disks.ts';
 import { isReconcileRequested } from './decisions.ts';
 import { recheckDamage, scrub } from './scrub.ts';
-import type { Subject } from './steps.ts';
+import type { ReconcileContext } from './steps.ts';
 
 // Replicas whose WAL is gone although their safekeepers respond would count as redundancy until a recovery needs them.
 
@@ -13,7 +13,7 @@ export const OFFLOADED_INTERVAL_MS = 7 * 24 * 60 * 60_000;
 
 /** Reads a little WAL if it is the timeline's `fileRound`, and checks known damage again from time to time. */
 export async function checkDisks(
-  subject: Subject,
+  context: ReconcileContext,
   observation: Observation,
   fileRound: number | undefined,
   signal: AbortSignal,
@@ -22,7 +22,7 @@ export async function checkDisks(
     cluster,
     timeline,
     tracking: { disks },
-  } = subject;
+  } = context;
   let respondedCount = 0;
   const check = async ({ id, answer }: Reading) => {
     const disk = cluster.safekeepers.get(id)?.disk;
@@ -38,34 +38,34 @@ export async function checkDisks(
     if (damage?.kind !== 'Missing' || !disks.isDue(id)) return;
     const files = await disk.ask(timeline, signal, true);
     const isFinal = files === undefined || files.kind === 'Missing';
-    disks.note(id, observation, isFinal ? files : await recheckDamage(subject, observation, id, damage, signal));
+    disks.note(id, observation, isFinal ? files : await recheckDamage(context, observation, id, damage, signal));
   };
   await Promise.all([...observation.values()].map(check));
   // Each further request would block a thread of a safekeeper whose disk hangs.
   const haveAllResponded = respondedCount === answersOf(observation).length;
-  if (fileRound !== undefined && haveAllResponded) await scrub(subject, observation, fileRound, signal);
-  clearDamageMarks(subject, observation);
-  if (isOffloadedTurn(subject)) await readOffloaded(subject, observation, signal);
+  if (fileRound !== undefined && haveAllResponded) await scrub(context, observation, fileRound, signal);
+  clearDamageMarks(context, observation);
+  if (isOffloadedTurn(context)) await readOffloaded(context, observation, signal);
 }
 
 /**
  * A member with wrong bytes counts as a witness while another one is worse off: the copy compares them anyway. And a
  * person can end the doubt about an uploaded segment.
  */
-function clearDamageMarks(subject: Subject, observation: Observation): void {
-  const { disks } = subject.tracking;
+function clearDamageMarks(context: ReconcileContext, observation: Observation): void {
+  const { disks } = context.tracking;
   const damages = [...disks.valid()].flatMap(([id, disk]) => (disk.kind === 'Missing' ? [{ id, ...disk }] : []));
   if (damages.length === 0) return;
-  const { members, hollow } = subject.record.standing;
+  const { members, hollow } = context.record.memberFacts;
   const isGone = (id: SafekeeperId) => ['NotFound', 'NotLoaded'].includes(observation.get(id)?.answer.kind ?? '');
   const isNeeded = members.some(isGone) || hollow.length > 0 || damages.some(({ differs }) => !differs);
   for (const { id, differs, isUploaded = false } of damages) {
-    if (differs && (isNeeded || (isUploaded && isReconcileRequested(subject)))) disks.forget(id);
+    if (differs && (isNeeded || (isUploaded && isReconcileRequested(context)))) disks.forget(id);
   }
 }
 
 /** Every timeline has its own time in each interval, which restarts of the operator do not move. */
-function isOffloadedTurn({ record, timeline, tracking, clock }: Subject): boolean {
+function isOffloadedTurn({ record, timeline, tracking, clock }: ReconcileContext): boolean {
   if (tracking.rereadsOffloadedAtMs !== undefined) return clock.monotonicMs() >= tracking.rereadsOffloadedAtMs;
   const share = Number.parseInt(timeline.timelineId.slice(-8), 16) / 2 ** 32;
   const turnAt = (wallTimeMs: number) => Math.floor(wallTimeMs / OFFLOADED_INTERVAL_MS - share);
@@ -78,7 +78,7 @@ function isOffloadedTurn({ record, timeline, tracking, clock }: Subject): boolea
  * storage still has it. A member counts as damaged when it fails twice, so that a short outage raises no alarm.
  */
 async function readOffloaded(
-  { cluster, timeline, tracking, clock }: Subject,
+  { cluster, timeline, tracking, clock }: ReconcileContext,
   observation: Observation,
   signal: AbortSignal,
 ): Promise<void> {

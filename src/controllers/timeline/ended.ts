@@ -6,7 +6,7 @@ import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
 import { UNLOADABLE_RETRY_MS } from '../state/losses.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { recoveryEntry, recoveryRecord } from './status.ts';
-import type { Subject } from './steps.ts';
+import type { ReconcileContext } from './steps.ts';
 
 /** Age up to which the reads of a recovery serve the next reconcile; a new read may take as long. */
 const READS_AGE_MAX_MS = 2_000;
@@ -32,7 +32,7 @@ export function takeRecoveryResult({
   tracking,
   record,
   clock,
-}: Pick<Subject, 'tracking' | 'record' | 'clock'>): RecoveryTask | undefined {
+}: Pick<ReconcileContext, 'tracking' | 'record' | 'clock'>): RecoveryTask | undefined {
   const { task } = tracking;
   if (task?.result === undefined) return undefined;
   const { result, intent, attempt } = task;

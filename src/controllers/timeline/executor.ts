@@ -17,7 +17,14 @@ import { type CurrentObjects, findStaleInput } from './stale-input.ts';
 import { RecoveryTask, type TaskOrder } from '../recoveries/recovery-task.ts';
 import { sourceOf } from '../recoveries/replica-reads.ts';
 import { showsRecovery } from './status.ts';
-import { type Acted, correlation, type Decision, type Observed, type Subject, type WantedMigration } from './steps.ts';
+import {
+  type Acted,
+  correlation,
+  type Decision,
+  type Observed,
+  type ReconcileContext,
+  type WantedMigration,
+} from './steps.ts';
 
 export interface ExecutorOptions {
   readonly log: Logger;
@@ -52,9 +59,9 @@ export class Executor {
   }
 
   /** Cancels a running recovery that a person no longer allows, without waiting for any read. */
-  supervise(subject: Subject): void {
-    const { task } = subject.tracking;
-    const veto = task === undefined ? undefined : this.veto('Pull', subject);
+  supervise(context: ReconcileContext): void {
+    const { task } = context.tracking;
+    const veto = task === undefined ? undefined : this.veto('Pull', context);
     if (veto === 'Paused') task?.cancel(new Failure(veto, 'recovery was paused'));
     if (veto === 'RecoveryDisabled') task?.cancel(new Failure(veto, 'recovery was disabled'));
   }
@@ -88,16 +95,16 @@ export class Executor {
   }
 
   /** Call `start` once the status is written, which fails when the object has changed meanwhile. Otherwise the work is dropped. */
-  hold(subject: Subject, { pending }: Acted): Disposable & { start(): void } {
+  hold(context: ReconcileContext, { pending }: Acted): Disposable & { start(): void } {
     const start = () => {
-      if (pending === undefined || this.veto(pending.kind, subject) !== undefined) return;
+      if (pending === undefined || this.veto(pending.kind, context) !== undefined) return;
       pending.start();
       pending = undefined;
     };
     return { start, [Symbol.dispose]: () => pending?.drop() };
   }
 
-  private veto(kind: Action['kind'], { paused, settings, cluster }: Subject): Veto | undefined {
+  private veto(kind: Action['kind'], { paused, settings, cluster }: ReconcileContext): Veto | undefined {
     return vetoOf(kind, {
       isPaused: (paused ?? cluster.paused) !== undefined,
       mode: settings.mode,
@@ -226,12 +233,12 @@ function cancelIfObsolete(task: RecoveryTask, { plan, members }: Planned): void 
 }
 
 /** The recovery engine, with the operator's access to the timeline's members. */
-function engineOf(subject: Subject): RecoveryEngine {
-  const { cluster, timeline, tracking, record, clock } = subject;
+function engineOf(context: ReconcileContext): RecoveryEngine {
+  const { cluster, timeline, tracking, record, clock } = context;
   const handle = (id: SafekeeperId) => cluster.safekeepers.get(id);
   return new RecoveryEngine({
     timeline,
-    source: sourceOf(subject),
+    source: sourceOf(context),
     disks: tracking.disks,
     clientOf: (id) => handle(id)?.client,
     readDisk: async (id, signal) => await handle(id)?.disk.ask(timeline, signal),

@@ -10,7 +10,7 @@ import { highestTerm, witnessesOf } from '../../domain/recovery/recovery-intent.
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { findBad, repairTarget } from '../../domain/replicas/repair.ts';
 import { mayServe, type Replica } from '../../domain/replicas/replica-state.ts';
-import { learnPositions, learnStanding } from '../../domain/replicas/timeline-facts.ts';
+import { learnPositions, learnMemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineVerdict } from '../state/record.ts';
 import { cut } from '../../api/bounds.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
@@ -29,14 +29,14 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const { planned, held } = acted;
   const { plan, members } = planned;
   const previous = record.verdict;
-  const learned = learnStanding(record.standing, planned);
+  const learned = learnMemberFacts(record.memberFacts, planned);
   const replacement = learnReplacement(observed, planned);
   const inherited =
     previous === undefined && record.isInherited && replacement.replaced.length === 0 ? formerHolders(planned) : [];
   const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
-  const standing = { ...learned, holders, ...replacement };
-  const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? standing.holders).includes(id)));
-  record.learn({ standing, losses, positions: learnPositions(record.positions, planned) });
+  const memberFacts = { ...learned, holders, ...replacement };
+  const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
+  record.learn({ memberFacts, losses, positions: learnPositions(record.positions, planned) });
 
   if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);
@@ -59,7 +59,7 @@ function formerHolders({ members, replicas }: Planned): SafekeeperId[] {
 function undeclaredHolders({ spec, record, cluster, observation }: Observed, { members }: Planned): SafekeeperId[] {
   if (spec?.members === undefined || members?.membership.generation !== 0) return [];
   const mayHaveIt = ({ id, answer }: Reading) =>
-    answer.kind === 'Status' || (!hasAnswered(answer) && record.standing.holders.includes(id));
+    answer.kind === 'Status' || (!hasAnswered(answer) && record.memberFacts.holders.includes(id));
   return [...observation.values()]
     .filter(mayHaveIt)
     .flatMap(({ id }) => (cluster.safekeepers.has(id) && !cluster.spec.replace.has(id) ? [id] : []));
@@ -75,14 +75,14 @@ function verdictOf(
   const { members, replicas } = planned;
   const idsOf = (some: readonly { readonly id: SafekeeperId }[]) => some.map(({ id }) => id);
   const witnesses = witnessesOf(replicas);
-  const possible = new Set([...record.standing.holders, ...(observed.spec?.members ?? [])]);
+  const possible = new Set([...record.memberFacts.holders, ...(observed.spec?.members ?? [])]);
   const reason = conditions.find(({ type }) => type === 'Ready')?.reason;
   // A compute that still commits shows that one safekeeper has deleted it by mistake.
   const isInUse = members !== undefined && areMajority(idsOf(witnesses.filter(isConnected)), members.sets);
   // Nobody has reported a deletion, and the storage controller only leaves one member out.
-  const isInDoubt = record.standing.deletedOn.length === 0 && isNamed(observed);
+  const isInDoubt = record.memberFacts.deletedOn.length === 0 && isNamed(observed);
   const isRemarkable = isWorthReporting(observed, planned, outcome);
-  const problem = record.standing.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
+  const problem = record.memberFacts.replaced.length === 0 ? undefined : cluster.migrations?.problem(key);
   const isDeleted = reason === 'TimelineDeleted' && !isInUse && !isInDoubt;
   const having = idsOf(answersOf(observation));
   const mayHaveIt = idsOf(replicas.filter(({ state }) => state !== 'Lost' && state !== 'Deleted'));
@@ -100,7 +100,7 @@ function verdictOf(
     unanswered: idsOf([...observation.values()].filter(({ answer }) => !hasAnswered(answer))),
     sealed: sealed.length > 0 ? sealed : undefined,
     isObsolete: reason === 'TimelineNotFound' || isDeleted,
-    isLeftover: isDeleted && having.length > 0 && (record.standing.isDeletedAtController || isOfMinority),
+    isLeftover: isDeleted && having.length > 0 && (record.memberFacts.isDeletedAtController || isOfMinority),
     isRemarkable,
     needsAttention: isRemarkable || detached.length > 0 || isUnderWay(observed, replicas, outcome),
     detached: detached.length > 0 ? detached : undefined,
@@ -124,8 +124,8 @@ function isWorthReporting(
   outcome: Outcome,
 ): boolean {
   if (outcome.kind === 'Settled' || outcome.kind === 'Deleting' || outcome.kind === 'Observing') return false;
-  const { losses, standing } = record;
-  if (!('reason' in outcome) || losses.size + standing.hollow.length + standing.damaged.length > 0) return true;
+  const { losses, memberFacts } = record;
+  if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
     const isAllSeen =
       cluster.memberIds !== undefined && cluster.expected.every(({ state }) => state.kind === 'Reachable');

@@ -13,7 +13,7 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import type { Migrations } from '../recoveries/migrations.ts';
 import { BLOCKED_RECHECK_MS } from './requeue.ts';
-import type { Observed, Subject, WantedMigration } from './steps.ts';
+import type { Observed, ReconcileContext, WantedMigration } from './steps.ts';
 
 /**
  * The storage controller goes on deleting what a replaced safekeeper did not give up. When that one returns, this takes up
@@ -48,7 +48,10 @@ export async function takeMigrationTurn(
 }
 
 /** The request lasts only while all safekeepers respond that have to give the timeline up. */
-export function startMigration({ key, cluster, timeline }: Subject, { migration, migrations }: WantedMigration): void {
+export function startMigration(
+  { key, cluster, timeline }: ReconcileContext,
+  { migration, migrations }: WantedMigration,
+): void {
   migrations.start(key, timeline, migration, async (signal) => {
     const givenUpBy = migration.givenUpBy.filter((id) => !mayBeUnreachable(id, cluster));
     return (await Promise.all(givenUpBy.map((id) => isReachable(cluster.safekeepers.get(id), signal)))).every(Boolean);
@@ -60,7 +63,7 @@ export function startMigration({ key, cluster, timeline }: Subject, { migration,
  * from remote storage. Of a timeline that is already gone it removes nothing. Throws only the signal's reason.
  */
 export async function exclude(
-  { cluster, timeline }: Subject,
+  { cluster, timeline }: ReconcileContext,
   { from, membership }: Extract<Action, { kind: 'Exclude' }>,
   log: Logger,
   signal: AbortSignal,
@@ -122,20 +125,20 @@ async function migrationBlocker(
 }
 
 /** The outcome while a migration waits for its turn or for a repeat. Other problems of the timeline come first. */
-export function beforeMigration(subject: Subject, wanted: WantedMigration, otherwise: Outcome): Outcome {
+export function beforeMigration(context: ReconcileContext, wanted: WantedMigration, otherwise: Outcome): Outcome {
   const { migration, migrations } = wanted;
-  const againMs = migrations.failure(subject.key, migration.kind)?.againMs ?? 0;
-  if (otherwise.kind === 'Settled' && againMs > subject.clock.monotonicMs())
+  const againMs = migrations.failure(context.key, migration.kind)?.againMs ?? 0;
+  if (otherwise.kind === 'Settled' && againMs > context.clock.monotonicMs())
     return { ...otherwise, untilMs: Math.min(otherwise.untilMs ?? againMs, againMs) };
   const isAboutMembers =
     (otherwise.kind === 'Wait' && otherwise.reason === 'WaitingForWitnesses') ||
     (otherwise.kind === 'Blocked' && otherwise.reason === 'GenerationConflict');
-  return isAboutMembers ? waitForMigration(subject, wanted) : otherwise;
+  return isAboutMembers ? waitForMigration(context, wanted) : otherwise;
 }
 
-export function waitForMigration(subject: Subject, wanted: WantedMigration): Outcome {
+export function waitForMigration(context: ReconcileContext, wanted: WantedMigration): Outcome {
   const { migration, migrations } = wanted;
-  const { key, clock, tracking, settings } = subject;
+  const { key, clock, tracking, settings } = context;
   const failure = migrations.failure(key, migration.kind);
   const nowMs = clock.monotonicMs();
   const silentForMs = (id: SafekeeperId) => nowMs - (tracking.memory.since.get(id)?.sinceMs ?? nowMs);

@@ -19,7 +19,7 @@ import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Reflector } from '../../kube/watching/reflector.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { TimelineRecord, TimelineVerdict } from '../state/record.ts';
-import type { Judged, Subject } from './steps.ts';
+import type { Judged, ReconcileContext } from './steps.ts';
 
 export interface ObjectsOptions {
   readonly client: Pick<KubeClient, 'create' | 'delete'>;
@@ -37,13 +37,13 @@ const ROUTINE: readonly Reason[] = ['GracePeriod', 'Queued', 'Pulling', 'Verifyi
 /** Whether `inventory.timelines` asks for an object. */
 export function wantsObject(cluster: Pick<ClusterRuntime, 'spec' | 'trackings'>, record: TimelineRecord): boolean {
   const { inventory, drain } = cluster.spec;
-  const { verdict, standing } = record;
+  const { verdict, memberFacts } = record;
   if (verdict === undefined || inventory.timelines === 'None') return false;
   if (verdict.isObsolete) return verdict.isRemarkable && verdict.having.length > 0;
   const isMoving =
-    (standing.replaced.length > 0 && !standing.computeHasList) || standing.members.some((id) => drain.has(id));
-  const isNews = verdict.isRemarkable && !isPartOfMassLoss(cluster, verdict);
-  return isNews || isMoving || (inventory.timelines === 'All' && standing.holders.length > 0);
+    (memberFacts.replaced.length > 0 && !memberFacts.computeHasList) || memberFacts.members.some((id) => drain.has(id));
+  const needsAttention = verdict.isRemarkable && !isPartOfMassLoss(cluster, verdict);
+  return needsAttention || isMoving || (inventory.timelines === 'All' && memberFacts.holders.length > 0);
 }
 
 /** An object and events for each of thousands of timelines would take longer than their recoveries, and tell nobody more. */
@@ -71,13 +71,13 @@ export class InventoryObjects {
   }
 
   /** Returns the timeline's object, which it creates if one is wanted. Throws only the signal's reason. */
-  async ensure(subject: Subject, signal: AbortSignal): Promise<SafekeeperTimeline | undefined> {
-    const { key, cluster, record, object } = subject;
+  async ensure(context: ReconcileContext, signal: AbortSignal): Promise<SafekeeperTimeline | undefined> {
+    const { key, cluster, record, object } = context;
     const { client, cache, log } = this.options;
     if (object !== undefined || !cluster.creations.mayTry || !wantsObject(cluster, record)) return object;
     this.creating.add(key);
     try {
-      const created = await client.create(TIMELINE_RESOURCE, newObject(subject), signal);
+      const created = await client.create(TIMELINE_RESOURCE, newObject(context), signal);
       cache.putOwnCreation(created);
       cluster.timelines.bind(record, created);
       cluster.creations.succeeded();
@@ -95,13 +95,13 @@ export class InventoryObjects {
   }
 
   /** Removes the timeline's object if it is no longer needed. During a pause nothing may change, and disks may be moved. */
-  async prune(subject: Subject, { isGone, waitedMs, outcome }: Judged, signal: AbortSignal): Promise<void> {
-    const { cluster, object } = subject;
+  async prune(context: ReconcileContext, { isGone, waitedMs, outcome }: Judged, signal: AbortSignal): Promise<void> {
+    const { cluster, object } = context;
     const { prune, intervalMs } = cluster.spec.inventory;
     if (object === undefined || !prune || cluster.paused !== undefined) return;
     const isOver = isGone
       ? waitedMs >= CONFIRMING_SCANS * intervalMs
-      : outcome.kind === 'Settled' && isPastRetention(subject);
+      : outcome.kind === 'Settled' && isPastRetention(context);
     if (isOver) await this.remove(object, cluster, signal);
   }
 
@@ -138,14 +138,14 @@ export function isOurs(
 }
 
 /** An object stays while it has a person's settings. */
-function isPastRetention({ cluster, record, object, status, paused, clock }: Subject): boolean {
+function isPastRetention({ cluster, record, object, status, paused, clock }: ReconcileContext): boolean {
   if (cluster.spec.inventory.timelines !== 'UnderReplicated' || wantsObject(cluster, record)) return false;
   if (object?.spec.members !== undefined || object?.spec.recovery !== undefined || paused !== undefined) return false;
   const ready = findCondition(status.conditions, 'Ready');
   return ready?.status === 'True' && clock.wallTimeMs() - Date.parse(ready.lastTransitionTime) >= KEPT_AFTER_HEALING_MS;
 }
 
-function newObject({ cluster: { key, uid }, timeline }: Subject): SafekeeperTimeline {
+function newObject({ cluster: { key, uid }, timeline }: ReconcileContext): SafekeeperTimeline {
   const { namespace = '', name } = nameOf(key);
   const ownerReferences = uid === undefined ? [] : [{ apiVersion: API_VERSION, kind: CLUSTER_NAMES.kind, name, uid }];
   return {

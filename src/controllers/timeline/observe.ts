@@ -16,35 +16,35 @@ import { lastReads } from './ended.ts';
 import { memberSources } from './plan.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { readAll } from '../recoveries/replica-reads.ts';
-import type { Observed, Subject } from './steps.ts';
+import type { Observed, ReconcileContext } from './steps.ts';
 
 /** The first step of a reconcile: reads the replicas, and their disks where that is due. `ended` is a recovery that has just ended. */
 export async function observe(
-  subject: Subject,
+  context: ReconcileContext,
   ended: RecoveryTask | undefined,
   { fileRound }: Check,
   signal: AbortSignal,
 ): Promise<Observed> {
-  const { cluster, record, tracking, clock } = subject;
-  const isRequested = isReconcileRequested(subject);
+  const { cluster, record, tracking, clock } = context;
+  const isRequested = isReconcileRequested(context);
   tracking.follow(cluster.safekeepers);
-  if (isRequested) retryAtOnce(subject);
+  if (isRequested) retryAtOnce(context);
   if (isRequested || record.isStale) tracking.disks.expire();
 
   const startedMs = clock.monotonicMs();
-  const ids = replicasToRead(subject);
+  const ids = replicasToRead(context);
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
-  const reads = await withAllMembers(subject, known ?? (await readAll(subject, ids, signal)), signal);
-  await askWhetherDeleted(subject, withTombstones(reads, record.standing), signal);
-  const observation = await followLosses(subject, withTombstones(reads, record.standing), signal);
-  rememberReads(subject, observation);
+  const reads = await withAllMembers(context, known ?? (await readAll(context, ids, signal)), signal);
+  await askWhetherDeleted(context, withTombstones(reads, record.memberFacts), signal);
+  const observation = await followLosses(context, withTombstones(reads, record.memberFacts), signal);
+  rememberReads(context, observation);
   // During a pull the donor's disk is left to it.
-  if (tracking.task === undefined) await checkDisks(subject, observation, fileRound, signal);
-  return { ...subject, observation, readAtMs: startedMs };
+  if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
+  return { ...context, observation, readAtMs: startedMs };
 }
 
 /** A person has set the annotation reconcile-at. */
-function retryAtOnce({ tracking, record, clock }: Subject): void {
+function retryAtOnce({ tracking, record, clock }: ReconcileContext): void {
   tracking.endBackoff(clock.monotonicMs());
   record.learn({
     losses: new Map([...record.losses].map(([id, loss]) => [id, { ...loss, unloadableUntilMs: undefined }])),
@@ -52,23 +52,27 @@ function retryAtOnce({ tracking, record, clock }: Subject): void {
 }
 
 /** All that are known to have to do with the timeline. */
-function replicasToRead({ spec, record, cluster }: Subject): SafekeeperId[] {
-  const { members, replaced, holders } = record.standing;
+function replicasToRead({ spec, record, cluster }: ReconcileContext): SafekeeperId[] {
+  const { members, replaced, holders } = record.memberFacts;
   const held = holders.filter((id) => cluster.safekeepers.has(id));
   const listed = cluster.timelines.listers(record).map(({ id }) => id);
   return withSuccessors([...(spec?.members ?? []), ...members, ...replaced, ...held, ...listed], cluster);
 }
 
 /** Reads again if there turn out to be other members, and every safekeeper while the members are not known. */
-async function withAllMembers(subject: Subject, reads: Observation, signal: AbortSignal): Promise<Observation> {
-  const { cluster } = subject;
-  const resolution = resolveMembers(reads, memberSources(subject));
+async function withAllMembers(
+  context: ReconcileContext,
+  reads: Observation,
+  signal: AbortSignal,
+): Promise<Observation> {
+  const { cluster } = context;
+  const resolution = resolveMembers(reads, memberSources(context));
   const members =
     'members' in resolution
       ? [...resolution.members.all, ...(resolution.members.former ?? [])]
       : cluster.safekeepers.keys();
   const ids = sortedIds([...reads.keys(), ...withSuccessors([...members], cluster)]);
-  return ids.length === reads.size ? reads : await readAll(subject, ids, signal);
+  return ids.length === reads.size ? reads : await readAll(context, ids, signal);
 }
 
 function withSuccessors(ids: readonly SafekeeperId[], { spec }: ClusterRuntime): SafekeeperId[] {
@@ -81,12 +85,12 @@ function withSuccessors(ids: readonly SafekeeperId[], { spec }: ClusterRuntime):
  * tells them.
  */
 async function askWhetherDeleted(
-  { cluster, record, timeline, clock }: Subject,
+  { cluster, record, timeline, clock }: ReconcileContext,
   reads: Observation,
   signal: AbortSignal,
 ): Promise<void> {
   const { ownership, safekeepers } = cluster;
-  const { holders, deletedOn, isConfigured } = record.standing;
+  const { holders, deletedOn, isConfigured } = record.memberFacts;
   const lacking = [...reads.values()].flatMap(({ id, answer }) => (answer.kind === 'NotFound' ? [id] : []));
   const left = answersOf(reads);
   const hasNoMajority = left.length < Math.min(lacking.length, USUAL_MEMBER_COUNT);
@@ -110,7 +114,7 @@ async function askWhetherDeleted(
 
 /** Records which process reports each loss. A safekeeper that does not respond may return with the same one. */
 async function followLosses(
-  { cluster, record, timeline, tracking, clock }: Subject,
+  { cluster, record, timeline, tracking, clock }: ReconcileContext,
   reads: Observation,
   signal: AbortSignal,
 ): Promise<Observation> {
@@ -126,7 +130,7 @@ async function followLosses(
     const isUnbroken = known !== undefined && !record.isStale && isStillMissing(tracking.memory, id);
     // Most others are no members, and the scan's reading is good enough for them.
     const process = async () =>
-      record.standing.holders.includes(id) || known !== undefined
+      record.memberFacts.holders.includes(id) || known !== undefined
         ? await readProcess(cluster.safekeepers.get(id), signal)
         : cluster.inventory.views.get(id)?.process;
     const loss = withCorrectedDate(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
@@ -142,7 +146,7 @@ async function followLosses(
 }
 
 /** The table knows better since when a replica is lost, and the scans since when a safekeeper is down. */
-function rememberReads({ cluster, record, tracking, clock }: Subject, observation: Observation): void {
+function rememberReads({ cluster, record, tracking, clock }: ReconcileContext, observation: Observation): void {
   const isFirst = tracking.memory === EMPTY_MEMORY;
   tracking.remember(observation, clock.monotonicMs(), ({ id, answer }) => {
     if (answer.kind === 'NotFound') return record.losses.get(id)?.reportedSinceMs;

@@ -9,16 +9,16 @@ import { beingDeleted, outcomeIfNeverComplete } from './absent.ts';
 import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
-import type { Acted, Subject } from './steps.ts';
+import type { Acted, ReconcileContext } from './steps.ts';
 
 const INSPECT_AGAIN_MS = 5_000;
 
 /** What people are told of a reconcile. It has ended in the same way for `waitedMs`. */
-export function outcomeOf(subject: Subject, acted: Acted, waitedMs: number): Outcome {
+export function outcomeOf(context: ReconcileContext, acted: Acted, waitedMs: number): Outcome {
   const {
     tracking: { task },
     specProblem,
-  } = subject;
+  } = context;
   const {
     wanted,
     held,
@@ -26,14 +26,18 @@ export function outcomeOf(subject: Subject, acted: Acted, waitedMs: number): Out
   } = acted;
   if (specProblem !== undefined) return { kind: 'Problem', reason: 'InvalidSpec', message: specProblem };
   if (task !== undefined) return underWay(task);
-  if (wanted === undefined) return outcomeOfPlan(subject, acted, waitedMs);
+  if (wanted === undefined) return outcomeOfPlan(context, acted, waitedMs);
   // A timeline that lacks nothing stays Ready.
-  if (held === 'Migrating') return plan.kind === 'Settled' ? plan : waitForMigration(subject, wanted);
-  return beforeMigration(subject, wanted, outcomeOfPlan(subject, acted, waitedMs));
+  if (held === 'Migrating') return plan.kind === 'Settled' ? plan : waitForMigration(context, wanted);
+  return beforeMigration(context, wanted, outcomeOfPlan(context, acted, waitedMs));
 }
 
-function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: Acted, waitedMs: number): Outcome {
-  const { cluster, object, spec } = subject;
+function outcomeOfPlan(
+  context: ReconcileContext,
+  { planned: { plan, replicas }, held }: Acted,
+  waitedMs: number,
+): Outcome {
+  const { cluster, object, spec } = context;
   switch (plan.kind) {
     case 'Settled':
       return plan;
@@ -48,8 +52,8 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
     case 'Blocked': {
       const refusal = plan.proposal === undefined ? '' : explainRefusal(object, plan.proposal);
       return (
-        outcomeIfNeverComplete(subject, plan) ??
-        beingDeleted(subject, plan, replicas) ?? { ...plan, message: plan.message + refusal }
+        outcomeIfNeverComplete(context, plan) ??
+        beingDeleted(context, plan, replicas) ?? { ...plan, message: plan.message + refusal }
       );
     }
     case 'Fence':
@@ -60,7 +64,7 @@ function outcomeOfPlan(subject: Subject, { planned: { plan, replicas }, held }: 
       // A hollow replica is dangerous, even while nothing is done about it.
       const hollow = replicas.find(({ id, state }) => id === plan.space && state === 'Hollow');
       if (hollow === undefined)
-        return held === 'Uninspected' ? waitForEvidence(subject, plan, waitedMs) : queued(plan.space, held);
+        return held === 'Uninspected' ? waitForEvidence(context, plan, waitedMs) : queued(plan.space, held);
       return blocked(
         'ReplicaHollow',
         `Safekeeper ${hollow.id}: ${hollow.message}. It votes with incomplete WAL, so commits can be lost.`,
@@ -127,13 +131,13 @@ function configurationProblem(
 }
 
 function waitForEvidence(
-  { settings, cluster, timeline, clock }: Subject,
+  { settings, cluster, timeline, clock }: ReconcileContext,
   { space: recipient, disks }: Extract<Plan, { kind: 'Inspect' }>,
   waitedMs: number,
 ): Outcome {
   const timedOut = waitedMs >= settings.unknownTimeoutMs;
   const awaited = disks.map((id) => {
-    const why = cluster.safekeepers.get(id)?.disk.describeUnreachablePeer(timeline) ?? 'it has left the cluster';
+    const why = cluster.safekeepers.get(id)?.disk.lastProbeError(timeline) ?? 'it has left the cluster';
     return `safekeeper ${id} shows that it can read its WAL (${why})`;
   });
   const condition = awaited.length === 0 ? 'it reports the free space of its disk' : awaited.join(' and ');

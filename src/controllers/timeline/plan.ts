@@ -9,14 +9,14 @@ import { movesOf } from '../state/replacements.ts';
 import { pendingDecisions } from './decisions.ts';
 import { mayBeUnreachable } from './migration.ts';
 import { begunMoves } from './replacement.ts';
-import type { Decision, Observed, Subject } from './steps.ts';
+import type { Decision, Observed, ReconcileContext } from './steps.ts';
 
 /** The second step of a reconcile. It reads and changes nothing. */
 export function plan(observed: Observed): Decision {
   const { cluster, record, timeline, tracking, observation, clock } = observed;
   const input: PlanInput = {
     ...NO_HISTORY,
-    ...historyOf(record.standing, record.positions),
+    ...historyOf(record.memberFacts, record.positions),
     observation,
     evidence: {
       ...NO_EVIDENCE,
@@ -38,9 +38,9 @@ export function plan(observed: Observed): Decision {
   return { input, planned, actions: planActions(input, planned, movesFor(observed, planned)) };
 }
 
-export function memberSources({ cluster, record, spec }: Subject): MemberSources {
+export function memberSources({ cluster, record, spec }: ReconcileContext): MemberSources {
   const { timelines, safekeepers, inventory } = cluster;
-  const { members, membersWhenWhole, holders, deletedOn, replaced, hasMoved, isConfigured } = record.standing;
+  const { members, membersWhenWhole, holders, deletedOn, replaced, hasMoved, isConfigured } = record.memberFacts;
   return {
     declared: spec?.members,
     cluster: cluster.memberIds,
@@ -59,14 +59,14 @@ export function memberSources({ cluster, record, spec }: Subject): MemberSources
 }
 
 /** Undefined without a storage controller. */
-function movesFor({ key, cluster, record }: Subject, { members }: Planned): Moves | undefined {
+function movesFor({ key, cluster, record }: ReconcileContext, { members }: Planned): Moves | undefined {
   const { spec, migrations } = cluster;
   if (migrations === undefined || members === undefined) return undefined;
   const current = members.membership.members.map(({ id }) => id);
   return {
     replacements: movesOf(spec),
     begun: begunMoves(record, movesOf(spec), members),
-    isConfirmed: record.standing.computeHasList || migrations.isConfirmed(key, current),
+    isConfirmed: record.memberFacts.computeHasList || migrations.isConfirmed(key, current),
     isReplaced: (id) => spec.replace.has(id),
     mayBeUnreachable: (id) => mayBeUnreachable(id, cluster),
   };

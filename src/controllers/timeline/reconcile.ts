@@ -12,7 +12,7 @@ import { plan } from './plan.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import { byPrecedence } from './siblings.ts';
 import { UnmanagedObjects, type UnmanagedObjectsOptions } from './unmanaged-objects.ts';
-import { subjectOf } from './subject.ts';
+import { contextOf } from './context.ts';
 
 export interface TimelineReconcilerOptions
   extends ReporterOptions,
@@ -53,27 +53,27 @@ export class TimelineReconciler {
     const { name } = splitTimelineKey(key);
     using check = cluster.schedule.begin(name);
     using _changes = this.announceChanges(cluster, name);
-    const subject = subjectOf(key, cluster, byPrecedence(objects.byIndex('timeline', key)), clock);
-    if (subject === undefined) return Infinity;
-    const ended = takeRecoveryResult(subject);
-    if (ended !== undefined) reporter.reportEnd(subject, ended);
-    executor.supervise(subject);
+    const context = contextOf(key, cluster, byPrecedence(objects.byIndex('timeline', key)), clock);
+    if (context === undefined) return Infinity;
+    const ended = takeRecoveryResult(context);
+    if (ended !== undefined) reporter.reportEnd(context, ended);
+    executor.supervise(context);
 
-    const observed = await observe(subject, ended, check, signal);
+    const observed = await observe(context, ended, check, signal);
     const decision = plan(observed);
     const acted = await executor.act(observed, decision, signal);
-    using longWork = executor.hold(subject, acted);
+    using longWork = executor.hold(context, acted);
     const judged = judge(observed, acted);
-    await reporter.report(subject, judged, signal);
+    await reporter.report(context, judged, signal);
     longWork.start();
-    return nextReconcileMs(subject, judged);
+    return nextReconcileMs(context, judged);
   }
 
   /** Has the cluster summed up again, if the record is another when this is disposed. */
   private announceChanges({ key, timelines }: ClusterRuntime, name: string): Disposable {
     const read = () => {
       const record = timelines.get(name);
-      return [record?.verdict, record?.standing, record?.isStale, record?.object?.isStored] as const;
+      return [record?.verdict, record?.memberFacts, record?.isStale, record?.object?.isStored] as const;
     };
     const before = read();
     const announce = () => {

@@ -5,26 +5,26 @@ import { setKey } from '../../domain/members/recovery-members.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import type { Replacements } from '../../domain/members/replacement.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
-import type { Standing } from '../../domain/replicas/timeline-facts.ts';
+import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import { movesOf } from '../state/replacements.ts';
 import type { TimelineRecord } from '../state/record.ts';
-import type { Subject } from './steps.ts';
+import type { ReconcileContext } from './steps.ts';
 
-type Replaced = Pick<Standing, 'replaced' | 'hasMoved' | 'computeHasList'>;
+type Replaced = Pick<MemberFacts, 'replaced' | 'hasMoved' | 'computeHasList'>;
 
 const NONE: Replaced = { replaced: [], hasMoved: false, computeHasList: false };
 
 /** Which members were replaced, and how far that has come. */
-export function learnReplacement(subject: Subject, { members, replicas }: Planned): Replaced {
-  const { replaced, hasMoved, computeHasList, isConfigured } = subject.record.standing;
+export function learnReplacement(context: ReconcileContext, { members, replicas }: Planned): Replaced {
+  const { replaced, hasMoved, computeHasList, isConfigured } = context.record.memberFacts;
   const before = { replaced, hasMoved, computeHasList };
-  if (members !== undefined && members.membership.generation > 0) return learnMigration(subject, members) ?? before;
+  if (members !== undefined && members.membership.generation > 0) return learnMigration(context, members) ?? before;
   if (members === undefined || isConfigured) return before;
   const { former = [] } = members;
   if (former.length === 0) return NONE;
   const successors = former.map(
-    (id) => replicas.find((replica) => replica.id === subject.cluster.spec.replace.get(id))?.status,
+    (id) => replicas.find((replica) => replica.id === context.cluster.spec.replace.get(id))?.status,
   );
   const isSame = setKey([replaced]) === setKey([former]);
   return {
@@ -37,14 +37,14 @@ export function learnReplacement(subject: Subject, { members, replicas }: Planne
 
 /** The same for a timeline whose members the storage controller changes, from the moment when that is wanted. */
 function learnMigration(
-  { key, record, cluster: { spec, migrations } }: Subject,
+  { key, record, cluster: { spec, migrations } }: ReconcileContext,
   members: Members,
 ): Replaced | undefined {
   if (migrations === undefined) return undefined;
   const moves = movesOf(spec);
   const [current = [], next = current] = members.sets;
   const begun = begunMoves(record, moves, members);
-  const isTold = migrations.isConfirmed(key, current) || record.standing.computeHasList;
+  const isTold = migrations.isConfirmed(key, current) || record.memberFacts.computeHasList;
   const leaving = [...moves].flatMap(([id, by]) =>
     current.includes(id) || (begun.includes(id) && next.includes(by)) ? [id] : [],
   );
@@ -60,28 +60,32 @@ function learnMigration(
  * unseen, the storage controller is asked once more, so that computes are told.
  */
 export function begunMoves(
-  { standing, isInherited }: TimelineRecord,
+  { memberFacts, isInherited }: TimelineRecord,
   moves: Replacements,
   { sets: [current = []], membership }: Members,
 ): SafekeeperId[] {
   // Generation 1 is that of a timeline that has never moved.
   const mayHaveLeft = (id: SafekeeperId) =>
-    standing.members.includes(id) || (standing.members.length === 0 && isInherited && membership.generation > 1);
+    memberFacts.members.includes(id) || (memberFacts.members.length === 0 && isInherited && membership.generation > 1);
   const unseen = [...moves].flatMap(([id, by]) =>
     current.includes(by) && !current.includes(id) && mayHaveLeft(id) ? [id] : [],
   );
-  return sortedIds([...standing.replaced, ...unseen]);
+  return sortedIds([...memberFacts.replaced, ...unseen]);
 }
 
 /** The replacement in the status, with the list of safekeepers that the timeline's compute needs. */
 export function replacementEntry(
-  { record, cluster, status }: Subject,
+  { record, cluster, status }: ReconcileContext,
   { members, replicas }: Planned,
 ): ReplacementEntry | undefined {
-  const { replaced, hasMoved, computeHasList } = record.standing;
+  const { replaced, hasMoved, computeHasList } = record.memberFacts;
   if (replaced.length === 0) return undefined;
   const configured = (members?.membership.newMembers ?? members?.membership.members ?? []).map(({ id }) => id);
-  const list = computeList(configured.length > 0 ? configured : record.standing.members, replicas, cluster.safekeepers);
+  const list = computeList(
+    configured.length > 0 ? configured : record.memberFacts.members,
+    replicas,
+    cluster.safekeepers,
+  );
   return {
     safekeepers: replaced.map(Number),
     hasMoved,

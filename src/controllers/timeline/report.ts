@@ -19,7 +19,7 @@ import { type InventoryObjects, isPartOfMassLoss } from './objects.ts';
 import { isTransientProgress } from './requeue.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { arePositionsOutdated, buildStatus, buildUnreadStatus, needsStatusUpdate } from './status.ts';
-import { correlation, type Judged, type Subject } from './steps.ts';
+import { correlation, type Judged, type ReconcileContext } from './steps.ts';
 import type { Tracking } from '../state/tracking.ts';
 
 export interface ReporterOptions {
@@ -53,15 +53,15 @@ export class Reporter {
     this.options = options;
   }
 
-  async report(subject: Subject, judged: Judged, signal: AbortSignal): Promise<void> {
+  async report(context: ReconcileContext, judged: Judged, signal: AbortSignal): Promise<void> {
     const { inventory } = this.options;
-    const object = await inventory.ensure(subject, signal);
+    const object = await inventory.ensure(context, signal);
     const outcome = withCommand(judged.outcome, object, judged.planned.replicas);
-    if (object === undefined) this.reportOnCluster(subject, judged, outcome);
-    else await this.reportOnObject(subject, object, judged, outcome, signal);
+    if (object === undefined) this.reportOnCluster(context, judged, outcome);
+    else await this.reportOnObject(context, object, judged, outcome, signal);
     // Only after the write, because the next reconcile repeats a failed one.
-    subject.tracking.markReported();
-    await inventory.prune(subject, judged, signal);
+    context.tracking.markReported();
+    await inventory.prune(context, judged, signal);
   }
 
   /** Reports an object that cannot be reconciled, or not yet. */
@@ -80,7 +80,7 @@ export class Reporter {
   }
 
   /** Logs the end of a recovery; the next status will show it. */
-  reportEnd(subject: Subject, { id, result, intent, startedAtMs }: RecoveryTask): void {
+  reportEnd(context: ReconcileContext, { id, result, intent, startedAtMs }: RecoveryTask): void {
     if (result === undefined) return;
     const { metrics, clock, log } = this.options;
     metrics.recoveries.inc({ result: result.kind, fencing: 'ByTerms' });
@@ -88,21 +88,21 @@ export class Reporter {
     if (result.kind === 'Recovered') metrics.restoredBytes.inc(intent.snapshotSizeBytes);
     const detail = result.kind === 'Recovered' ? undefined : result.message;
     log.info(
-      { ...correlation(subject), safekeeper: intent.recipient, recovery: id, result: result.kind, detail },
+      { ...correlation(context), safekeeper: intent.recipient, recovery: id, result: result.kind, detail },
       'Recovery ended',
     );
   }
 
   private async reportOnObject(
-    subject: Subject,
+    context: ReconcileContext,
     object: SafekeeperTimeline,
     judged: Judged,
     outcome: Outcome,
     signal: AbortSignal,
   ): Promise<void> {
-    const { cluster, status: before, tracking, paused } = subject;
+    const { cluster, status: before, tracking, paused } = context;
     const { storable, clock } = this.options;
-    const status = buildStatus(subject, object, judged, outcome);
+    const status = buildStatus(context, object, judged, outcome);
     const isDue =
       needsStatusUpdate(storable(before), storable(status), isTransientProgress(judged)) ||
       arePositionsOutdated(
@@ -111,8 +111,8 @@ export class Reporter {
         Math.max(POSITIONS_AGE_MS_MAX, FILE_INTERVALS * cluster.schedule.intervalMs),
       ) ||
       clock.monotonicMs() >= (tracking.refused?.againMs ?? Infinity);
-    if (isDue) await this.write(subject, object, status, signal);
-    subject.record.object = {
+    if (isDue) await this.write(context, object, status, signal);
+    context.record.object = {
       uid: object.metadata.uid,
       name: object.metadata.name,
       isStored: tracking.refused === undefined,
@@ -120,12 +120,12 @@ export class Reporter {
     if (!isDue) return;
     const pause = pauseEventOf(paused, findCondition(before.conditions, 'Paused')?.status === 'True');
     const about = isPartOfMassLoss(cluster, judged.verdict) ? undefined : object;
-    this.announce(about, correlation(subject), [pause, ...newEvents(before, status, outcome, tracking)]);
+    this.announce(about, correlation(context), [pause, ...newEvents(before, status, outcome, tracking)]);
   }
 
   /** A missing permission, or an admission webhook that is down, must not stop a recovery. */
   private async write(
-    { cluster, tracking }: Subject,
+    { cluster, tracking }: ReconcileContext,
     object: SafekeeperTimeline,
     status: SafekeeperTimelineStatus,
     signal: AbortSignal,
@@ -144,13 +144,13 @@ export class Reporter {
     }
   }
 
-  private reportOnCluster(subject: Subject, { previous, verdict }: Judged, outcome: Outcome): void {
-    const { cluster, record, tracking } = subject;
+  private reportOnCluster(context: ReconcileContext, { previous, verdict }: Judged, outcome: Outcome): void {
+    const { cluster, record, tracking } = context;
     const object = this.options.clusterObject(cluster.key);
     if (object === undefined || (!verdict.isRemarkable && outcome.kind !== 'Settled')) return;
     const events = newEvents(previous?.isRemarkable === true ? previous : {}, verdict, outcome, tracking);
     const about = isPartOfMassLoss(cluster, verdict) ? undefined : object;
-    this.announce(about, correlation(subject), events, `Timeline ${record.name.key}: `);
+    this.announce(about, correlation(context), events, `Timeline ${record.name.key}: `);
   }
 
   /** Without an object only the log and the metrics get the news. */

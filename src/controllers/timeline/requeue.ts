@@ -1,7 +1,7 @@
 import { assertNever } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
-import type { Judged, Subject } from './steps.ts';
+import type { Judged, ReconcileContext } from './steps.ts';
 
 /** While something changes. */
 export const PROGRESS_INTERVAL_MS = 5_000;
@@ -27,8 +27,8 @@ export function isTransientProgress({ held, waitedMs }: Judged): boolean {
  * Ends a reconcile, and returns the time in ms until the next one. A timeline that needs no attention gives its tracking up,
  * and is left to the schedule.
  */
-export function nextReconcileMs(subject: Subject, judged: Judged): number {
-  const { cluster, record, tracking, object, clock } = subject;
+export function nextReconcileMs(context: ReconcileContext, judged: Judged): number {
+  const { cluster, record, tracking, object, clock } = context;
   const { outcome, verdict, waitedMs, isGone } = judged;
   const isShownBusy = object !== undefined && outcome.kind !== 'Settled' && !cluster.trackings.isCrowded;
   const isBusy = verdict.needsAttention || isShownBusy || tracking.refused !== undefined;
@@ -39,7 +39,7 @@ export function nextReconcileMs(subject: Subject, judged: Judged): number {
     return Infinity;
   }
   if (!isBusy) cluster.trackings.end(record, 'nothing is left to do');
-  const { replaced, computeHasList } = record.standing;
+  const { replaced, computeHasList } = record.memberFacts;
   const nowMs = clock.monotonicMs();
   const againMs = isTransientProgress(judged)
     ? QUEUE_UNREPORTED_MS - waitedMs
@@ -54,7 +54,7 @@ export function nextReconcileMs(subject: Subject, judged: Judged): number {
       ? Math.max(NEW_LIST_MS_MIN, cluster.timelines.size * POLL_MS_EACH)
       : Infinity,
     (tracking.refused?.againMs ?? Infinity) - nowMs,
-    subject.resumesAfterMs,
+    context.resumesAfterMs,
   );
 }
 

@@ -8,7 +8,7 @@ import { digestOfZeros } from '../../recovery/disk-evidence.ts';
 import { segmentEnd } from '../../safekeeper/control-file/check-records.ts';
 import { parseSegmentFileName, segmentStart } from '../../safekeeper/wal/wal-segment.ts';
 import { residentMembers } from '../recoveries/copy-check.ts';
-import type { Subject } from './steps.ts';
+import type { ReconcileContext } from './steps.ts';
 
 type Damage = Extract<DiskEvidence, { kind: 'Missing' }>;
 
@@ -23,7 +23,7 @@ const TIMEOUT_MS = 20_000;
  * witnesses for a repair, and are marked after it.
  */
 export async function scrub(
-  subject: Subject,
+  context: ReconcileContext,
   observation: Observation,
   round: number,
   signal: AbortSignal,
@@ -32,10 +32,10 @@ export async function scrub(
     tracking: { disks },
     record,
     timeline,
-  } = subject;
-  await withMembers(subject, observation, signal, async (all, signal) => {
+  } = context;
+  await withMembers(context, observation, signal, async (all, signal) => {
     const members = all.filter(({ id }) => !disks.valid().has(id));
-    const spareCount = members.length - witnessBound(record.standing.members.length);
+    const spareCount = members.length - witnessBound(record.memberFacts.members.length);
     const segments = spareCount > 0 ? sharedSegments(members) : [];
     const stride = Math.ceil(segments.length / ROUND_SEGMENTS_MAX);
     for (const segment of segments.toReversed().filter((_, index) => index === 0 || (index + round) % stride === 0)) {
@@ -52,13 +52,13 @@ export async function scrub(
  * and then all members read the same object. Undefined without a response.
  */
 export async function recheckDamage(
-  subject: Subject,
+  context: ReconcileContext,
   observation: Observation,
   id: SafekeeperId,
   damage: Damage,
   signal: AbortSignal,
 ): Promise<DiskEvidence | undefined> {
-  return await withMembers<DiskEvidence>(subject, observation, signal, async (members, signal) => {
+  return await withMembers<DiskEvidence>(context, observation, signal, async (members, signal) => {
     const own = members.find((member) => member.id === id);
     // Offloading uploads the bad bytes, too.
     if (own === undefined) return damage.differs ? { ...damage, isUploaded: true } : { kind: 'NotApplicable' };
@@ -75,10 +75,10 @@ export async function recheckDamage(
       const segment = shared.find((each) => each.name === name);
       if (!keeps(own.status, from)) {
         const verdict = await own.checkRecords({ from, until }, signal);
-        if (verdict === 'Unknown' ? damage.differs || (await hasHole(subject, own, from, signal)) : verdict !== 'Sound')
+        if (verdict === 'Unknown' ? damage.differs || (await hasHole(context, own, from, signal)) : verdict !== 'Sound')
           return left;
       } else if (segment !== undefined) {
-        const { suspects, digests } = await compareSegment(subject.timeline, members, segment, signal);
+        const { suspects, digests } = await compareSegment(context.timeline, members, segment, signal);
         if (suspects.includes(id) || (damage.differs && digests.size < 2)) return left;
       }
     }
@@ -88,7 +88,7 @@ export async function recheckDamage(
 
 /** A missing file cannot have been uploaded, but one that was created again can. */
 async function hasHole(
-  { timeline }: Subject,
+  { timeline }: ReconcileContext,
   { client }: ComparedMember,
   from: Lsn,
   signal: AbortSignal,
@@ -99,16 +99,16 @@ async function hasHole(
 }
 
 async function withMembers<Result>(
-  subject: Subject,
+  context: ReconcileContext,
   observation: Observation,
   signal: AbortSignal,
   work: (members: readonly ComparedMember[], signal: AbortSignal) => Promise<Result>,
 ): Promise<Result | undefined> {
   using deadline = startDeadline(TIMEOUT_MS, 'comparing WAL', signal);
   try {
-    const { members } = subject.record.standing;
+    const { members } = context.record.memberFacts;
     return await work(
-      await residentMembers(subject, members, observation, new Map(), deadline.signal),
+      await residentMembers(context, members, observation, new Map(), deadline.signal),
       deadline.signal,
     );
   } catch {

@@ -9,7 +9,7 @@ import { SharedReading } from '../../base/shared-reading.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import type { Subject } from './steps.ts';
+import type { ReconcileContext } from './steps.ts';
 
 /** Reads the current objects from the API server instead of the cache; undefined when an object is gone. */
 export interface CurrentObjects {
@@ -18,7 +18,7 @@ export interface CurrentObjects {
 }
 
 /** The objects that a recovery was decided on. */
-export type Basis = Pick<Subject, 'object' | 'spec'> & {
+export type Basis = Pick<ReconcileContext, 'object' | 'spec'> & {
   readonly cluster: Pick<ClusterRuntime, 'key' | 'uid' | 'spec'>;
 };
 

@@ -30,12 +30,12 @@ import { handledDecisions } from './decisions.ts';
 import { fenceEntry } from '../state/fence-entry.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { replacementEntry } from './replacement.ts';
-import type { Judged, Subject } from './steps.ts';
+import type { Judged, ReconcileContext } from './steps.ts';
 import type { FailedRecovery } from '../state/tracking.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
 export function buildStatus(
-  subject: Subject,
+  context: ReconcileContext,
   object: SafekeeperTimeline,
   { planned }: Judged,
   outcome: Outcome,
@@ -46,11 +46,11 @@ export function buildStatus(
     tracking: { task, failed, fence, ended },
     paused,
     clock,
-  } = subject;
+  } = context;
   const plan = task === undefined ? planned.plan : undefined;
   const proposal = plan?.kind === 'Propose' || plan?.kind === 'Blocked' ? plan.proposal : undefined;
   const donor = task?.donor ?? proposal?.donor ?? planned.donor;
-  const facts = { standing: record.standing, positions: record.positions, losses: record.losses };
+  const facts = { memberFacts: record.memberFacts, positions: record.positions, losses: record.losses };
   const now = formatTimestamp(clock.wallTimeMs());
   const entryOf = (replica: Replica): ReplicaEntry => {
     const entry = replicaEntry(replica, facts);
@@ -67,7 +67,7 @@ export function buildStatus(
     donor: donor === undefined ? undefined : Number(donor),
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
     recovery: task === undefined ? failedEntry(failed, planned.plan) : recoveryEntry(task),
-    replacement: replacementEntry(subject, planned),
+    replacement: replacementEntry(context, planned),
     fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
     fence: fence === undefined ? undefined : fenceEntry(fence),
     history: [...ended, ...(before.history ?? [])].slice(0, bounds.historyCountMax),

@@ -19,7 +19,7 @@ import type { Tracking } from '../state/tracking.ts';
 // What the steps of a reconcile hand to each other.
 
 /** The timeline of a reconcile, with its settings. */
-export interface Subject extends Observer {
+export interface ReconcileContext extends Observer {
   readonly key: ObjectKey;
   readonly cluster: ClusterRuntime;
   readonly record: TimelineRecord;
@@ -39,7 +39,7 @@ export interface Subject extends Observer {
 }
 
 /** The timeline with one observation of its replicas. */
-export interface Observed extends Subject {
+export interface Observed extends ReconcileContext {
   readonly observation: Observation;
   /** Monotonic time in ms at which its reads began. */
   readonly readAtMs: number;
@@ -84,6 +84,6 @@ export interface Judged extends Acted {
 }
 
 /** Fields that identify a timeline in the log. */
-export function correlation({ cluster, timeline }: Subject) {
+export function correlation({ cluster, timeline }: ReconcileContext) {
   return { cluster: cluster.key, tenant: timeline.tenantId, timeline: timeline.timelineId };
 }

@@ -5,7 +5,7 @@ import { didYouMean, nearNames } from '../../base/near-names.ts';
 import type { Outcome, ResourceProblem } from '../../domain/conditions/conditions.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRegistry } from '../state/registry.ts';
-import { judgeDeletion } from '../deletion.ts';
+import { judgeTerminating } from '../terminating.ts';
 import { clusterKeyOf, timelineIdOf, timelineKeyOf, type TimelineStore } from '../state/timeline-keys.ts';
 import { BLOCKED_RECHECK_MS } from './requeue.ts';
 import type { Reporter, ReporterOptions } from './report.ts';
@@ -72,7 +72,7 @@ export class UnmanagedObjects {
     signal: AbortSignal,
   ): Promise<Outcome | number> {
     const { registry, clusterObject, inventory, clock } = this.options;
-    const deletion = judgeDeletion(object, clock);
+    const deletion = judgeTerminating(object, clock);
     if (deletion?.kind === 'Expected') return deletion.afterMs;
     if (deletion !== undefined) return leading === undefined ? problem('BeingDeleted', deletion.message) : Infinity;
     const cluster = clusterKeyOf(object);

@@ -38,9 +38,9 @@ export function baselineOf(witnesses: readonly Witness[]): Baseline | undefined 
 export function judgeByBaseline(baseline: Baseline | undefined, replicas: readonly Replica[]): readonly Replica[] {
   if (baseline === undefined) return replicas;
   const hasAll = (replica: Replica) => isWitness(replica) && describeMissing(replica.status, baseline) === undefined;
-  const isKept = replicas.some(hasAll);
+  const oneHasAll = replicas.some(hasAll);
   return replicas.map((replica) => {
-    if (!isWitness(replica) || (isKept && replica.status.flushLsn >= baseline.commitLsn)) return replica;
+    if (!isWitness(replica) || (oneHasAll && replica.status.flushLsn >= baseline.commitLsn)) return replica;
     return { ...replica, state: 'Hollow', message: describeMissing(replica.status, baseline) ?? '' };
   });
 }

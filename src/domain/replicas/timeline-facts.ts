@@ -15,7 +15,7 @@ import { INITIAL_TERM } from '../term.ts';
 type Ids = readonly SafekeeperId[];
 
 /** The facts that most timelines of a cluster have in common. */
-export interface Standing {
+export interface MemberFacts {
   /** Empty while they are not known. */
   readonly members: Ids;
   /** The members when all of them last had the timeline. */
@@ -47,7 +47,7 @@ export interface Positions {
   readonly replicas: ReadonlyMap<SafekeeperId, KnownPosition>;
 }
 
-export const NO_STANDING: Standing = {
+export const NO_MEMBER_FACTS: MemberFacts = {
   members: [],
   membersWhenWhole: [],
   holders: [],
@@ -71,7 +71,7 @@ const NO_WAL: RecordedReplica = {
 
 /** The facts as the planner takes them. */
 export function historyOf(
-  { hollow }: Standing,
+  { hollow }: MemberFacts,
   { baseline, replicas }: Positions,
 ): Pick<PlanInput, 'recorded' | 'baseline' | 'committedLsn'> {
   const recorded = new Map<SafekeeperId, RecordedReplica>();
@@ -84,8 +84,8 @@ export function historyOf(
   return { recorded, baseline, committedLsn };
 }
 
-/** The standing after a judged observation, but for replacements. */
-export function learnStanding(before: Standing, { plan, members, replicas }: Planned): Standing {
+/** The member facts after a judged observation, but for replacements. */
+export function learnMemberFacts(before: MemberFacts, { plan, members, replicas }: Planned): MemberFacts {
   const idsOf = (fits: (replica: Replica) => boolean) => replicas.filter(fits).map(({ id }) => id);
   const hasGeneration = (members?.membership.generation ?? 0) > 0;
   const isWhole = members !== undefined && plan.kind === 'Settled';

@@ -25,7 +25,7 @@ export interface Checked {
   readonly view?: ClusterView;
 }
 
-export interface Scope {
+export interface CheckedNamespace {
   readonly client: KubeClient;
   readonly namespace: string;
   readonly installation: Installation;
@@ -38,7 +38,7 @@ const NEEDS_MANIFESTS: ReadonlySet<string> = new Set(['PermissionMissing', 'Webh
 /** Far longer than a lease lasts, because clocks differ. */
 const LEASE_AGE_MAX_MS = 120_000;
 
-export async function checkNamespace(scope: Scope): Promise<Checked[]> {
+export async function checkNamespace(scope: CheckedNamespace): Promise<Checked[]> {
   const checked: Checked[] = [];
   for (const cluster of scope.clusters) checked.push(await checkCluster(scope, cluster));
   // Listed safekeepers may be any of the pods.
@@ -55,7 +55,7 @@ export async function checkNamespace(scope: Scope): Promise<Checked[]> {
   return checked;
 }
 
-async function checkCluster(scope: Scope, cluster: SafekeeperCluster): Promise<Checked> {
+async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster): Promise<Checked> {
   const { client, namespace, installation, signal } = scope;
   const title = `SafekeeperCluster ${namespace}/${cluster.metadata.name}`;
   const spec = parseClusterSpec(cluster);
@@ -79,7 +79,10 @@ async function checkCluster(scope: Scope, cluster: SafekeeperCluster): Promise<C
   return { title, view, findings, manifests: needsManifests ? permissionsFor(installation, namespace) : [] };
 }
 
-async function isReported({ client, signal }: Scope, { metadata, status }: SafekeeperCluster): Promise<boolean> {
+async function isReported(
+  { client, signal }: CheckedNamespace,
+  { metadata, status }: SafekeeperCluster,
+): Promise<boolean> {
   if (findCondition(status?.conditions, PROTECTED)?.observedGeneration !== metadata.generation) return false;
   if (status?.lease === undefined) return true;
   return await client.get(LEASES, status.lease, signal).then(
@@ -91,7 +94,7 @@ async function isReported({ client, signal }: Scope, { metadata, status }: Safek
 }
 
 async function propose(
-  { client, namespace, installation, pods: all, signal }: Scope,
+  { client, namespace, installation, pods: all, signal }: CheckedNamespace,
   name: string,
   pods: readonly Pod[],
 ): Promise<Checked> {

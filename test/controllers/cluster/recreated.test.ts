@@ -31,7 +31,7 @@ function find(processBefore: number, processNow: number) {
     ],
   };
   const scan = (process: number) => ({ views: new Map([[3n, { id: 3n, process }]]) });
-  const timelines = { get: (name: string) => ({ standing: { holders: name.endsWith(NEW) ? [] : [3n] } }) };
+  const timelines = { get: (name: string) => ({ memberFacts: { holders: name.endsWith(NEW) ? [] : [3n] } }) };
   const cluster = { inventory: scan(processNow), safekeepers: new Map([[3n, { client }]]), timelines };
   return findRecreated(cluster, scan(processBefore), AbortSignal.any([]));
 }

@@ -4,7 +4,7 @@ import { clusterStatusSchema } from '../../../src/api/cluster-status.ts';
 import { takeCensus } from '../../../src/controllers/cluster/census.ts';
 import { packPositions, unpackPositions } from '../../../src/controllers/state/packed-positions.ts';
 import { TimelineTable } from '../../../src/controllers/state/table.ts';
-import { NO_STANDING } from '../../../src/domain/replicas/timeline-facts.ts';
+import { NO_MEMBER_FACTS } from '../../../src/domain/replicas/timeline-facts.ts';
 import { id, ids } from '../../support/domain/observations.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
 
@@ -12,7 +12,7 @@ const timeline = (number: number) =>
   ({ tenantId: 'a'.repeat(32), timelineId: String(number).padStart(32, '0') }) as never;
 const tableOf = (status = {}) => new TimelineTable({ metadata: {}, status } as never, [], new FakeClock());
 const ALL = ids(1, 2, 3);
-const WHOLE = { ...NO_STANDING, members: ALL, membersWhenWhole: ALL, holders: ALL };
+const WHOLE = { ...NO_MEMBER_FACTS, members: ALL, membersWhenWhole: ALL, holders: ALL };
 
 /** A scan in which each safekeeper lists so many timelines; undefined for one that does not respond. */
 function scan(table: TimelineTable, counts: Record<number, number | undefined>, process = 1) {
@@ -32,7 +32,7 @@ function scan(table: TimelineTable, counts: Record<number, number | undefined>, 
 function judged(reason: string, witnesses = ALL, members = ALL) {
   const table = scan(tableOf(), Object.fromEntries(members.map((member) => [member, 1])));
   const record = table.add(timeline(0));
-  record.learn({ standing: { ...WHOLE, members, replaced: ids(9) } });
+  record.learn({ memberFacts: { ...WHOLE, members, replaced: ids(9) } });
   const conditions = [{ type: 'Ready', status: reason === 'AllReplicasPresent' ? 'True' : 'False', reason }];
   const verdict = {
     conditions,
@@ -83,16 +83,16 @@ test('a safekeeper is verified when its process has shown its replicas, and need
 test('members that cannot be derived are stored compactly, and what does not fit is counted', () => {
   const count = bounds.recordCountMax + 5;
   const table = scan(tableOf(), { 1: count });
-  for (const record of table.values()) record.learn({ standing: WHOLE });
-  expect(table.ledger.write(table.values(), ALL).unstoredCount).toBe(0);
-  const { unstoredCount, ...status } = table.ledger.write(table.values(), ids(1, 2, 3, 4));
+  for (const record of table.values()) record.learn({ memberFacts: WHOLE });
+  expect(table.stored.write(table.values(), ALL).unstoredCount).toBe(0);
+  const { unstoredCount, ...status } = table.stored.write(table.values(), ids(1, 2, 3, 4));
   expect(unstoredCount).toBe(5);
   expect(JSON.stringify(status).length).toBeLessThan(9 * count);
 
   // An operator that has seen no list passes everything on.
   const blind = scan(tableOf(clusterStatusSchema.parse(status)), { 1: undefined });
-  const next = scan(tableOf(blind.ledger.write(blind.values(), ALL)), { 1: count });
-  expect([...next.values()].filter(({ standing }) => standing.members.length === 3)).toHaveLength(
+  const next = scan(tableOf(blind.stored.write(blind.values(), ALL)), { 1: count });
+  expect([...next.values()].filter(({ memberFacts }) => memberFacts.members.length === 3)).toHaveLength(
     bounds.recordCountMax,
   );
 });
@@ -106,12 +106,12 @@ test('the status of an earlier version gives baselines, missing timelines and sa
   });
   // The first new operator reaches no safekeeper.
   expect(scan(blind, { 3: undefined }).unseenCount).toBe(1);
-  const table = tableOf(blind.ledger.write(blind.values(), ALL));
+  const table = tableOf(blind.stored.write(blind.values(), ALL));
   scan(table, { 1: 1, 2: 1, 4: 0 });
   expect([...table.values()].map(({ name }) => name.key)).toEqual([nameOf(9), nameOf(0)]);
   expect(table.get(nameOf(0))).toMatchObject({
     positions: { baseline: { startLsn: 16n, commitLsn: 32n } },
-    standing: { holders: ALL },
+    memberFacts: { holders: ALL },
   });
 });
 

@@ -25,15 +25,15 @@ function offloaded(timelineId = '80000000') {
     known: () => [...tracking.disks.valid(IDLE).keys()],
     /** Returns the damaged members. */
     async checkAfter(elapsedMs: number, observation = IDLE) {
-      const subject = {
+      const context = {
         cluster: { safekeepers },
-        record: { verdict: {}, standing: { members: [], hollow: [] }, readAtMs: nowMs },
+        record: { verdict: {}, memberFacts: { members: [], hollow: [] }, readAtMs: nowMs },
         tracking,
         clock,
         timeline: { timelineId },
       };
       nowMs += elapsedMs;
-      await checkDisks(subject as never, observation, undefined, new AbortController().signal);
+      await checkDisks(context as never, observation, undefined, new AbortController().signal);
       return [...tracking.disks.valid().keys()];
     },
   };

@@ -60,9 +60,9 @@ export async function scanCluster(
 ): Promise<Inventory> {
   const startedMs = clock.monotonicMs();
   /** Ids that responded at a wrong address, with that address. */
-  const unmanaged = new Map<SafekeeperId, string>();
+  const idsAtWrongAddress = new Map<SafekeeperId, string>();
   const scan = (safekeeper: SafekeeperHandle) =>
-    scanSafekeeper(safekeeper, before.views.get(safekeeper.id), unmanaged, { names, clock }, signal);
+    scanSafekeeper(safekeeper, before.views.get(safekeeper.id), idsAtWrongAddress, { names, clock }, signal);
   const views = await Promise.all([...safekeepers].map(scan));
   signal.throwIfAborted();
   const distinct = views.map((view): SafekeeperView => {
@@ -74,7 +74,7 @@ export async function scanCluster(
     });
     const dispute = disputed.get(view.id);
     if (dispute !== undefined) return conflict(dispute);
-    const elsewhere = unmanaged.get(view.id);
+    const elsewhere = idsAtWrongAddress.get(view.id);
     if (elsewhere === undefined || view.state.kind !== 'Reachable') return view;
     return conflict(`${elsewhere} responds with id ${view.id} too, besides ${view.url}`);
   });
@@ -89,7 +89,7 @@ export async function scanCluster(
 async function scanSafekeeper(
   safekeeper: SafekeeperHandle,
   before: SafekeeperView | undefined,
-  unmanaged: Map<SafekeeperId, string>,
+  idsAtWrongAddress: Map<SafekeeperId, string>,
   context: ScanContext,
   signal: AbortSignal,
 ): Promise<SafekeeperView> {
@@ -104,7 +104,7 @@ async function scanSafekeeper(
     const node = await client.nodeStatus(signal);
     hasAnswered = true;
     if (node.id !== id) {
-      unmanaged.set(node.id, url);
+      idsAtWrongAddress.set(node.id, url);
       return conflict(`${url} responds with id ${node.id}, not ${id}`);
     }
     const [process = earlier.process, timelines, peer] = await Promise.all([

@@ -10,7 +10,7 @@ import {
   RESPONSE_AGE_MAX_MS,
   ControllerCache,
   PAUSE_AFTER_FAILURE_MS,
-  type Scope,
+  type TokenScope,
 } from '../../../recovery/controller-cache.ts';
 import type { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import type { TimelineNames } from './timeline-names.ts';
@@ -60,7 +60,7 @@ export class Ownership {
   private refreshing: Promise<void> | undefined;
   private readonly answers: ControllerCache;
   private hasLists = true;
-  private readonly missingScopes = new Set<Scope>();
+  private readonly missingScopes = new Set<TokenScope>();
 
   constructor(options: OwnershipOptions) {
     this.options = options;
@@ -146,7 +146,7 @@ export class Ownership {
     if (!areOffered) log.info({ cluster }, 'Storage controller has no lists: it is asked about each lost replica');
   }
 
-  private reportMissing(scope: Scope): void {
+  private reportMissing(scope: TokenScope): void {
     if (this.missingScopes.has(scope)) return;
     this.missingScopes.add(scope);
     const { log, cluster } = this.options;

@@ -10,15 +10,15 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { TimelineRecord } from '../state/record.ts';
 import { splitTimelineKey, timelineIdOf } from '../state/timeline-keys.ts';
 import { withOldDecisions } from './decisions.ts';
-import type { Subject } from './steps.ts';
+import type { ReconcileContext } from './steps.ts';
 
 /** Joins the timeline's record and its objects, which are in the order of their precedence. Undefined when it is gone. */
-export function subjectOf(
+export function contextOf(
   key: ObjectKey,
   cluster: ClusterRuntime,
   objects: readonly SafekeeperTimeline[],
   clock: Clock,
-): Subject | undefined {
+): ReconcileContext | undefined {
   const record = recordOf(splitTimelineKey(key).name, cluster, objects);
   if (record === undefined) return undefined;
   const [object] = objects;

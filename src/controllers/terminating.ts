@@ -5,12 +5,15 @@ import type { KubeObject } from '../kube/object.ts';
 /** Time for Kubernetes to remove an object whose deletion has begun. */
 const DELETION_TIMEOUT_MS = 60_000;
 
-export type Deletion =
+export type Terminating =
   /** `afterMs`: when to look again. */
   { readonly kind: 'Expected'; readonly afterMs: number } | { readonly kind: 'Held'; readonly message: string };
 
 /** Judges an object whose deletion has begun; undefined for any other. Its last status must not go on claiming safety. */
-export function judgeDeletion({ kind, metadata }: KubeObject, clock: Pick<Clock, 'wallTimeMs'>): Deletion | undefined {
+export function judgeTerminating(
+  { kind, metadata }: KubeObject,
+  clock: Pick<Clock, 'wallTimeMs'>,
+): Terminating | undefined {
   const { deletionTimestamp, finalizers = [] } = metadata;
   if (deletionTimestamp === undefined) return undefined;
   const sinceMs = Date.parse(deletionTimestamp);

@@ -7,24 +7,29 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { setKey } from '../../domain/members/recovery-members.ts';
-import { NO_POSITIONS, NO_STANDING, type Positions, type Standing } from '../../domain/replicas/timeline-facts.ts';
+import {
+  NO_POSITIONS,
+  NO_MEMBER_FACTS,
+  type Positions,
+  type MemberFacts,
+} from '../../domain/replicas/timeline-facts.ts';
 import { lossEntry, type Losses, NO_LOSSES, parseLosses } from './losses.ts';
 import { packPositions, unpackPositions } from './packed-positions.ts';
 import type { Facts, TimelineRecord } from './record.ts';
 import { idEntries, parseBaseline, parseIds } from './stored-facts.ts';
 
-type Grouped = Pick<Facts, 'standing' | 'losses'>;
+type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /** Healthy timelines whose members a restarted operator can derive are stored only up to this number. */
 const DERIVABLE_COUNT_MAX = 1_000;
 
-export interface WrittenLedger extends Pick<SafekeeperClusterStatus, 'records' | 'baselines'> {
+export interface WrittenRecords extends Pick<SafekeeperClusterStatus, 'records' | 'baselines'> {
   /** Timelines whose facts cannot be derived, and did not fit. */
   readonly unstoredCount: number;
 }
 
 /** The facts of timelines without an object, in their cluster's status. */
-export class Ledger {
+export class StoredRecords {
   /** Timelines that a former operator has named, as `tenant/timeline`. */
   readonly names: readonly string[];
   /** Safekeepers that had timelines for a former operator, until all have sent their lists. */
@@ -36,7 +41,7 @@ export class Ledger {
   constructor({ records, baselines = [], missing, safekeepers = [] }: SafekeeperClusterStatus, clock: Clock) {
     const { groups = [], positions = [] } = records ?? {};
     for (const group of groups) {
-      const facts = { standing: parseStanding(group), losses: parseLosses(group.lost ?? [], clock) };
+      const facts = { memberFacts: parseMemberFacts(group), losses: parseLosses(group.lost ?? [], clock) };
       for (let at = 0; at < group.timelines.length; at += FINGERPRINT_LENGTH)
         this.unclaimed.set(group.timelines.slice(at, at + FINGERPRINT_LENGTH), facts);
     }
@@ -71,35 +76,35 @@ export class Ledger {
   }
 
   /** Timelines in trouble come first. `cluster` are the ids of all safekeepers. */
-  write(records: Iterable<TimelineRecord>, cluster: readonly SafekeeperId[]): WrittenLedger {
+  write(records: Iterable<TimelineRecord>, cluster: readonly SafekeeperId[]): WrittenRecords {
     const [troubled, needed, derivable] = [[], [], []] as [TimelineRecord[], TimelineRecord[], TimelineRecord[]];
-    const standings = new Map<Standing, TimelineRecord[]>();
+    const allMemberFacts = new Map<MemberFacts, TimelineRecord[]>();
     for (const record of records) {
-      const { standing, losses, object } = record;
+      const { memberFacts, losses, object } = record;
       const kind =
-        standings.get(standing) ??
-        (isTroubled(standing) ? troubled : isDerivable(standing, cluster) ? derivable : needed);
-      standings.set(standing, kind);
-      if (object?.isStored !== true && (record.wasSeen || standing.replaced.length > 0))
+        allMemberFacts.get(memberFacts) ??
+        (isTroubled(memberFacts) ? troubled : isDerivable(memberFacts, cluster) ? derivable : needed);
+      allMemberFacts.set(memberFacts, kind);
+      if (object?.isStored !== true && (record.wasSeen || memberFacts.replaced.length > 0))
         (losses.size > 0 && kind === derivable ? needed : kind).push(record);
     }
     const groups = new Groups();
-    for (const { members, membersWhenWhole, holders, isConfigured } of standings.keys()) {
-      const standing = { members, membersWhenWhole, holders };
+    for (const { members, membersWhenWhole, holders, isConfigured } of allMemberFacts.keys()) {
+      const memberFacts = { members, membersWhenWhole, holders };
       if (!isConfigured && holders.length > 0)
-        groups.add({ standing: { ...NO_STANDING, ...standing }, losses: NO_LOSSES });
+        groups.add({ memberFacts: { ...NO_MEMBER_FACTS, ...memberFacts }, losses: NO_LOSSES });
     }
     const hasOthers = this.holders.some(
-      (id) => ![...standings.keys()].some(({ members, holders }) => members.includes(id) || holders.includes(id)),
+      (id) => ![...allMemberFacts.keys()].some(({ members, holders }) => members.includes(id) || holders.includes(id)),
     );
-    if (hasOthers) groups.add({ standing: { ...NO_STANDING, holders: this.holders }, losses: NO_LOSSES });
+    if (hasOthers) groups.add({ memberFacts: { ...NO_MEMBER_FACTS, holders: this.holders }, losses: NO_LOSSES });
     const store = (record: TimelineRecord) => !groups.isFull && groups.add(record, fingerprint(record.name.key));
     const first = [...troubled, ...needed];
     const unstoredCount = first.filter((record) => !store(record)).length;
     for (const [print, facts] of this.unclaimed) groups.add(facts, print);
     const rest = derivable.slice(0, DERIVABLE_COUNT_MAX).filter(store);
     const sample = [...first, ...rest]
-      .filter(({ standing }) => standing.deletedOn.length === 0)
+      .filter(({ memberFacts }) => memberFacts.deletedOn.length === 0)
       .slice(0, bounds.baselineCountMax)
       .sort((a, b) => (a.name.key < b.name.key ? -1 : 1));
     const unclaimed = this.holders.length > 0 ? this.positions : [];
@@ -122,7 +127,7 @@ export class Ledger {
 /** Timelines by their facts, within the bounds of the status. */
 class Groups {
   private readonly byFacts = new Map<string, string[]>();
-  private readonly keys = new Map<Standing, string>();
+  private readonly keys = new Map<MemberFacts, string>();
   private count = 0;
 
   get isFull(): boolean {
@@ -130,10 +135,10 @@ class Groups {
   }
 
   /** Returns whether it fits. */
-  add({ standing, losses }: Grouped, print?: string): boolean {
+  add({ memberFacts, losses }: Grouped, print?: string): boolean {
     const key =
-      (losses.size === 0 ? this.keys.get(standing) : undefined) ?? JSON.stringify(groupEntry(standing, losses));
-    if (losses.size === 0) this.keys.set(standing, key);
+      (losses.size === 0 ? this.keys.get(memberFacts) : undefined) ?? JSON.stringify(groupEntry(memberFacts, losses));
+    if (losses.size === 0) this.keys.set(memberFacts, key);
     const prints = this.byFacts.get(key) ?? (this.byFacts.size < bounds.recordGroupCountMax ? [] : undefined);
     if (prints === undefined || this.isFull) return false;
     this.byFacts.set(key, prints);
@@ -153,12 +158,12 @@ class Groups {
   }
 }
 
-function isTroubled({ deletedOn, hollow, damaged }: Standing): boolean {
+function isTroubled({ deletedOn, hollow, damaged }: MemberFacts): boolean {
   return deletedOn.length + hollow.length + damaged.length > 0;
 }
 
 function isDerivable(
-  { isConfigured, members, membersWhenWhole, replaced, computeHasList }: Standing,
+  { isConfigured, members, membersWhenWhole, replaced, computeHasList }: MemberFacts,
   cluster: readonly SafekeeperId[],
 ): boolean {
   if (isConfigured) return replaced.length === 0 || computeHasList;
@@ -174,10 +179,10 @@ function fingerprint(key: string): string {
 const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
 const FLAGS = ['isConfigured', 'isDeletedAtController', 'hasMoved', 'computeHasList'] as const;
 
-function groupEntry(standing: Standing, losses: Losses): Omit<RecordGroup, 'timelines'> {
+function groupEntry(memberFacts: MemberFacts, losses: Losses): Omit<RecordGroup, 'timelines'> {
   return {
-    ...Object.fromEntries(LISTS.map((name) => [name, idEntries(standing[name])])),
-    ...Object.fromEntries(FLAGS.map((name) => [name, standing[name] || undefined])),
+    ...Object.fromEntries(LISTS.map((name) => [name, idEntries(memberFacts[name])])),
+    ...Object.fromEntries(FLAGS.map((name) => [name, memberFacts[name] || undefined])),
     lost:
       losses.size === 0
         ? undefined
@@ -185,9 +190,9 @@ function groupEntry(standing: Standing, losses: Losses): Omit<RecordGroup, 'time
   };
 }
 
-function parseStanding(group: RecordGroup): Standing {
+function parseMemberFacts(group: RecordGroup): MemberFacts {
   return {
-    ...NO_STANDING,
+    ...NO_MEMBER_FACTS,
     ...Object.fromEntries(LISTS.map((name) => [name, parseIds(group[name])])),
     ...Object.fromEntries(FLAGS.map((name) => [name, group[name] ?? false])),
   };
