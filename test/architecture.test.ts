@@ -67,6 +67,7 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     recipient: ['stream', 'timelines'],
     archive: ['stream', 'timelines', 'donor', 'recipient'],
   },
+  recovery: { access: [] },
   kube: { access: [], watching: [], queue: ['watching'], leadership: [], reporting: ['watching'] },
   controllers: {
     access: [],

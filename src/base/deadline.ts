@@ -6,6 +6,10 @@ import { startTimer, type Timer } from './timers.ts';
 /** Node 20 warns of more than ten listeners, newer versions do not. */
 const MAY_WARN = getMaxListeners(new AbortController().signal) !== 0;
 
+/** For work that has a deadline of its own, and that no single caller may end. */
+export const NEVER_ABORTED = new AbortController().signal;
+allowManyListeners(NEVER_ABORTED);
+
 /** The part of an AbortSignal that a wait needs. */
 export interface Abortable {
   readonly aborted: boolean;
@@ -84,6 +88,14 @@ export function untilAborted<Value>(promise: Promise<Value>, signal: Abortable):
     if (signal.aborted) onAbort();
     else signal.addEventListener('abort', onAbort, { once: true });
     promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', onAbort));
+  });
+}
+
+/** Resolves when the signal is aborted. */
+export function aborted(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
   });
 }
 

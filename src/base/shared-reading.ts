@@ -1,5 +1,5 @@
 import type { Clock } from './clock.ts';
-import { untilAborted } from './deadline.ts';
+import { NEVER_ABORTED, untilAborted } from './deadline.ts';
 
 /** Age in ms up to which a reading is shared; one request may take as long. */
 const AGE_MAX_MS = 200;
@@ -41,10 +41,8 @@ export class SharedReading<Value> {
   }
 
   private begin(): Promise<Value> {
-    const value = this.read(NEVER);
+    const value = this.read(NEVER_ABORTED);
     this.latest = { startedMs: this.clock.monotonicMs(), value };
     return value;
   }
 }
-
-const NEVER = new AbortController().signal;

@@ -2,6 +2,7 @@ import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { systemClock } from '../base/clock.ts';
+import { NEVER_ABORTED } from '../base/deadline.ts';
 import { badUsage, describeError, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { createLogger } from '../base/log.ts';
@@ -11,12 +12,12 @@ import { nodeFileSystem, openDataFileSystem } from '../disk/node-file-system.ts'
 import { acquirePidLock } from '../disk/pid-lock.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
-import type { SpaceEvidence } from '../domain/observation.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { INITIAL_TERM, type Term } from '../domain/term.ts';
 import { HttpClient } from '../http/client.ts';
+import { localSpace } from '../recovery/access/disk-space.ts';
 import { OwnRecovery } from '../recovery/own-recovery.ts';
-import { describeUnreachablePeer, type Peer, Peers } from '../recovery/peers.ts';
+import { describeUnreachablePeer, type Peer, Peers } from '../recovery/access/peers.ts';
 import type { RemoteStorageLocation } from '../remote-storage/location.ts';
 import { openRemoteStorage } from '../remote-storage/open-remote-storage.ts';
 import { installArchive, type InstallOutcome } from '../restore/install-archive.ts';
@@ -219,12 +220,7 @@ async function openRecovery(
   },
 ): Promise<OwnRecovery> {
   // Checked before anything is unpacked.
-  const { capacityBytes, usedBytes } = await nodeDiskUsage(own.dataDirectory);
-  const space: SpaceEvidence = {
-    kind: 'Measured',
-    capacityBytes: Number(capacityBytes),
-    usedBytes: Number(usedBytes),
-  };
+  const space = await localSpace(() => nodeDiskUsage(own.dataDirectory), systemClock).measure(NEVER_ABORTED);
   const timeline = { tenantId, timelineId };
   return new OwnRecovery({
     timeline,

@@ -1,5 +1,5 @@
 import type { Clock } from '../base/clock.ts';
-import { startDeadline } from '../base/deadline.ts';
+import { NEVER_ABORTED, startDeadline } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import type { Reconcile } from '../kube/queue/controller.ts';
 import type { ObjectKey } from '../kube/object.ts';
@@ -51,11 +51,7 @@ export function reportingErrors(
       if (!isFault && !isStale) throw error;
       if (isFault) metrics.unexpectedErrors.inc({ controller });
       // The reconcile may have ended because of its own signal, so this has another one.
-      using deadline = startDeadline(
-        REPORT_TIMEOUT_MS,
-        'the report of an unexpected error',
-        new AbortController().signal,
-      );
+      using deadline = startDeadline(REPORT_TIMEOUT_MS, 'the report of an unexpected error', NEVER_ABORTED);
       await report(key, error, deadline.signal).catch(() => undefined);
       throw error;
     }

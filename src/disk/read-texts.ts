@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { startDeadline } from '../base/deadline.ts';
+import { NEVER_ABORTED, startDeadline } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { decodeText } from '../base/text.ts';
@@ -31,7 +31,7 @@ export async function readTexts(path: string): Promise<readonly string[]> {
 }
 
 async function readPipe(path: string): Promise<string> {
-  using deadline = startDeadline(limits.credentialPipeTimeoutMs, 'reading the pipe', new AbortController().signal);
+  using deadline = startDeadline(limits.credentialPipeTimeoutMs, 'reading the pipe', NEVER_ABORTED);
   return await readInput(path, limits.credentialFileBytesMax, deadline.signal);
 }
 

@@ -1,4 +1,5 @@
 import { parentPort } from 'node:worker_threads';
+import { NEVER_ABORTED } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { openBlocking } from '../disk/blocking-directory.ts';
 import { allocateWalBuffers } from '../safekeeper/wal/verify-wal.ts';
@@ -13,9 +14,8 @@ export type StretchAnswer =
 export function answerJobs(port: NonNullable<typeof parentPort>): void {
   // One is enough, because nothing can be read while this thread is scanning.
   const [buffer] = allocateWalBuffers();
-  const neverAborted = new AbortController().signal;
   port.on('message', (job: StretchJob) => {
-    void checkStretch(openBlocking(job.directory), job.stretch, [buffer], neverAborted).then(
+    void checkStretch(openBlocking(job.directory), job.stretch, [buffer], NEVER_ABORTED).then(
       (checked) => port.postMessage({ kind: 'Checked', checked } satisfies StretchAnswer),
       (error: unknown) => {
         const reason = error instanceof Failure ? error.reason : 'DiskFailed';

@@ -1,7 +1,7 @@
+import { untilAborted } from '../base/deadline.ts';
 import { limits } from '../base/limits.ts';
 import { HttpClient } from '../http/client.ts';
 import type { HttpConnections, OpenHttp } from '../http/renewable-client.ts';
-import { untilAborted } from './abort.ts';
 import type { AccessSource, KubeAccess } from './access/kube-access.ts';
 
 /** Connections for one set of credentials. Watches have their own, because they would occupy those of calls. */

@@ -1,3 +1,4 @@
+import { NEVER_ABORTED } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
@@ -71,5 +72,5 @@ export class Safekeeper {
 }
 
 function never(): AbortSignal {
-  return new AbortController().signal;
+  return NEVER_ABORTED;
 }

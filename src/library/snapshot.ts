@@ -1,3 +1,4 @@
+import { NEVER_ABORTED } from '../base/deadline.ts';
 import type { Lsn } from '../domain/lsn.ts';
 import { INITIAL_TERM, lastLogTerm, type Term } from '../domain/term.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
@@ -26,7 +27,7 @@ const UNWATCHED = { expect: () => undefined, addBytes: () => undefined, addSegme
  */
 export async function readSnapshot(
   source: AsyncIterable<Uint8Array>,
-  signal: AbortSignal = new AbortController().signal,
+  signal: AbortSignal = NEVER_ABORTED,
 ): Promise<Snapshot> {
   using archive = new SavedArchive(source);
   const { controlFile } = await readArchivedControlFile(archive);

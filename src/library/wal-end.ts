@@ -1,3 +1,4 @@
+import { NEVER_ABORTED } from '../base/deadline.ts';
 import { nodeFileSystem } from '../disk/node-file-system.ts';
 import type { Lsn } from '../domain/lsn.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
@@ -10,7 +11,7 @@ import { findWalEndOnDisk } from '../transfer/timelines/wal-on-disk.ts';
 export async function findWalEnd(
   directory: string,
   controlFile: ControlFile,
-  signal: AbortSignal = new AbortController().signal,
+  signal: AbortSignal = NEVER_ABORTED,
 ): Promise<Lsn> {
   return await findWalEndOnDisk(nodeFileSystem, directory, controlFile, signal);
 }

@@ -11,7 +11,7 @@ import {
 } from '../domain/recovery/recovery-intent.ts';
 import type { Planned } from '../domain/recovery/recovery-plan.ts';
 import type { Replica } from '../domain/replicas/replica-state.ts';
-import { describeUnheard, type Peers } from './peers.ts';
+import { describeUnheard, type Peers } from './access/peers.ts';
 import { explainRefusal } from './refusals.ts';
 
 /** What the rules allow for our own replica now. Messages are one sentence for people. */

@@ -25,9 +25,9 @@ import { maxTerm, type Term } from '../domain/term.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
 import { RecoveryEngine } from './engine.ts';
 import { KnownDisks } from './known-disks.ts';
-import { MemberReader, type MemberReaderOptions } from './member-reader.ts';
+import { MemberReader, type MemberReaderOptions } from './access/member-reader.ts';
 import { type OpenWait, type OwnDecision, toOwnDecision, waitForWitnesses } from './own-decision.ts';
-import { describeUnheard, type Peer } from './peers.ts';
+import { describeUnheard, type Peer } from './access/peers.ts';
 
 export interface OwnRecoveryOptions extends MemberReaderOptions {
   /** Monotonic time in ms at which the data directory was locked. */
@@ -45,7 +45,7 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   /** Id of a proposal that a person has accepted with `force-donor`. */
   readonly acceptedLoss?: string | undefined;
   /** Free space on our own disk; see "Free space first" in docs/internals/safety.md. */
-  readonly measureSpace: () => Promise<SpaceEvidence>;
+  readonly measureSpace: (signal: AbortSignal) => Promise<SpaceEvidence>;
   /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/safety.md). */
   readonly readOwnership: (signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
 }
@@ -102,7 +102,7 @@ export class OwnRecovery {
       disks: this.disks,
       clientOf: (id) => options.peers.get(id)?.client,
       readDisk: async (id, signal) => await options.peers.get(id)?.disk.ask(timeline, signal),
-      readSpace: options.measureSpace,
+      readSpace: (_id, signal) => options.measureSpace(signal),
     });
     const lost = { id: ownId, startedMs: sinceMs, finishedMs: sinceMs, answer: { kind: 'NotFound' as const } };
     this.memory = remember(EMPTY_MEMORY, new Map([[ownId, lost]]), sinceMs);

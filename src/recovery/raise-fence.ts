@@ -4,7 +4,7 @@ import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { Observation, ReplicaStatus } from '../domain/observation.ts';
 import type { RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
-import { readReplicas, type ReplicaSource } from './read-replicas.ts';
+import { readReplicas, type ReplicaSource } from './access/read-replicas.ts';
 
 /** A member whose term is raised. */
 export interface FenceTarget {

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { createHttpHeaders, type HttpClient, RestError } from '@azure/core-rest-pipeline';
 import type { StoragePipelineOptions } from '@azure/storage-blob';
+import { NEVER_ABORTED } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { flatHeaders, ServiceHttp, type ServiceRequest } from './service-http.ts';
 
@@ -67,7 +68,7 @@ export class AzureHttp {
       ...(typeof request.body === 'string' ? { body: request.body } : {}),
       ...(request.timeout > 0 ? { timeoutMs: request.timeout } : {}),
     };
-    const signal = request.abortSignal instanceof AbortSignal ? request.abortSignal : NEVER;
+    const signal = request.abortSignal instanceof AbortSignal ? request.abortSignal : NEVER_ABORTED;
     try {
       return await this.receive(sent, request.streamResponseStatusCodes ?? new Set(), signal);
     } catch (cause) {
@@ -90,5 +91,3 @@ export class AzureHttp {
       : { ...answer, bodyAsText: await text(content) };
   }
 }
-
-const NEVER = new AbortController().signal;

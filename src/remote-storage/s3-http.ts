@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { NEVER_ABORTED } from '../base/deadline.ts';
 import { flatHeaders, ServiceHttp, type ServiceRequest } from './service-http.ts';
 
 /** A request of the AWS SDK. The operations in use send no streamed bodies. */
@@ -34,7 +35,7 @@ export class S3Http {
       ...(request.body === undefined ? {} : { body: Buffer.from(request.body).toString('utf8') }),
     };
     // The SDK's type also allows a polyfill, which nobody uses here.
-    const signal = options.abortSignal instanceof AbortSignal ? options.abortSignal : NEVER;
+    const signal = options.abortSignal instanceof AbortSignal ? options.abortSignal : NEVER_ABORTED;
     const { status, headers, body } = await this.send(sent, signal);
     return { response: { statusCode: status, headers: flatHeaders(headers), body } };
   }
@@ -61,8 +62,6 @@ export class S3Http {
     this.http.close();
   }
 }
-
-const NEVER = new AbortController().signal;
 
 function urlOf({ protocol, hostname, port, path, query = {} }: SdkRequest): URL {
   const url = new URL(`${protocol}//${hostname}${port === undefined ? '' : `:${port}`}${path}`);

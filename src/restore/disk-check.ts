@@ -6,8 +6,9 @@ import { openBlocking } from '../disk/blocking-directory.ts';
 import { openInDirectory } from '../disk/open-in-directory.ts';
 import { isSeal } from '../disk/seal.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
+import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import type { WalSource } from '../safekeeper/wal/wal-walk.ts';
-import { ReplicaCheck, type Fault, type PeerPositions } from './replica-check.ts';
+import { type Fault, ReplicaCheck } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
 /** Replicas that have to be replaced, by `tenant/timeline`. */

@@ -9,9 +9,9 @@ import { knownMembers } from '../domain/members/known-members.ts';
 import type { Membership } from '../domain/membership.ts';
 import type { Placement } from '../domain/observation.ts';
 import { hasDeparted } from '../domain/members/ownership.ts';
+import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import type { TimelineActivity } from '../safekeeper/http-api/activity.ts';
 import { answerFromDisk, type DiskContents, RestoringPeerClient } from './peer-server.ts';
-import type { PeerPositions } from './replica-check.ts';
 import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 

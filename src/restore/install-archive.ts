@@ -2,6 +2,7 @@ import type { Clock } from '../base/clock.ts';
 import { assertNever } from '../base/assert.ts';
 import { archiveBehind, refuseArchive } from '../domain/replicas/archive-rules.ts';
 import { fenceTerm } from '../domain/recovery/fence.ts';
+import { replanDelayMs } from '../domain/recovery/recovery-policy.ts';
 import { maxTerm, type Term } from '../domain/term.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
 import type { ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';
@@ -46,10 +47,6 @@ interface AllLost {
 
 const ALL_LOST_HINT = 'If nothing newer than this archive is left, install it with --all-lost.';
 
-/** Pause after a discarded plan, and the number of attempts. */
-const DISCARDED_PAUSE_MS = 500;
-const DISCARDED_MAX = 20;
-
 /**
  * Installs an archive as a replica; the caller holds the pid lock of the data directory. The archive is unpacked while
  * the peers are being read. It may take the place of a copy from the most advanced peer, behind the same fence and with
@@ -74,9 +71,10 @@ export async function installArchive(
     if (behind !== undefined) return refused(behind);
     const confirmed = await options.recovery.confirm(decision.intent, signal);
     if (confirmed.kind === 'Confirmed') return await conclude(map, staged, confirmed, options, signal);
-    if (++discarded === DISCARDED_MAX) return refused(`The peers keep changing: ${confirmed.message}.`);
+    const delayMs = replanDelayMs(++discarded);
+    if (delayMs === undefined) return refused(`The peers keep changing: ${confirmed.message}.`);
     options.onWait(`reading the peers again: ${confirmed.message}`);
-    await options.clock.sleep(DISCARDED_PAUSE_MS, signal);
+    await options.clock.sleep(delayMs, signal);
   }
 }
 

@@ -4,7 +4,7 @@ import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from
 import { INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
 import { type Generation, isMember } from '../domain/membership.ts';
 import type { Hearsay } from '../domain/start/start-rule.ts';
-import { describeUnreachablePeer, type Peer, type Peers } from '../recovery/peers.ts';
+import { describeUnreachablePeer, type Peer, type Peers } from '../recovery/access/peers.ts';
 import type { TimelineActivity } from '../safekeeper/http-api/activity.ts';
 
 /** A timeline that may belong in the data directory. */

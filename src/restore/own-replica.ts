@@ -1,8 +1,8 @@
 import { minLsn } from '../domain/lsn.ts';
 import type { ReplicaStatus } from '../domain/observation.ts';
+import { looksHollow } from '../domain/start/peer-hints.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import type { KnownTimeline } from './inventory.ts';
-import { looksHollow } from './replica-check.ts';
 
 /** The status that our own safekeeper would report if it ran. */
 export function ownStatus(timeline: Timeline): ReplicaStatus {

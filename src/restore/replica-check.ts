@@ -1,6 +1,7 @@
 import { limits } from '../base/limits.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
-import { formatLsn, INVALID_LSN, type Lsn } from '../domain/lsn.ts';
+import { formatLsn } from '../domain/lsn.ts';
+import { looksHollow, type PeerPositions } from '../domain/start/peer-hints.ts';
 import type { OwnState } from '../domain/start/start-rule.ts';
 import { checkSegment, recordRange } from '../safekeeper/control-file/check-records.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
@@ -16,12 +17,6 @@ export interface Fault {
   readonly problem: string;
 }
 
-/** The furthest WAL that a peer reports, and the LSN that a peer knows all members to have. */
-export interface PeerPositions {
-  readonly flushLsn: Lsn;
-  readonly peerHorizonLsn: Lsn;
-}
-
 export interface ReplicaCheckOptions {
   readonly id: TenantTimelineId;
   readonly source: WalSource;
@@ -32,11 +27,6 @@ export interface ReplicaCheckOptions {
 }
 
 const CHUNK_BYTES = limits.walSegmentSizeMin / 8;
-
-/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/internals/safety.md). */
-export function looksHollow(flushLsn: Lsn, peers: PeerPositions): boolean {
-  return peers.peerHorizonLsn > flushLsn || (flushLsn === INVALID_LSN && peers.flushLsn !== INVALID_LSN);
-}
 
 /** Checks the committed WAL of a stopped replica. What follows it may be torn by a crash, which is no damage. */
 export class ReplicaCheck {

@@ -7,13 +7,13 @@ import type { SafekeeperId } from '../domain/ids.ts';
 import type { OwnershipEvidence } from '../domain/observation.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import type { Term } from '../domain/term.ts';
-import type { Peers } from '../recovery/peers.ts';
+import type { DiskSpace } from '../recovery/access/disk-space.ts';
+import type { Peers } from '../recovery/access/peers.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { Faults } from './disk-check.ts';
 import type { KnownTimeline } from './inventory.ts';
-import type { FreeSpace } from './free-space.ts';
 import type { Told } from './restore-options.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
@@ -38,7 +38,7 @@ export interface RestoreContext {
   /** An entry goes when its replica is replaced. */
   readonly faults: Faults;
   readonly readOwnership: (id: KnownTimeline, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
-  readonly space: FreeSpace;
+  readonly space: DiskSpace;
   /** Call it before writing to the data directory. */
   readonly claimDirectory: () => Promise<void>;
   /** Limits the copies that one donor sends at once. */

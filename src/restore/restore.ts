@@ -1,5 +1,6 @@
 import { describeError, Failure } from '../base/failure.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
+import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import { startsIncomplete } from '../domain/start/start-rule.ts';
 import { type Contents, EVERYTHING, scopeOf } from './contents.ts';
 import { Debts } from './debts.ts';
@@ -7,7 +8,6 @@ import type { Faults } from './disk-check.ts';
 import { type FirstLook, takeFirstLook } from './first-look.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
 import { createListener } from './peer-server.ts';
-import type { PeerPositions } from './replica-check.ts';
 import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
 import { RESCAN_MAX_MS, Run, type RunOptions } from './run.ts';
 import { awaitStartOrder } from './start-order.ts';

@@ -5,17 +5,18 @@ import type { Fence } from '../domain/recovery/fence.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { INTERRUPTED, knowsWhatIsOwed } from '../domain/start/start-rule.ts';
 import type { Term } from '../domain/term.ts';
-import { Peers } from '../recovery/peers.ts';
+import { localSpace } from '../recovery/access/disk-space.ts';
+import { Ownership } from '../recovery/access/ownership.ts';
+import { Peers } from '../recovery/access/peers.ts';
+import { TimelineNames } from '../recovery/access/timeline-names.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { Debts } from './debts.ts';
 import type { Faults } from './disk-check.ts';
 import { Inventory, type KnownTimeline, type TimelineSource } from './inventory.ts';
 import type { RestoreSummary, Stop } from './outcome.ts';
-import { OwnershipList } from './ownership-list.ts';
 import { RestoringPeerClient } from './peer-server.ts';
 import type { RestoreContext } from './restore-context.ts';
 import type { RestoreOptions } from './restore-options.ts';
-import { FreeSpace } from './free-space.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 import { type Again, TaskQueue } from './task-queue.ts';
 import { TimelineRestore } from './timeline-restore.ts';
@@ -57,8 +58,17 @@ export class Run {
     const ownId = map.safekeeperId;
     const peers = new Peers({ urls: peerUrls, ownId, clock, connect: (url) => new RestoringPeerClient({ http, url }) });
     const ownership =
-      storageController === undefined ? undefined : new OwnershipList(storageController, ownId, clock, options.log);
-    const readOwnership = ownership === undefined ? undefined : (signal: AbortSignal) => ownership.read(signal);
+      storageController === undefined
+        ? undefined
+        : new Ownership({
+            client: storageController,
+            names: new TimelineNames(),
+            waitMs: Infinity,
+            clock,
+            log: options.log,
+          });
+    const readOwnership =
+      ownership === undefined ? undefined : (signal: AbortSignal) => ownership.listOf(ownId, signal);
     const source = sourceOf(options, readOwnership);
     const permits = new Map<SafekeeperId, Semaphore>();
     let claiming: Promise<void> | undefined;
@@ -68,8 +78,9 @@ export class Run {
     this.context = {
       ...options,
       peers,
-      space: new FreeSpace(options.diskUsage, options.dataDirectory),
-      readOwnership: async (id, signal) => (ownership === undefined ? 'NotConfigured' : await ownership.of(id, signal)),
+      space: localSpace(() => options.diskUsage(options.dataDirectory), clock),
+      readOwnership: async (id, signal) =>
+        ownership === undefined ? 'NotConfigured' : await ownership.of(ownId, id, -Infinity, signal),
       claimDirectory: () => (claiming ??= options.own.claim(ownId)),
       permitsOf: (donor) => {
         const known = permits.get(donor) ?? new Semaphore(perDonorMax);

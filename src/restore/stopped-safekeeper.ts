@@ -10,6 +10,7 @@ import { isSeal, writeSeal } from '../disk/seal.ts';
 import { sweepTempDirectories } from '../disk/temp-directory.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { Membership } from '../domain/membership.ts';
+import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import type { Term } from '../domain/term.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
@@ -27,7 +28,6 @@ import {
 import { checkDisk, type Faults } from './disk-check.ts';
 import { answerAt, type PeerServerAddress } from './peer-server.ts';
 import { moveToQuarantine, readQuarantinedTerms, replaceDirectory, settleReplacements } from './quarantine.ts';
-import type { PeerPositions } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
 export interface LoadedDisk {

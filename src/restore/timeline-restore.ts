@@ -2,22 +2,22 @@ import { assert } from '../base/assert.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
-import { urgentDelayMs } from '../domain/recovery/recovery-policy.ts';
+import { replanDelayMs, retryDelayMs, urgentDelayMs } from '../domain/recovery/recovery-policy.ts';
 import { INITIAL_TERM, maxTerm } from '../domain/term.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
 import { type ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';
-import type { Peer } from '../recovery/peers.ts';
+import type { Peer } from '../recovery/access/peers.ts';
 import type { CommittedPrefix } from '../transfer/recipient/committed-prefix.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import { walServiceRemedy } from '../transfer/wal-services.ts';
-import { isLeftover } from '../domain/start/leftover.ts';
+import { isLeftover } from '../domain/start/peer-hints.ts';
 import type { KnownTimeline } from './inventory.ts';
 import { knownMembers } from '../domain/members/known-members.ts';
+import type { SpaceEvidence } from '../domain/observation.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
-import type { UnreservedSpace } from './free-space.ts';
 import type { RestoreContext } from './restore-context.ts';
 
 /** State of a timeline's restore after a step. */
@@ -29,10 +29,6 @@ export type Step =
 
 type Act = Extract<OwnDecision, { kind: 'Act' }>;
 
-const RETRY_FIRST_MS = 1_000;
-const RETRY_MAX_MS = 30_000;
-const PLAN_ANEW_MS = 500;
-const PLANS_DISCARDED_MAX = 20;
 const SPACE_RECHECK_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
 /** With these nothing, or only little, can be written, so that other timelines would fail, too. */
@@ -44,8 +40,8 @@ export class TimelineRestore implements AsyncDisposable {
   private readonly context: RestoreContext;
   private readonly recovery: OwnRecovery;
   private readonly hadReplica: boolean;
-  /** The space that the last decision was based on. */
-  private measured: UnreservedSpace | undefined;
+  /** What other restores had reserved at the last decision. */
+  private reservedBytes = 0;
   private unansweredSinceMs: number | undefined;
   private prefix: CommittedPrefix | undefined;
   private hasTriedAhead = false;
@@ -54,7 +50,7 @@ export class TimelineRestore implements AsyncDisposable {
 
   constructor(context: RestoreContext, known: KnownTimeline) {
     const key = formatTenantTimelineId(known);
-    const { map, peers, declared, sinceMs, unknownTimeoutMs, fencing, readOwnership, space, clock } = context;
+    const { map, peers, declared, sinceMs, unknownTimeoutMs, fencing, readOwnership, clock } = context;
     this.context = context;
     this.known = known;
     this.hadReplica = this.present() !== undefined || context.faults.has(key);
@@ -77,7 +73,7 @@ export class TimelineRestore implements AsyncDisposable {
         context.quarantinedTerms.get(key) ?? INITIAL_TERM,
       ),
       fence: context.fences.get(key),
-      measureSpace: async () => (this.measured = await space.measure(this.prefix?.sizeBytes)),
+      measureSpace: (signal) => this.measureSpace(signal),
       readOwnership: (signal) => readOwnership(known, signal),
       clock,
     });
@@ -151,8 +147,7 @@ export class TimelineRestore implements AsyncDisposable {
       case 'Wait':
         return { kind: 'Later', atMs: decision.untilMs, reason: decision.reason, message: decision.message };
       case 'Refused':
-        if (decision.reason !== 'RecipientDiskFull' || (this.measured?.reservedBytes ?? 0) === 0)
-          return this.refuse(decision);
+        if (decision.reason !== 'RecipientDiskFull' || this.reservedBytes === 0) return this.refuse(decision);
         // Other restores have reserved some of it, and may return it.
         return this.waitForSpace(decision.message);
       case 'Act':
@@ -216,6 +211,14 @@ export class TimelineRestore implements AsyncDisposable {
     return this.later(ASK_AGAIN_MS, 'WaitingForWitnesses', message);
   }
 
+  /** The part of this copy that is on the disk already counts as free. */
+  private async measureSpace(signal: AbortSignal): Promise<SpaceEvidence> {
+    const space = await this.context.space.measure(signal);
+    if (space.kind !== 'Measured') return space;
+    this.reservedBytes = space.reservedBytes;
+    return { ...space, usedBytes: space.usedBytes - (this.prefix?.sizeBytes ?? 0) };
+  }
+
   private waitForSpace(message: string): Step {
     return this.later(SPACE_RECHECK_MS, 'RecipientDiskFull', message);
   }
@@ -225,7 +228,7 @@ export class TimelineRestore implements AsyncDisposable {
     const { intent } = act;
     const { permitsOf, space, fences } = this.context;
     // Reserved first, so that other timelines count it.
-    using reserved = await space.reserve(Math.max(0, intent.snapshotSizeBytes - (this.prefix?.sizeBytes ?? 0)));
+    using reserved = await space.reserve(Math.max(0, intent.snapshotSizeBytes - (this.prefix?.sizeBytes ?? 0)), signal);
     if (reserved === undefined) return this.waitForSpace('Waiting for the space that other restores have reserved.');
     using _permit = await permitsOf(intent.donor).acquire(signal);
     if (act.interrupts && !this.hasTriedAhead) {
@@ -307,14 +310,9 @@ export class TimelineRestore implements AsyncDisposable {
   }
 
   private discard(message: string): Step {
-    if (++this.discarded >= PLANS_DISCARDED_MAX) {
-      return ended({
-        kind: 'Failed',
-        reason: 'RecoveryKeepsFailing',
-        message: `The members keep changing: ${message}.`,
-      });
-    }
-    return this.later(PLAN_ANEW_MS, 'WaitingForWitnesses', message);
+    const delayMs = replanDelayMs(++this.discarded);
+    if (delayMs !== undefined) return this.later(delayMs, 'WaitingForWitnesses', message);
+    return ended({ kind: 'Failed', reason: 'RecoveryKeepsFailing', message: `The members keep changing: ${message}.` });
   }
 
   /** Failures that may pass are retried with growing pauses. */
@@ -329,7 +327,7 @@ export class TimelineRestore implements AsyncDisposable {
     if (retry !== 'backoff') return ended({ kind: 'Refused', reason, message });
     if (++this.failures >= this.context.attemptsMax)
       return ended({ kind: reason === 'WalDamaged' ? 'Refused' : 'Failed', reason, message });
-    const delayMs = Math.min(RETRY_FIRST_MS * 2 ** (this.failures - 1), RETRY_MAX_MS);
+    const delayMs = retryDelayMs(this.failures, 'Stopped');
     return this.later(commitsWait ? urgentDelayMs(delayMs) : delayMs, reason, message);
   }
 

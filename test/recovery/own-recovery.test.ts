@@ -4,7 +4,7 @@ import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import { INITIAL_TERM, term } from '../../src/domain/term.ts';
 import { HttpClient } from '../../src/http/client.ts';
 import { OwnRecovery, type OwnRecoveryOptions } from '../../src/recovery/own-recovery.ts';
-import { Peers } from '../../src/recovery/peers.ts';
+import { Peers } from '../../src/recovery/access/peers.ts';
 import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
 import { FENCE_TERM as FENCE } from '../support/domain/observations.ts';
 import { FakeClock } from '../support/fake-clock.ts';

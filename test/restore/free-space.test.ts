@@ -4,8 +4,8 @@ import { Failure } from '../../src/base/failure.ts';
 import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import { INVALID_LSN } from '../../src/domain/lsn.ts';
 import { HttpClient } from '../../src/http/client.ts';
-import { Peers } from '../../src/recovery/peers.ts';
-import { FreeSpace } from '../../src/restore/free-space.ts';
+import { localSpace } from '../../src/recovery/access/disk-space.ts';
+import { Peers } from '../../src/recovery/access/peers.ts';
 import { NOTHING_TOLD } from '../../src/restore/restore-options.ts';
 import { stoppedSafekeeper } from '../../src/restore/stopped-safekeeper.ts';
 import { type RestoreContext, TimelineRestore } from '../../src/restore/timeline-restore.ts';
@@ -59,7 +59,7 @@ beforeEach(async () => {
     own: stoppedSafekeeper(options),
     told: NOTHING_TOLD,
     sinceMs: clock.monotonicMs(),
-    space: new FreeSpace(async () => SPACE_FOR_ONE, data.path),
+    space: localSpace(async () => SPACE_FOR_ONE, clock),
     readOwnership: async () => 'NotConfigured',
     claimDirectory: async () => undefined,
     permitsOf: () => permits,
@@ -92,7 +92,7 @@ function restoreOf(timelineId: string, changes: Partial<RestoreContext> = {}): T
 }
 
 async function reservedBytes(): Promise<number> {
-  return (await context.space.measure()).reservedBytes;
+  return (await context.space.measure(never)).reservedBytes;
 }
 
 /** Runs up to the donor, whose only permit is taken. */
@@ -117,11 +117,11 @@ test('only one of two that measured the same space gets it', async () => {
   let looking = 0;
   let showBoth = () => undefined as void;
   const bothLook = new Promise<void>((resolve) => (showBoth = resolve));
-  const space = new FreeSpace(async () => {
+  const space = localSpace(async () => {
     if (++looking === 2) showBoth();
     await bothLook;
     return SPACE_FOR_ONE;
-  }, data.path);
+  }, context.clock);
   const steps = [FIRST, SECOND].map((timelineId) => restoreOf(timelineId, { space }).step(never));
   expect(await Promise.race(steps)).toMatchObject(FULL);
   permit[Symbol.dispose]();
@@ -129,12 +129,12 @@ test('only one of two that measured the same space gets it', async () => {
   expect(ended).toMatchObject(RESTORED);
 });
 
-test('space that was returned during a decision is measured again', async () => {
+test('space that was returned during a decision is used', async () => {
   const { permit, ended } = await startWaiting(never);
   let isMeasured = false;
   const space = Object.create(context.space, {
-    measure: { value: () => context.space.measure().finally(() => (isMeasured = true)) },
-  }) as FreeSpace;
+    measure: { value: () => context.space.measure(never).finally(() => (isMeasured = true)) },
+  });
   // Keeps the other timeline from deciding after it has measured.
   const { disk } = context.peers.get(1n)!;
   const ask = disk.ask.bind(disk);
@@ -149,7 +149,7 @@ test('space that was returned during a decision is measured again', async () => 
   permit[Symbol.dispose]();
   await ended;
   answer();
-  expect(await other).toMatchObject(FULL);
+  expect(await other).toMatchObject(RESTORED);
 });
 
 test('a failed copy and an interrupted one return their space', async () => {
@@ -161,11 +161,11 @@ test('a failed copy and an interrupted one return their space', async () => {
     },
   }) as RestoreContext['transfers'];
   expect(await restoreOf(FIRST, { transfers }).step(never)).toMatchObject({ reason: 'TooManyTransfers' });
-  expect(await reservedBytes()).toBe(0);
+  await expect.poll(reservedBytes).toBe(0);
 
   const stop = new AbortController();
   const { ended } = await startWaiting(stop.signal);
   stop.abort(new Error('stopped'));
   await expect(ended).rejects.toThrow('stopped');
-  expect(await reservedBytes()).toBe(0);
+  await expect.poll(reservedBytes).toBe(0);
 });

@@ -2,7 +2,7 @@ import { systemClock } from '../../src/base/clock.ts';
 import { expect, test } from 'vitest';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
 import { HttpClient } from '../../src/http/client.ts';
-import { Peers } from '../../src/recovery/peers.ts';
+import { Peers } from '../../src/recovery/access/peers.ts';
 import { Inventory } from '../../src/restore/inventory.ts';
 import { PeerClient } from '../../src/safekeeper/http-api/peer-client.ts';
 import { startHttpStub } from '../support/http-stub.ts';

@@ -1,6 +1,6 @@
 import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import { startDeadline } from '../../base/deadline.ts';
+import { NEVER_ABORTED, startDeadline } from '../../base/deadline.ts';
 import { limits } from '../../base/limits.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
 import type { ResourceType } from '../../kube/object.ts';
@@ -19,7 +19,7 @@ export const objectNames: NameSource = async (completes, { before, current }, { 
     ...(context === undefined ? {} : { context }),
     ...(namespace === undefined ? {} : { namespace }),
   };
-  using deadline = startDeadline(TIMEOUT_MS, 'the list of names', new AbortController().signal);
+  using deadline = startDeadline(TIMEOUT_MS, 'the list of names', NEVER_ABORTED);
   const names: string[] = [];
   try {
     // After a type only names of that type are possible, without a prefix.

@@ -1,6 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { systemClock } from '../../base/clock.ts';
+import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { describeError, errorCode, Failure } from '../../base/failure.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
 import {
@@ -41,7 +42,7 @@ async function report(flags: ReportFlags): Promise<void> {
   const now = new Date(systemClock.wallTimeMs()).toISOString();
   const file = flags.to ?? `safekeepers-${now.slice(0, 19).replaceAll(/[-:]/g, '')}Z.txt`;
   await using client = new KubeClient(access, interactiveRuntime());
-  const sections = await collectReport(client, namespace, new AbortController().signal);
+  const sections = await collectReport(client, namespace, NEVER_ABORTED);
   const text = formatReport(sections, now);
   if (file === STDOUT) print(process.stdout, text);
   else await write(file, text);

@@ -1,4 +1,5 @@
 import { type Clock, systemClock } from '../../base/clock.ts';
+import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
 import { accessOf, interactiveRuntime, type NamespaceFlags, namespaceOf } from '../options/kube-options.ts';
 import { type Console, processConsole } from './console.ts';
@@ -23,7 +24,7 @@ export async function openSession(flags: NamespaceFlags): Promise<Session & Asyn
     namespace,
     console: processConsole(process),
     clock: systemClock,
-    signal: new AbortController().signal,
+    signal: NEVER_ABORTED,
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };
 }

@@ -85,8 +85,7 @@ export class ClusterReconciler {
       return { kind: 'RequeueAfter', delayMs: PROBLEM_RECHECK_MS };
     }
     const pause = readPause(spec.paused, object.metadata, clock.wallTimeMs());
-    cluster.paused = describePause(pause, 'cluster');
-    cluster.fault = undefined;
+    cluster.beginScan(describePause(pause, 'cluster'));
     const lastScan = cluster.inventory;
     const voided = await this.attempt(cluster, 'lost replicas may be noticed late', () => scan(cluster, clock, signal));
     this.adopt(cluster);
@@ -94,7 +93,6 @@ export class ClusterReconciler {
     this.circumstances.set(cluster, circumstancesOf(cluster));
     while (cluster.schedule.isSettling) await clock.sleep(SETTLING_POLL_MS, signal);
 
-    cluster.updateBrake();
     const latest = this.latest(object);
     await this.options.reporter.report(latest, buildClusterStatus(latest, cluster, clock.wallTimeMs()), signal);
     for (const recreated of await findRecreated(cluster, lastScan, signal))
@@ -130,7 +128,7 @@ export class ClusterReconciler {
         { cluster: cluster.key, stack: error instanceof Error ? error.stack : String(error) },
         'Unexpected error',
       );
-      cluster.fault ??= describeUnexpected(error, stops);
+      cluster.noteFault(describeUnexpected(error, stops));
       return undefined;
     }
   }
@@ -194,7 +192,7 @@ export class ClusterReconciler {
     known?.update(spec);
     const cluster =
       known ?? new ClusterRuntime({ key, connection, timelines: this.tableOf(object) }, spec, this.options);
-    cluster.credentialProblem = readiness.problem;
+    cluster.noteCredentials(readiness.problem);
     return cluster;
   }
 
@@ -207,26 +205,26 @@ export class ClusterReconciler {
       // Without permission to list pods, DNS has to be enough.
       const pods = await listNamedPods(client, object.metadata.namespace, urls, signal).catch(() => []);
       signal.throwIfAborted();
-      cluster.connection.addresses.update(pods);
-      cluster.pods = pods;
+      cluster.foundNamed(pods);
       return true;
     }
-    if (cluster.podSearch?.isFor(source.pods) !== true) {
+    let search = cluster.podSearch;
+    if (search?.isFor(source.pods) !== true) {
       const before = await this.knownBefore(object, cluster, source.pods, signal);
       const http = cluster.connection.safekeepers;
       const { addresses } = cluster.connection;
       const { namespace } = object.metadata;
-      cluster.podSearch = new PodSearch(source.pods, before, { namespace, client, http, addresses, clock, log });
+      search = new PodSearch(source.pods, before, { namespace, client, http, addresses, clock, log });
+      cluster.searchPods(search);
     }
     // A StatefulSet keeps the pod of a replaced safekeeper, which must not pass for a new one.
     const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id) && !cluster.spec.replace.has(id);
-    const found = await cluster.podSearch.refresh(object, mayForget, signal);
+    const found = await search.refresh(object, mayForget, signal);
     if (found.kind === 'Problem') {
       await this.refuse(object, 'InvalidSpec', `${found.message}.`, signal);
       return false;
     }
     cluster.found(found.discovery);
-    cluster.pods = cluster.podSearch.pods ?? [];
     return true;
   }
 

@@ -5,7 +5,7 @@ import type { Invalidated } from '../state/table.ts';
 import { wantsObject } from '../timeline/objects.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { scanCluster } from '../access/inventory/inventory.ts';
-import { isGoneForGood, movesOf } from '../state/replacements.ts';
+import { movesOf } from '../state/replacements.ts';
 
 /** What reconciles of timelines depend on, beside their replicas. */
 export interface Circumstances {
@@ -24,7 +24,7 @@ export function circumstancesOf({ spec, memberIds, paused, inventory }: ClusterR
 
 /** Reads the safekeepers' lists into the table. */
 export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortSignal): Promise<Invalidated> {
-  const { timelines, safekeepers, discovery, ownership, spec } = cluster;
+  const { timelines, safekeepers, discovery, ownership } = cluster;
   const [now] = await Promise.all([
     scanCluster(
       safekeepers.values(),
@@ -35,12 +35,7 @@ export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortS
     ),
     ownership?.refresh([...safekeepers.keys()], signal),
   ]);
-  const expected =
-    cluster.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(spec, view));
-  const voided = timelines.follow(now, expected, ownership);
-  cluster.scannedAtMs = clock.wallTimeMs();
-  cluster.updateBrake();
-  return voided;
+  return cluster.finishScan(now);
 }
 
 /** Has the timelines reconciled for which something has changed since `before`, possible losses first. */

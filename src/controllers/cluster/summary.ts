@@ -65,7 +65,6 @@ export class ClusterSummary {
     const { cluster } = entry;
     if (!isUrgent && cluster.schedule.isSettling) return { kind: 'RequeueAfter', delayMs: INTERVAL_MIN_MS };
     this.urgent.delete(key);
-    cluster.updateBrake();
     const status = buildClusterStatus(object, cluster, clock.wallTimeMs());
     const tookMs = clock.monotonicMs() - startedMs;
     const urgentPauseMs = Math.max(INTERVAL_MIN_MS, tookMs / URGENT_SHARE_MAX);

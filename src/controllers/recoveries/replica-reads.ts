@@ -3,8 +3,8 @@ import { describeError } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import { type Answer, hasAnswered, type Observation } from '../../domain/observation.ts';
 import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
-import { readInOrder, readReplicas, type ReplicaSource } from '../../recovery/read-replicas.ts';
-import { toReplicaStatus } from '../../recovery/replica-status.ts';
+import { readInOrder, readReplicas, type ReplicaSource } from '../../recovery/access/read-replicas.ts';
+import { askReplica, identify } from '../../recovery/access/safekeeper-access.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import type { Inventory } from '../access/inventory/inventory.ts';
 
@@ -71,12 +71,7 @@ export function sourceOf(observer: Observer): ReplicaSource & { readonly clock: 
   return {
     clock: observer.clock,
     ask: (id, signal) => ask(observer, id, signal),
-    identify: async (id, signal) => {
-      const safekeeper = observer.cluster.safekeepers.get(id);
-      if (safekeeper === undefined) return undefined;
-      const node = await safekeeper.identity.get(signal);
-      return { id: node.id, url: safekeeper.url };
-    },
+    identify: (id, signal) => identify(observer.cluster.safekeepers.get(id), signal),
   };
 }
 
@@ -86,7 +81,5 @@ async function ask({ cluster, timeline }: Observer, id: SafekeeperId, signal: Ab
     return { kind: 'Unreachable', problem: 'it is not among the safekeepers of the cluster' };
   const state = cluster.inventory.views.get(id)?.state;
   if (state?.kind === 'IdConflict') return { kind: 'Unknown', problem: state.problem };
-  const answer = await safekeeper.client.timelineStatus(timeline, signal);
-  signal.throwIfAborted();
-  return answer.kind === 'Status' ? { kind: 'Status', status: toReplicaStatus(answer.status) } : answer;
+  return await askReplica(safekeeper, timeline, signal);
 }

@@ -1,8 +1,8 @@
 import type { ClusterSpec, SafekeeperAddress } from '../../api/cluster-spec.ts';
 import type { Clock } from '../../base/clock.ts';
+import { limits } from '../../base/limits.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
-import { stormBrake } from '../../domain/recovery/storm-brake.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
 import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
@@ -10,7 +10,7 @@ import { StorageControllerClient } from '../../safekeeper/storage-controller.ts'
 import type { TimelineRecord } from './record.ts';
 import { CheckSchedule } from './schedule.ts';
 import { screen } from './screen.ts';
-import type { TimelineTable } from './table.ts';
+import type { Invalidated, TimelineTable } from './table.ts';
 import { timelineKey } from './timeline-keys.ts';
 import { Trackings } from './tracking.ts';
 import { Admission } from '../recoveries/admission/admission.ts';
@@ -23,8 +23,9 @@ import type { PodSearch } from '../access/discovery/discover.ts';
 import type { Discovery } from '../access/discovery/pod-directory.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { Inventory, SafekeeperView } from '../access/inventory/inventory.ts';
-import { Ownership } from '../access/inventory/ownership.ts';
+import { Ownership } from '../../recovery/access/ownership.ts';
 import { Migrations } from '../recoveries/migrations.ts';
+import { Brake } from './brake.ts';
 import { isGoneForGood } from './replacements.ts';
 
 export interface ClusterRuntimeOptions {
@@ -45,25 +46,17 @@ export class ClusterRuntime {
   /** Timelines that are being worked on. */
   readonly trackings = new Trackings();
   readonly creations = new CreationBackoff();
-  spec: ClusterSpec;
-  safekeepers: ReadonlyMap<SafekeeperId, SafekeeperHandle>;
-  /** Search for pods with its last result; undefined when the spec lists the safekeepers. */
-  podSearch: PodSearch | undefined;
-  discovery: Discovery | undefined;
-  /** The pods of the safekeepers, as far as they are known. */
-  pods: readonly Pick<SafekeeperPod | NamedPod, 'url' | 'name' | 'uid'>[] = [];
-  /** Wall time; undefined before the first scan. */
-  scannedAtMs: number | undefined;
-  /** Both are undefined without a storage controller in the spec. */
-  ownership: Ownership | undefined;
-  migrations: Migrations | undefined;
-  /** Why the whole cluster is paused, if it is. */
-  paused: string | undefined;
-  /** Unexpected error of the last reconcile, for people. */
-  fault: string | undefined;
-  /** Why the current credentials may be outdated, if so. */
-  credentialProblem: CredentialProblem | undefined;
-  private lastBrake: string | undefined;
+  private readonly stormBrake: Brake;
+  private currentSpec: ClusterSpec;
+  private handles: ReadonlyMap<SafekeeperId, SafekeeperHandle>;
+  private search: PodSearch | undefined;
+  private lastDiscovery: Discovery | undefined;
+  private knownPods: ClusterRuntime['pods'] = [];
+  private lastScanAtMs: number | undefined;
+  private controller: { readonly ownership: Ownership; readonly migrations: Migrations } | undefined;
+  private pause: string | undefined;
+  private unexpected: string | undefined;
+  private outdated: CredentialProblem | undefined;
   private readonly options: ClusterRuntimeOptions;
 
   constructor(
@@ -73,9 +66,10 @@ export class ClusterRuntime {
   ) {
     this.options = options;
     this.key = key;
-    this.spec = spec;
+    this.currentSpec = spec;
     this.connection = connection;
     this.timelines = timelines;
+    this.stormBrake = new Brake(timelines, () => this.schedule.prioritize(this.trackings.records()));
     this.admission = new Admission(
       spec.recovery,
       (timeline) => options.enqueueTimeline(timeline, 'user'),
@@ -90,12 +84,64 @@ export class ClusterRuntime {
       screen: (signal) => screen(timelines, this.safekeepers.values(), options.log.child({ cluster: key }), signal),
       enqueue: (record) => this.enqueue(record, 'routine'),
     });
-    this.safekeepers = this.connectTo(spec.source.kind === 'static' ? spec.source.safekeepers : [], new Map());
+    this.handles = this.connectTo(spec.source.kind === 'static' ? spec.source.safekeepers : [], new Map());
     this.useController(spec);
   }
 
   get uid(): string | undefined {
     return this.timelines.uid;
+  }
+
+  get spec(): ClusterSpec {
+    return this.currentSpec;
+  }
+
+  get safekeepers(): ReadonlyMap<SafekeeperId, SafekeeperHandle> {
+    return this.handles;
+  }
+
+  /** Search for pods; undefined when the spec lists the safekeepers. */
+  get podSearch(): PodSearch | undefined {
+    return this.search;
+  }
+
+  /** Last result of that search. */
+  get discovery(): Discovery | undefined {
+    return this.lastDiscovery;
+  }
+
+  /** The pods of the safekeepers, as far as they are known. */
+  get pods(): readonly Pick<SafekeeperPod | NamedPod, 'url' | 'name' | 'uid'>[] {
+    return this.knownPods;
+  }
+
+  /** Wall time; undefined before the first scan. */
+  get scannedAtMs(): number | undefined {
+    return this.lastScanAtMs;
+  }
+
+  /** Undefined without a storage controller in the spec, like {@link migrations}. */
+  get ownership(): Ownership | undefined {
+    return this.controller?.ownership;
+  }
+
+  get migrations(): Migrations | undefined {
+    return this.controller?.migrations;
+  }
+
+  /** Why the whole cluster is paused, if it is. */
+  get paused(): string | undefined {
+    return this.pause;
+  }
+
+  /** Unexpected error of the last reconcile, for people. */
+  get fault(): string | undefined {
+    return this.unexpected;
+  }
+
+  /** Why the current credentials may be outdated, if so. */
+  get credentialProblem(): CredentialProblem | undefined {
+    return this.outdated;
   }
 
   get inventory(): Inventory {
@@ -109,27 +155,7 @@ export class ClusterRuntime {
 
   /** Why no recovery may start, if so ("The storm brake" in docs/internals/safety.md). */
   get brake(): string | undefined {
-    return this.lastBrake;
-  }
-
-  /** Derives the brake from the table. Timelines in trouble learn of a change. */
-  updateBrake(): void {
-    const {
-      expected,
-      timelines,
-      spec: { recovery },
-    } = this;
-    const wasBraked = this.lastBrake !== undefined;
-    this.lastBrake = stormBrake({
-      safekeeperCount: expected.length,
-      unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
-      timelineCount: timelines.size,
-      lost: [...timelines.lostReplicas()],
-      gracePeriodMs: recovery.gracePeriodMs,
-      maxUnavailable: recovery.maxUnavailablePercent / 100,
-      maxLost: recovery.maxLostPercent / 100,
-    });
-    if (wasBraked !== (this.lastBrake !== undefined)) this.schedule.prioritize(this.trackings.records());
+    return this.stormBrake.reason(this.spec);
   }
 
   /** Whether the safekeeper does not run yet because `restore` does. */
@@ -180,30 +206,70 @@ export class ClusterRuntime {
    */
   update(spec: ClusterSpec): void {
     if (spec.source.kind === 'static') {
-      this.safekeepers = this.connectTo(spec.source.safekeepers, this.safekeepers);
-      this.podSearch = undefined;
-      this.discovery = undefined;
+      this.handles = this.connectTo(spec.source.safekeepers, this.safekeepers);
+      this.search = undefined;
+      this.lastDiscovery = undefined;
     }
     this.admission.setLimits(spec.recovery);
     if (spec.storageController?.url !== this.spec.storageController?.url) this.useController(spec);
-    this.spec = spec;
+    this.currentSpec = spec;
   }
 
   private useController({ storageController }: ClusterSpec): void {
-    this.ownership = undefined;
-    this.migrations = undefined;
+    this.controller = undefined;
     if (storageController === undefined) return;
     const { clock, log, enqueueTimeline } = this.options;
     const http = this.connection.storageController;
     const client = new StorageControllerClient({ http, url: storageController.url });
-    this.ownership = new Ownership({ cluster: this.key, client, names: this.timelines.names, clock, log });
-    this.migrations = new Migrations({
+    const ownership = new Ownership({
+      client,
+      names: this.timelines.names,
+      waitMs: limits.probeTimeoutMs,
+      clock,
+      log: log.child({ cluster: this.key }),
+    });
+    const migrations = new Migrations({
       client,
       enqueue: (key) => enqueueTimeline(key, 'user'),
       clock,
       log,
       closed: this.connection.closed,
     });
+    this.controller = { ownership, migrations };
+  }
+
+  noteCredentials(problem: CredentialProblem | undefined): void {
+    this.outdated = problem;
+  }
+
+  /** Begins a scan, which ends an earlier fault unless it happens again. */
+  beginScan(paused: string | undefined): void {
+    this.pause = paused;
+    this.unexpected = undefined;
+  }
+
+  /** The first fault of a scan is reported. */
+  noteFault(message: string): void {
+    this.unexpected ??= message;
+  }
+
+  /** Puts the safekeepers' lists into the table. */
+  finishScan(now: Inventory): Invalidated {
+    const expected =
+      this.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(this.spec, view));
+    const voided = this.timelines.follow(now, expected, this.ownership);
+    this.lastScanAtMs = this.options.clock.wallTimeMs();
+    return voided;
+  }
+
+  /** Takes the pods that the listed addresses name. */
+  foundNamed(pods: readonly NamedPod[]): void {
+    this.connection.addresses.update(pods);
+    this.knownPods = pods;
+  }
+
+  searchPods(search: PodSearch): void {
+    this.search = search;
   }
 
   /** Applies the result of a pod search. */
@@ -217,10 +283,11 @@ export class ClusterRuntime {
       const known = this.safekeepers.get(id);
       return known?.isAbsent === true ? known : absentSafekeeper(id, url, this.options.clock);
     };
-    this.safekeepers = new Map(
+    this.handles = new Map(
       discovery.safekeepers.map(({ id, url }) => [id, connected.get(id) ?? absent(id, url)] as const),
     );
-    this.discovery = discovery;
+    this.lastDiscovery = discovery;
+    this.knownPods = this.search?.pods ?? [];
   }
 
   private connectTo(

@@ -7,7 +7,7 @@ import {
   type Positions,
   type MemberFacts,
 } from '../../domain/replicas/timeline-facts.ts';
-import type { TimelineName } from '../access/inventory/timeline-names.ts';
+import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import { packPositions, unpackPositions } from './packed-positions.ts';
 import { shared } from './shared.ts';
@@ -63,13 +63,21 @@ export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids
   return witnesses.filter((id) => !detached.includes(id));
 }
 
+/** The object that shows a timeline. */
+interface ShowingObject {
+  readonly uid: string | undefined;
+  readonly name: string;
+  /** Whether its status has the facts. */
+  readonly isStored: boolean;
+}
+
 /** All that is known of one timeline, whether it has an object or not. */
 export class TimelineRecord {
   readonly name: TimelineName;
   /** Whether a former operator has seen it, even if nothing else of it was stored. */
   readonly isInherited: boolean;
-  /** The object that shows it. `isStored`: the object's status has the facts. */
-  object: { readonly uid: string | undefined; readonly name: string; readonly isStored: boolean } | undefined;
+  private readonly onLossChange: (record: TimelineRecord) => void;
+  private currentObject: ShowingObject | undefined;
   private currentMemberFacts = NO_MEMBER_FACTS;
   private currentLosses = NO_LOSSES;
   private packed = '-';
@@ -77,9 +85,15 @@ export class TimelineRecord {
   private lastReadAtMs = Number.NEGATIVE_INFINITY;
   private voidedAtMs: number | undefined;
 
-  constructor(name: TimelineName, isInherited: boolean) {
+  /** `onLossChange` hears of every change while a replica is lost, and of the end of the last loss. */
+  constructor(name: TimelineName, isInherited: boolean, onLossChange: (record: TimelineRecord) => void) {
     this.name = name;
     this.isInherited = isInherited;
+    this.onLossChange = onLossChange;
+  }
+
+  get object(): ShowingObject | undefined {
+    return this.currentObject;
   }
 
   get memberFacts(): MemberFacts {
@@ -120,10 +134,16 @@ export class TimelineRecord {
     return members.length === 0 || members.includes(id) || holders.includes(id) || replaced.includes(id);
   }
 
+  showBy(object: ShowingObject | undefined): void {
+    this.currentObject = object;
+  }
+
   learn({ memberFacts, positions, losses }: Partial<Facts>): void {
+    const hadLosses = this.currentLosses.size > 0;
     if (memberFacts !== undefined) this.currentMemberFacts = shared(memberFacts);
     if (positions !== undefined) this.packed = packPositions(positions);
     if (losses !== undefined) this.currentLosses = losses.size === 0 ? NO_LOSSES : losses;
+    if (hadLosses || this.currentLosses.size > 0) this.onLossChange(this);
   }
 
   /** The timeline was reported to be deleted on these safekeepers, which lack it. */
@@ -139,6 +159,7 @@ export class TimelineRecord {
     this.lastVerdict = shared(verdict);
     this.lastReadAtMs = readAtMs;
     if (readAtMs >= (this.voidedAtMs ?? readAtMs)) this.voidedAtMs = undefined;
+    if (this.currentLosses.size > 0) this.onLossChange(this);
   }
 
   /** The facts stay. */

@@ -6,8 +6,8 @@ import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { listedBefore } from '../access/discovery/discover.ts';
 import { EmptiedCluster } from '../access/inventory/emptied.ts';
 import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
-import type { Ownership } from '../access/inventory/ownership.ts';
-import { parseTimelineKey, TimelineNames } from '../access/inventory/timeline-names.ts';
+import type { Ownership } from '../../recovery/access/ownership.ts';
+import { parseTimelineKey, TimelineNames } from '../../recovery/access/timeline-names.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from './timeline-keys.ts';
 import { StoredRecords } from './stored-records.ts';
@@ -34,6 +34,8 @@ export class TimelineTable {
   readonly stored: StoredRecords;
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
+  private readonly withLosses = new Set<TimelineRecord>();
+  private changeCount = 0;
   private readonly emptied: EmptiedCluster;
   private lastScan = EMPTY_INVENTORY;
   private lastCounts: ReadonlyMap<SafekeeperId, number>;
@@ -58,6 +60,16 @@ export class TimelineTable {
 
   get size(): number {
     return this.records.size;
+  }
+
+  /** Grows with every change of {@link size} or {@link lostReplicas}. */
+  get revision(): number {
+    return this.changeCount;
+  }
+
+  /** Timelines that lack a replica. */
+  get lossCount(): number {
+    return this.withLosses.size;
   }
 
   get inventory(): Inventory {
@@ -95,15 +107,24 @@ export class TimelineTable {
     const name = this.names.intern(id);
     const known = this.records.get(name.key);
     if (known !== undefined) return known;
-    const record = new TimelineRecord(name, isInherited);
-    record.learn(this.stored.claim(name.key));
+    const record = new TimelineRecord(name, isInherited, this.noteChange);
     this.records.set(name.key, record);
+    this.changeCount++;
+    record.learn(this.stored.claim(name.key));
     return record;
   }
 
   remove({ name }: TimelineRecord): void {
+    const record = this.records.get(name.key);
     this.records.delete(name.key);
+    if (record !== undefined) this.noteChange(record);
   }
+
+  private readonly noteChange = (record: TimelineRecord): void => {
+    this.changeCount++;
+    if (record.losses.size > 0 && this.records.get(record.name.key) === record) this.withLosses.add(record);
+    else this.withLosses.delete(record);
+  };
 
   /** Makes the object show the timeline. Its status counts only while we have not read the timeline ourselves. */
   bind(record: TimelineRecord, object: SafekeeperTimeline): void {
@@ -111,12 +132,12 @@ export class TimelineTable {
     if (record.object?.uid === uid) return;
     const facts = record.verdict === undefined ? factsOf(object, this.clock) : undefined;
     if (facts !== undefined) record.learn(withWarnings(facts, record));
-    record.object = { uid, name, isStored: facts !== undefined };
+    record.showBy({ uid, name, isStored: facts !== undefined });
   }
 
   /** The timeline's object was deleted. That gives it up if no safekeeper has it. */
   accept(record: TimelineRecord): void {
-    record.object = undefined;
+    record.showBy(undefined);
     record.accept();
     const { verdict } = record;
     const hasNoList = (id: SafekeeperId) =>
@@ -200,10 +221,9 @@ export class TimelineTable {
 
   /** Replicas that the storm brake counts: those that were there and are gone, of timelines that can still be restored. */
   *lostReplicas(): Generator<LostReplica> {
-    for (const record of this.records.values()) {
+    for (const record of this.withLosses) {
       const { losses, memberFacts, name } = record;
       if (
-        losses.size === 0 ||
         memberFacts.deletedOn.length > 0 ||
         record.verdict?.isObsolete === true ||
         memberFacts.holders.every((id) => losses.has(id))

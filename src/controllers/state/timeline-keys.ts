@@ -2,7 +2,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
 import { objectKey, type ObjectKey } from '../../kube/object.ts';
 import type { Store } from '../../kube/watching/store.ts';
-import { parseTimelineKey } from '../access/inventory/timeline-names.ts';
+import { parseTimelineKey } from '../../recovery/access/timeline-names.ts';
 
 // Timelines are queued as `namespace/cluster/tenant/timeline`, whether they have no object, one or several.
 

@@ -1,12 +1,12 @@
 import { withTombstones } from '../../domain/members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
-import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
-import { answersOf, hasAnswered, type Observation } from '../../domain/observation.ts';
+import { deletionQuery } from '../../domain/members/absence.ts';
+import { hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
 import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-memory.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { readProcess } from '../access/connection/safekeeper-handle.ts';
-import { isNamedNowhere } from '../access/inventory/ownership.ts';
+import { isNamedNowhere } from '../../recovery/access/ownership.ts';
 import { movesOf } from '../state/replacements.ts';
 import { type Loss, withCorrectedDate, reportedLoss } from '../state/losses.ts';
 import type { Check } from '../state/schedule.ts';
@@ -80,35 +80,23 @@ function withSuccessors(ids: readonly SafekeeperId[], { spec }: ClusterRuntime):
   return sortedIds([...ids, ...ids.flatMap((id) => moves.get(id) ?? [])]);
 }
 
-/**
- * Asks before a loss is an alarm: safekeepers forget deletions, a storage controller does not. Without generations it never even
- * tells them.
- */
 async function askWhetherDeleted(
   { cluster, record, timeline, clock }: ReconcileContext,
   reads: Observation,
   signal: AbortSignal,
 ): Promise<void> {
-  const { ownership, safekeepers } = cluster;
-  const { holders, deletedOn, isConfigured } = record.memberFacts;
-  const lacking = [...reads.values()].flatMap(({ id, answer }) => (answer.kind === 'NotFound' ? [id] : []));
-  const left = answersOf(reads);
-  const hasNoMajority = left.length < Math.min(lacking.length, USUAL_MEMBER_COUNT);
-  const isNewLoss = lacking.some((id) => holders.includes(id) && !record.losses.has(id));
-  const isIdle = !isConfigured && left.length > 0 && left.every(({ status }) => status.computes === 0);
-  if (ownership === undefined || deletedOn.length > 0 || !(hasNoMajority || (isIdle && isNewLoss))) return;
-  const sinceMs = Math.min(clock.monotonicMs(), ...[...record.losses.values()].map((loss) => loss.sinceMs));
-  // It does not name a timeline that is still being created either.
-  const isOld =
-    lacking.some((id) => holders.includes(id)) ||
-    (record.wasSeen && clock.monotonicMs() - sinceMs >= cluster.spec.recovery.gracePeriodMs) ||
-    record.isInherited;
-  if (!isOld) return;
-  // Its lists also lack timelines that it does not manage, so they never condemn a last replica.
+  const { ownership, safekeepers, spec } = cluster;
+  if (ownership === undefined) return;
+  const query = deletionQuery(reads, record, {
+    nowMs: clock.monotonicMs(),
+    gracePeriodMs: spec.recovery.gracePeriodMs,
+  });
+  if (query === undefined) return;
+  const { lacking, holder, sinceMs } = query;
   const isDeleted =
-    left[0] === undefined
+    holder === undefined
       ? await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)
-      : (await ownership.of(left[0].id, timeline, sinceMs, signal)) === 'Deleted';
+      : (await ownership.of(holder, timeline, sinceMs, signal)) === 'Deleted';
   if (isDeleted) record.learnDeletion(lacking, 'Controller');
 }
 

@@ -5,10 +5,10 @@ import { blocked, type Plan } from '../../domain/recovery/plan.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
-import { beingDeleted, outcomeIfNeverComplete } from './absent.ts';
 import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
+import { outcomeIfAbsent } from './absent.ts';
 import type { Acted, ReconcileContext } from './steps.ts';
 
 const INSPECT_AGAIN_MS = 5_000;
@@ -51,10 +51,7 @@ function outcomeOfPlan(
       return { ...plan, message: plan.message + explainRefusal(object, plan.proposal) };
     case 'Blocked': {
       const refusal = plan.proposal === undefined ? '' : explainRefusal(object, plan.proposal);
-      return (
-        outcomeIfNeverComplete(context, plan) ??
-        beingDeleted(context, plan, replicas) ?? { ...plan, message: plan.message + refusal }
-      );
+      return outcomeIfAbsent(context, plan, replicas) ?? { ...plan, message: plan.message + refusal };
     }
     case 'Fence':
       return blocked('ReplicaHollow', plan.refill.message, 'WaitForRefill');

@@ -112,11 +112,8 @@ export class Reporter {
       ) ||
       clock.monotonicMs() >= (tracking.refused?.againMs ?? Infinity);
     if (isDue) await this.write(context, object, status, signal);
-    context.record.object = {
-      uid: object.metadata.uid,
-      name: object.metadata.name,
-      isStored: tracking.refused === undefined,
-    };
+    const { uid, name } = object.metadata;
+    context.record.showBy({ uid, name, isStored: tracking.refused === undefined });
     if (!isDue) return;
     const pause = pauseEventOf(paused, findCondition(before.conditions, 'Paused')?.status === 'True');
     const about = isPartOfMassLoss(cluster, judged.verdict) ? undefined : object;

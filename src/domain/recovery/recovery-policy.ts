@@ -17,14 +17,25 @@ export interface RecoveryPolicy {
 
 /** Failed attempts after which a recovery is reported as stalled. It still continues. */
 export const ATTEMPTS_BEFORE_STALLED = 5;
-const BACKOFF_FIRST_MS = 5_000;
-const BACKOFF_MAX_MS = 5 * 60_000;
+/** By the recipient's state: a stopped safekeeper serves none of its timelines while it waits. */
+const BACKOFF = {
+  Running: { firstMs: 5_000, maxMs: 5 * 60_000 },
+  Stopped: { firstMs: 1_000, maxMs: 30_000 },
+};
+const REPLAN_MS = 500;
+const PLANS_DISCARDED_MAX = 20;
 /** While commits wait, a retry does no harm that is worse than waiting. */
 const URGENT_BACKOFF_SHARE = 0.01;
 
-/** Wait after this number of failed attempts: 5 s, doubling up to 5 min. */
-export function retryDelayMs(failedAttempts: number): number {
-  return Math.min(BACKOFF_FIRST_MS * 2 ** Math.max(0, failedAttempts - 1), BACKOFF_MAX_MS);
+/** Wait after this number of failed copies. It doubles each time. */
+export function retryDelayMs(failedAttempts: number, recipient: keyof typeof BACKOFF = 'Running'): number {
+  const { firstMs, maxMs } = BACKOFF[recipient];
+  return Math.min(firstMs * 2 ** Math.max(0, failedAttempts - 1), maxMs);
+}
+
+/** Wait after the final read has discarded this number of plans for a stopped safekeeper. Undefined: give up. */
+export function replanDelayMs(discardedCount: number): number | undefined {
+  return discardedCount < PLANS_DISCARDED_MAX ? REPLAN_MS : undefined;
 }
 
 /** What is left of a wait before a retry while commits wait: 50 ms of 5 s, 3 s of 5 min. */

@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import { isatty } from 'node:tty';
 import type { KubeConfig, User } from '@kubernetes/client-node';
 import type { Clock } from '../../base/clock.ts';
-import { startDeadline, untilAborted } from '../../base/deadline.ts';
+import { NEVER_ABORTED, startDeadline, untilAborted } from '../../base/deadline.ts';
 import { errorCode, Failure } from '../../base/failure.ts';
 import { isRecord, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
@@ -139,7 +139,7 @@ async function run(
   const interactive = isInteractive(command, config, terms);
   const info = { apiVersion: config.apiVersion, kind: 'ExecCredential', spec: { interactive, cluster } };
   const own = Object.fromEntries((config.env ?? []).map(({ name, value }) => [name, value]));
-  using deadline = startDeadline(terms.timeoutMs, `the credential plugin ${command}`, new AbortController().signal);
+  using deadline = startDeadline(terms.timeoutMs, `the credential plugin ${command}`, NEVER_ABORTED);
   const child = spawn(command, config.args ?? [], {
     env: { ...process.env, ...own, KUBERNETES_EXEC_INFO: JSON.stringify(info) },
     stdio: [interactive ? 'inherit' : 'ignore', 'pipe', terms.isAttended ? 'inherit' : 'pipe'],

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { dumpYaml, type KubeConfig, loadYaml, type User } from '@kubernetes/client-node';
 import * as oidc from 'openid-client';
 import type { Clock } from '../../base/clock.ts';
+import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { Failure } from '../../base/failure.ts';
 import { isRecord, requireBoundedJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
@@ -125,7 +126,7 @@ async function requestTokens(http: HttpClient, discoveryUrl: URL, config: OidcCo
 
 /** Gives the library our proxy, CAs and limits. */
 function fetchWith(http: HttpClient): oidc.CustomFetch {
-  return async (url, { headers, body, signal = new AbortController().signal }) => {
+  return async (url, { headers, body, signal = NEVER_ABORTED }) => {
     const content = body instanceof URLSearchParams ? ({ method: 'POST', body: body.toString() } as const) : {};
     const bounds = { timeoutMs: limits.kubeCallTimeoutMs, bodyBytesMax: limits.credentialFileBytesMax };
     const { status, text } = await http.request({ method: 'GET', url, headers, ...content, ...bounds }, signal);

@@ -1,4 +1,4 @@
-import { aborted } from '../abort.ts';
+import { aborted, NEVER_ABORTED } from '../../base/deadline.ts';
 import type { LeaderElector } from './lease.ts';
 
 /**
@@ -16,7 +16,7 @@ const ORDERLY_END_MS = 500;
  */
 export async function lead(elector: LeaderElector | undefined, stop: AbortSignal, work: Work): Promise<void> {
   if (elector === undefined) {
-    await work(new AbortController().signal, () => true);
+    await work(NEVER_ABORTED, () => true);
     return;
   }
   const leadership = await elector.acquire(stop);

@@ -1,9 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { assert, assertNever } from '../../base/assert.ts';
-import { startDeadline } from '../../base/deadline.ts';
+import { aborted, startDeadline, untilAborted } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import type { RuntimeMetrics } from '../../observability/metrics.ts';
-import { aborted, untilAborted } from '../abort.ts';
 import { isApiError, KubeApiError } from '../api-error.ts';
 import type { ObjectKey } from '../object.ts';
 import { LANES, type Priority, type QueueObserver, WorkQueue } from './queue.ts';

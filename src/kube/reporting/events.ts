@@ -1,8 +1,8 @@
 import { LRUCache } from 'lru-cache';
 import { formatTimestamp } from '../../base/clock.ts';
+import { aborted, untilAborted } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { aborted, untilAborted } from '../abort.ts';
 import { isApiError } from '../api-error.ts';
 import type { KubeClient } from '../kube-client.ts';
 import type { KubeObject, ResourceType } from '../object.ts';

@@ -1,5 +1,5 @@
 import { dirname, join } from 'node:path';
-import { startDeadline } from '../../base/deadline.ts';
+import { NEVER_ABORTED, startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure, firstError } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { explainDiskFailures } from '../../disk/disk-failure.ts';
@@ -11,7 +11,6 @@ import { CONTROL_FILE_NAME } from '../../safekeeper/control-file/control-file-co
 import type { DeletionMark, TimelineMap } from './timeline-map.ts';
 import { describeMembership, generationConflict, timelineDeleted } from '../transfer-failure.ts';
 
-const NEVER = new AbortController().signal;
 const CANNOT_DELETE = 'the timeline cannot be deleted';
 
 export interface DeleteOutcome {
@@ -120,7 +119,7 @@ export function requireMembership(map: TimelineMap, membership: Membership): voi
 /** Once its tombstone is durable the timeline is removed, even if the caller no longer waits. */
 async function remove(map: TimelineMap, id: TenantTimelineId, mark: DeletionMark): Promise<DeleteOutcome> {
   retire(id, mark);
-  using _lock = await lockControlFile(mark, NEVER);
+  using _lock = await lockControlFile(mark, NEVER_ABORTED);
   return await takeAway(map, id, mark);
 }
 

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import { explainDiskFailures } from '../../disk/disk-failure.ts';
@@ -28,8 +29,6 @@ import {
   timelineNotFound,
   timelineNotFoundDeleted,
 } from '../transfer-failure.ts';
-
-const NEVER = new AbortController().signal;
 
 export interface TimelineMapOptions {
   readonly files: FileSystem;
@@ -228,7 +227,7 @@ export class TimelineMap {
   /** The timeline is here even if this write fails; the next start tries again. */
   private async liftTombstone(id: TenantTimelineId): Promise<void> {
     try {
-      await this.tombstones.lift(id, NEVER);
+      await this.tombstones.lift(id, NEVER_ABORTED);
     } catch (error) {
       const { tenantId: tenant, timelineId: timeline } = id;
       this.log.error(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { EMPTY_INVENTORY, type Inventory, scanCluster } from '../../../src/controllers/access/inventory/inventory.ts';
-import { TimelineNames } from '../../../src/controllers/access/inventory/timeline-names.ts';
+import { TimelineNames } from '../../../src/recovery/access/timeline-names.ts';
 import {
   formatTenantTimelineId,
   parseTenantId,

@@ -22,16 +22,19 @@ function summaryTaking(passMs) {
     creations: {},
     schedule: {},
     timelines: new TimelineTable({ metadata: {} }, [], { monotonicMs: () => nowMs }),
-    updateBrake: () => {
-      made.push(nowMs);
-      nowMs += passMs;
-    },
   };
   const summary = new ClusterSummary({
     clusters: { get: () => ({ metadata: { name: 'c', namespace: 'ns', generation: 1 }, spec: {} }) },
     registry: { get: () => ({ kind: 'Usable', cluster }) },
     reporter: { report: async () => undefined },
-    clock: { monotonicMs: () => nowMs, wallTimeMs: () => nowMs },
+    clock: {
+      monotonicMs: () => nowMs,
+      // A summary reads it once, for its status.
+      wallTimeMs: () => {
+        made.push(nowMs);
+        return (nowMs += passMs);
+      },
+    },
   });
   const signal = new AbortController().signal;
   return {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { bounds } from '../../../src/api/bounds.ts';
 import { clusterStatusSchema } from '../../../src/api/cluster-status.ts';
 import { takeCensus } from '../../../src/controllers/cluster/census.ts';
+import { Brake } from '../../../src/controllers/state/brake.ts';
 import { packPositions, unpackPositions } from '../../../src/controllers/state/packed-positions.ts';
 import { TimelineTable } from '../../../src/controllers/state/table.ts';
 import { NO_MEMBER_FACTS } from '../../../src/domain/replicas/timeline-facts.ts';
@@ -130,4 +131,27 @@ test('positions are read as they were written, and malformed ones are left out',
   const line = '10:20:3 1:20:ffffffffffffffff:5:4:1 2:1f';
   expect(packPositions(unpackPositions(line))).toBe(line);
   expect(packPositions(unpackPositions('x 1:-1 2:10000000000000000 3:1:1:1:1:100000000 :'))).toBe('- 3:1');
+});
+
+test('the brake follows losses and scans without being told', () => {
+  const table = scan(tableOf(), { 1: 4, 2: 4, 3: 4 });
+  const spec = {
+    replace: new Map(),
+    drain: new Map(),
+    recovery: { gracePeriodMs: 1_000, maxUnavailablePercent: 50, maxLostPercent: 25 },
+  };
+  let switches = 0;
+  const brake = new Brake(table, () => switches++);
+  const isEngaged = () => brake.reason(spec) !== undefined;
+  const lose = (number, safekeeper) =>
+    table.add(timeline(number)).learn({ memberFacts: WHOLE, losses: new Map([[id(safekeeper), { sinceMs: 0 }]]) });
+  lose(0, 1);
+  expect(isEngaged()).toBe(false);
+  lose(1, 2);
+  expect(isEngaged()).toBe(true);
+  table.remove(table.add(timeline(1)));
+  expect(isEngaged()).toBe(false);
+  scan(table, { 1: 1, 2: undefined, 3: undefined });
+  expect(isEngaged()).toBe(true);
+  expect(switches).toBe(3);
 });

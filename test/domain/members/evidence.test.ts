@@ -4,7 +4,7 @@ import { withTombstones } from '../../../src/domain/members/deletion.ts';
 import { NO_EVIDENCE } from '../../../src/domain/observation.ts';
 import { resolveMembers } from '../../../src/domain/members/recovery-members.ts';
 import { judgeReplicas } from '../../../src/domain/replicas/replica-state.ts';
-import { readReplicas } from '../../../src/recovery/read-replicas.ts';
+import { readReplicas } from '../../../src/recovery/access/read-replicas.ts';
 import { DELETED, id, ids, LOST, observe, present } from '../../support/domain/observations.ts';
 
 const OK = present({ flushLsn: 100 });

@@ -5,24 +5,18 @@ import { SharedReading } from '../../../base/shared-reading.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import type { ProcessStart } from '../../../domain/observation.ts';
 import type { HttpSender } from '../../../http/client.ts';
-import { DiskProbes } from '../../../recovery/disk-probes.ts';
-import { DiskSpace } from '../../../recovery/disk-space.ts';
-import type { NodeStatus } from '../../../safekeeper/http-api/api.ts';
+import { DiskSpace } from '../../../recovery/access/disk-space.ts';
+import { accessTo, type SafekeeperAccess } from '../../../recovery/access/safekeeper-access.ts';
 import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 import { WalClient } from '../../../safekeeper/http-api/wal-client.ts';
 import { type Presence, readPresence } from './presence.ts';
 
 /** The operator's access to one safekeeper. */
-export interface SafekeeperHandle {
-  readonly id: SafekeeperId;
-  readonly url: string;
+export interface SafekeeperHandle extends SafekeeperAccess {
   /** Address for the other safekeepers. */
   readonly peerUrl: string;
-  readonly client: WalClient;
   /** Client for `peerUrl`, if that is another address. It may only be reachable for safekeepers. */
   readonly peerClient: SafekeeperClient | undefined;
-  /** The safekeeper that responds at `url` now ("Verified ids" in docs/internals/safety.md). */
-  readonly identity: SharedReading<NodeStatus>;
   /** Whether anything responds at `url`; decided quickly, for safekeepers that should be unreachable. */
   readonly presence: SharedReading<Presence>;
   /** Free space on its disk. */
@@ -31,8 +25,6 @@ export interface SafekeeperHandle {
   readonly process: SharedReading<ProcessStart | 'NotOffered'>;
   /** Whether there is no address, so that every request fails as `Unreachable`. */
   readonly isAbsent: boolean;
-  /** Checks whether it can read its WAL. */
-  readonly disk: DiskProbes;
 }
 
 type ReadingClock = Pick<Clock, 'monotonicMs'>;
@@ -51,15 +43,11 @@ export function absentSafekeeper(id: SafekeeperId, url: string, clock: ReadingCl
 function handleOf({ id, url, peerUrl }: SafekeeperAddress, http: HttpSender, clock: ReadingClock) {
   const client = new WalClient({ http, url });
   return {
-    id,
-    url,
+    ...accessTo({ id, url }, client, clock),
     peerUrl,
-    client,
     peerClient: peerUrl === url ? undefined : new SafekeeperClient({ http, url: peerUrl }),
-    identity: new SharedReading((signal) => client.nodeStatus(signal), clock),
     presence: new SharedReading((signal) => readPresence(client, clock, signal), clock),
     space: new DiskSpace((signal) => readUsage(client, signal), clock),
-    disk: new DiskProbes(client, clock),
     process: new SharedReading((signal) => client.processStart(signal), clock),
   };
 }

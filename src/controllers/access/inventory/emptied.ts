@@ -1,6 +1,6 @@
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import type { Inventory, SafekeeperView } from './inventory.ts';
-import type { Ownership } from './ownership.ts';
+import type { Ownership } from '../../../recovery/access/ownership.ts';
 
 /**
  * Notices that all safekeepers lost all their timelines while no operator ran. Of most of them there is only the

@@ -3,7 +3,7 @@ import { describeError, Failure } from '../../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../../domain/ids.ts';
 import type { ProcessStart } from '../../../domain/observation.ts';
 import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
-import type { TimelineName, TimelineNames } from './timeline-names.ts';
+import type { TimelineName, TimelineNames } from '../../../recovery/access/timeline-names.ts';
 
 /** Result of the last scan of a safekeeper, or of the last one that it responded to. */
 export interface SafekeeperView {

@@ -1,7 +1,7 @@
-import { minLsn } from '../domain/lsn.ts';
-import type { ReplicaStatus } from '../domain/observation.ts';
-import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
-import { segmentCount, snapshotSegmentRange } from '../safekeeper/wal/wal-segment.ts';
+import { minLsn } from '../../domain/lsn.ts';
+import type { ReplicaStatus } from '../../domain/observation.ts';
+import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
+import { segmentCount, snapshotSegmentRange } from '../../safekeeper/wal/wal-segment.ts';
 
 /** The part of a status that recovery decisions need. */
 export function toReplicaStatus(status: TimelineStatus): ReplicaStatus {

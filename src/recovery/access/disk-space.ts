@@ -1,7 +1,7 @@
-import type { Clock } from '../base/clock.ts';
-import { SharedReading } from '../base/shared-reading.ts';
-import type { MeasuredSpace, SpaceEvidence } from '../domain/observation.ts';
-import { spaceFor } from '../domain/recovery/recovery-rules.ts';
+import type { Clock } from '../../base/clock.ts';
+import { SharedReading } from '../../base/shared-reading.ts';
+import type { MeasuredSpace } from '../../domain/observation.ts';
+import { spaceFor } from '../../domain/recovery/recovery-rules.ts';
 
 /** Longest time of a reading. */
 const READING_MS_MAX = 10_000;
@@ -17,36 +17,45 @@ interface DatedReading {
   readonly usage: Omit<MeasuredSpace, 'kind'> | undefined;
 }
 
+export interface SpaceMeasurement extends MeasuredSpace {
+  /** What other copies may still write. It is not part of `usedBytes`. */
+  readonly reservedBytes: number;
+}
+
 /**
  * Free space on one recipient's disk ("Free space first" in docs/internals/safety.md), shared by all copies to it. Each copy
  * reserves its size until it has ended. Otherwise several copies together could fill the disk.
  */
 export class DiskSpace {
-  private readonly reading: SharedReading<DatedReading>;
+  private readonly read: (signal: AbortSignal) => Promise<DatedReading>;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly reservations = new Set<Reservation>();
 
-  /** `read` returns undefined when the safekeeper does not report its disk, and must have its own deadline. */
-  constructor(read: (signal: AbortSignal) => Promise<DatedReading['usage']>, clock: Pick<Clock, 'monotonicMs'>) {
+  /**
+   * `readUsage` returns undefined when the safekeeper does not report its disk, and must have its own deadline. A remote
+   * disk is read once for all that ask within a moment; a local one is cheap to read.
+   */
+  constructor(
+    readUsage: (signal: AbortSignal) => Promise<DatedReading['usage']>,
+    clock: Pick<Clock, 'monotonicMs'>,
+    where: 'Remote' | 'Local' = 'Remote',
+  ) {
+    const read = async (signal: AbortSignal) => ({ startedMs: clock.monotonicMs(), usage: await readUsage(signal) });
+    const shared = new SharedReading(read, clock);
     this.clock = clock;
-    this.reading = new SharedReading(async (signal) => {
-      const startedMs = clock.monotonicMs();
-      return { startedMs, usage: await read(signal) };
-    }, clock);
+    this.read = where === 'Local' ? read : (signal) => shared.get(signal);
   }
 
-  /**
-   * The current free space, minus what running copies still need. Rejects with the reading's failure or the signal's
-   * reason.
-   */
-  async measure(signal: AbortSignal): Promise<SpaceEvidence> {
-    const { usage } = await this.reading.get(signal);
-    return usage === undefined ? { kind: 'NotOffered' } : { kind: 'Measured', ...usage };
+  /** Rejects with the reading's failure or the signal's reason. */
+  async measure(signal: AbortSignal): Promise<SpaceMeasurement | { readonly kind: 'NotOffered' }> {
+    const { startedMs, usage } = await this.read(signal);
+    if (usage === undefined) return { kind: 'NotOffered' };
+    return { kind: 'Measured', ...usage, reservedBytes: this.reservedBytes(startedMs) };
   }
 
   /** Undefined while other copies may need the space. Rejects like {@link measure}. */
   async reserve(sizeBytes: number, signal: AbortSignal): Promise<Disposable | undefined> {
-    const { startedMs, usage } = await this.reading.get(signal);
+    const { startedMs, usage } = await this.read(signal);
     // No await from here on, so that no other copy can come between.
     if (usage !== undefined) {
       const usedBytes = usage.usedBytes + this.reservedBytes(startedMs);
@@ -71,4 +80,16 @@ export class DiskSpace {
     }
     return reservedBytes;
   }
+}
+
+/** The free space of a disk on this machine. */
+export function localSpace(
+  readUsage: () => Promise<{ readonly capacityBytes: bigint; readonly usedBytes: bigint }>,
+  clock: Pick<Clock, 'monotonicMs'>,
+): DiskSpace {
+  const read = async () => {
+    const { capacityBytes, usedBytes } = await readUsage();
+    return { capacityBytes: Number(capacityBytes), usedBytes: Number(usedBytes) };
+  };
+  return new DiskSpace(read, clock, 'Local');
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { DiskSpace } from '../../src/recovery/disk-space.ts';
+import { DiskSpace } from '../../../src/recovery/access/disk-space.ts';
 
 const never = new AbortController().signal;
 const CAPACITY = 1_000;
@@ -44,7 +44,12 @@ test('a failed copy returns its space', async () => {
 test('a plan uses the measured disk, so that reservations of others cause a wait, not an error', async () => {
   const { space } = diskOf(500);
   await space.reserve(400, never);
-  expect(await space.measure(never)).toEqual({ kind: 'Measured', capacityBytes: CAPACITY, usedBytes: 500 });
+  expect(await space.measure(never)).toEqual({
+    kind: 'Measured',
+    capacityBytes: CAPACITY,
+    usedBytes: 500,
+    reservedBytes: 400,
+  });
 });
 
 test('a safekeeper that does not report its disk has space for everything', async () => {

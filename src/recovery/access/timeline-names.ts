@@ -1,4 +1,4 @@
-import { formatTenantTimelineId, parseTenantId, parseTimelineId, type TenantTimelineId } from '../../../domain/ids.ts';
+import { formatTenantTimelineId, parseTenantId, parseTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
 
 /** A timeline with its key in maps: `tenant/timeline`. */
 export interface TimelineName extends TenantTimelineId {

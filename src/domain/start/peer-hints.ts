@@ -1,5 +1,8 @@
 import type { SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, type Lsn } from '../lsn.ts';
 import type { Observation } from '../observation.ts';
+
+// What a stopped safekeeper may conclude about a timeline from its peers alone.
 
 /**
  * Whether a timeline that is reported as deleted is only a leftover, which the safekeeper does not owe ("Deleted timelines"
@@ -17,4 +20,15 @@ export function isLeftover(observation: Observation, ownId: SafekeeperId, areAll
   if (announced.some((id) => !observation.has(id))) return false;
   const without = peers.filter(({ answer }) => answer.kind === 'Deleted' || answer.kind === 'NotFound');
   return areAllReachable && 2 * without.length >= peers.length;
+}
+
+/** The furthest WAL that a peer reports, and the LSN that a peer knows all members to have. */
+export interface PeerPositions {
+  readonly flushLsn: Lsn;
+  readonly peerHorizonLsn: Lsn;
+}
+
+/** Whether WAL that ends at `flushLsn` lacks what the peers know of ("Hollow replicas" in docs/internals/safety.md). */
+export function looksHollow(flushLsn: Lsn, peers: PeerPositions): boolean {
+  return peers.peerHorizonLsn > flushLsn || (flushLsn === INVALID_LSN && peers.flushLsn !== INVALID_LSN);
 }

@@ -1,23 +1,12 @@
-import type { Clock } from '../base/clock.ts';
-import { describeError, Failure } from '../base/failure.ts';
-import { SharedReading } from '../base/shared-reading.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
-import { hasAnswered, type Observation } from '../domain/observation.ts';
-import type { NodeStatus } from '../safekeeper/http-api/api.ts';
-import type { PeerClient } from '../safekeeper/http-api/peer-client.ts';
-import { DiskProbes } from './disk-probes.ts';
+import type { Clock } from '../../base/clock.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import { hasAnswered, type Observation } from '../../domain/observation.ts';
+import type { PeerClient } from '../../safekeeper/http-api/peer-client.ts';
+import { accessTo, type SafekeeperAccess } from './safekeeper-access.ts';
 
 /** A safekeeper that has reported its id. */
-export interface Peer {
-  readonly id: SafekeeperId;
-  /** Without a trailing slash. */
-  readonly url: string;
-  readonly client: PeerClient;
-  /** The safekeeper that responds there now. */
-  readonly identity: SharedReading<NodeStatus>;
-  /** Checks whether it can read its WAL. */
-  readonly disk: DiskProbes;
-}
+export type Peer = SafekeeperAccess<PeerClient>;
 
 /** An address that has not reported an id, and why. */
 export interface UnreachablePeer {
@@ -97,8 +86,7 @@ export class Peers {
         retry: 'never',
       });
     }
-    const identity = new SharedReading((signal) => client.nodeStatus(signal), this.options.clock);
-    this.byId.set(id, { id, url, client, identity, disk: new DiskProbes(client, this.options.clock) });
+    this.byId.set(id, accessTo({ id, url }, client, this.options.clock));
     this.unanswered.delete(url);
   }
 }

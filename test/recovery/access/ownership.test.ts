@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../../src/base/failure.ts';
 import { createLogger } from '../../../src/base/log.ts';
-import { Ownership } from '../../../src/controllers/access/inventory/ownership.ts';
-import { TimelineNames } from '../../../src/controllers/access/inventory/timeline-names.ts';
+import { Ownership } from '../../../src/recovery/access/ownership.ts';
+import { TimelineNames } from '../../../src/recovery/access/timeline-names.ts';
 import type { TenantTimelineId } from '../../../src/domain/ids.ts';
 import { parseTenantId, parseTimelineId } from '../../../src/domain/ids.ts';
 import type { StorageControllerClient } from '../../../src/safekeeper/storage-controller.ts';
@@ -22,7 +22,7 @@ function rig() {
   };
   const client = { timelinesOf } as unknown as StorageControllerClient;
   const ownership = new Ownership({
-    cluster: 'c',
+    waitMs: 5_000,
     client,
     names: new TimelineNames(),
     clock,

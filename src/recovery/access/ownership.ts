@@ -1,18 +1,12 @@
-import type { Clock } from '../../../base/clock.ts';
-import { mapBounded } from '../../../base/concurrency.ts';
-import { startDeadline, untilAborted } from '../../../base/deadline.ts';
-import { describeError, Failure } from '../../../base/failure.ts';
-import { limits } from '../../../base/limits.ts';
-import type { Logger } from '../../../base/log.ts';
-import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../../domain/ids.ts';
-import type { OwnershipEvidence } from '../../../domain/observation.ts';
-import {
-  RESPONSE_AGE_MAX_MS,
-  ControllerCache,
-  PAUSE_AFTER_FAILURE_MS,
-  type TokenScope,
-} from '../../../recovery/controller-cache.ts';
-import type { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
+import type { Clock } from '../../base/clock.ts';
+import { mapBounded } from '../../base/concurrency.ts';
+import { NEVER_ABORTED, startDeadline, untilAborted } from '../../base/deadline.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
+import type { OwnershipEvidence } from '../../domain/observation.ts';
+import { RESPONSE_AGE_MAX_MS, ControllerCache, PAUSE_AFTER_FAILURE_MS, type TokenScope } from './controller-cache.ts';
+import type { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 import type { TimelineNames } from './timeline-names.ts';
 
 const LIST_CONCURRENCY = 2;
@@ -26,15 +20,18 @@ interface OwnedList {
   readonly startedMs: number;
 }
 
+type Listed = readonly TenantTimelineId[] | 'NotOffered';
+
 export interface OwnershipProblem {
   readonly kind: 'Refused' | 'NoAnswer' | 'Unusable';
   readonly message: string;
 }
 
 export interface OwnershipOptions {
-  readonly cluster: string;
   readonly client: StorageControllerClient;
   readonly names: TimelineNames;
+  /** How long a caller waits for a response. A slower list is still used when it arrives. */
+  readonly waitMs: number;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -53,10 +50,8 @@ export class Ownership {
   private failingSinceMs: number | undefined;
   private readonly options: OwnershipOptions;
   private readonly lists = new Map<SafekeeperId, OwnedList>();
-  private readonly readings = new Map<SafekeeperId, Promise<void>>();
+  private readonly readings = new Map<SafekeeperId, Promise<Listed>>();
   private readonly pausedUntilMs = new Map<SafekeeperId, number>();
-  /** A list has its own deadline, and serves all callers. */
-  private readonly never = new AbortController().signal;
   private refreshing: Promise<void> | undefined;
   private readonly answers: ControllerCache;
   private hasLists = true;
@@ -96,6 +91,11 @@ export class Ownership {
     return this.lists.get(id)?.timelines.has(formatTenantTimelineId(timeline)) === true ? 'Named' : 'NotNamed';
   }
 
+  /** Reads all timelines that belong on a safekeeper. Failures as in {@link StorageControllerClient.timelinesOf}. */
+  listOf(id: SafekeeperId, signal: AbortSignal): Promise<Listed> {
+    return untilAborted(this.read(id), signal);
+  }
+
   /** The last list for a safekeeper, however old. */
   lastListOf(id: SafekeeperId): ReadonlyMap<string, TenantTimelineId> | undefined {
     return this.lists.get(id)?.timelines;
@@ -107,7 +107,7 @@ export class Ownership {
     sinceMs: number,
     signal: AbortSignal,
   ): Promise<OwnershipEvidence> {
-    using timeout = startDeadline(limits.probeTimeoutMs, "the storage controller's response", signal);
+    using timeout = startDeadline(this.options.waitMs, "the storage controller's response", signal);
     try {
       return await this.answers.of(id, timeline, sinceMs, timeout.signal);
     } catch {
@@ -116,8 +116,8 @@ export class Ownership {
     }
   }
 
-  private async waitFor(reading: Promise<void>, signal: AbortSignal): Promise<void> {
-    using timeout = startDeadline(limits.probeTimeoutMs, "the storage controller's list", signal);
+  private async waitFor(reading: Promise<unknown>, signal: AbortSignal): Promise<void> {
+    using timeout = startDeadline(this.options.waitMs, "the storage controller's list", signal);
     await untilAborted(reading, timeout.signal).catch(() => undefined);
     signal.throwIfAborted();
   }
@@ -129,29 +129,29 @@ export class Ownership {
   private async readAll(ids: readonly SafekeeperId[]): Promise<void> {
     const before = this.takeProblem();
     await mapBounded(this.hasLists ? ids : ids.slice(0, 1), LIST_CONCURRENCY, async (id) => {
-      if (this.problem?.kind !== 'NoAnswer') await this.read(id);
+      if (this.problem?.kind !== 'NoAnswer') await this.read(id).catch(() => undefined);
     });
     // Logged once, because every interval would be too often.
-    const { log, cluster } = this.options;
+    const { log } = this.options;
     const { problem } = this;
     if (problem !== undefined && before === undefined) {
-      log.warn({ cluster, error: problem.message }, 'Storage controller does not list its timelines');
+      log.warn({ error: problem.message }, 'Storage controller does not list its timelines');
     }
   }
 
   private noteLists(areOffered: boolean): void {
     if (this.hasLists === areOffered) return;
     this.hasLists = areOffered;
-    const { log, cluster } = this.options;
-    if (!areOffered) log.info({ cluster }, 'Storage controller has no lists: it is asked about each lost replica');
+    const { log } = this.options;
+    if (!areOffered) log.info('Storage controller has no lists: it is asked about each lost replica');
   }
 
   private reportMissing(scope: TokenScope): void {
     if (this.missingScopes.has(scope)) return;
     this.missingScopes.add(scope);
-    const { log, cluster } = this.options;
+    const { log } = this.options;
     const lacks = scope === 'admin' ? 'where a timeline belongs' : 'whether a timeline was deleted';
-    log.warn({ cluster, scope }, `Token for the storage controller lacks a scope: it cannot be asked ${lacks}`);
+    log.warn({ scope }, `Token for the storage controller lacks a scope: it cannot be asked ${lacks}`);
   }
 
   private takeProblem(): OwnershipProblem | undefined {
@@ -160,8 +160,8 @@ export class Ownership {
     return problem;
   }
 
-  /** Joins a running request. Never throws. */
-  private read(id: SafekeeperId): Promise<void> {
+  /** Joins a running request. */
+  private read(id: SafekeeperId): Promise<Listed> {
     const known = this.readings.get(id);
     if (known !== undefined) return known;
     const reading = this.readList(id).finally(() => this.readings.delete(id));
@@ -169,17 +169,17 @@ export class Ownership {
     return reading;
   }
 
-  private async readList(id: SafekeeperId): Promise<void> {
+  private async readList(id: SafekeeperId): Promise<Listed> {
     const { client, names, clock } = this.options;
     const startedMs = clock.monotonicMs();
     try {
-      const list = await client.timelinesOf(id, this.never);
+      const list = await client.timelinesOf(id, NEVER_ABORTED);
       this.failingSinceMs = undefined;
       this.lastingProblem = undefined;
       this.noteLists(list !== 'NotOffered');
       if (list === 'NotOffered') {
         this.lists.clear();
-        return;
+        return list;
       }
       const timelines = names.toMap(
         list.map((timeline) => names.intern(timeline)),
@@ -187,6 +187,7 @@ export class Ownership {
       );
       this.lists.set(id, { timelines, startedMs });
       this.pausedUntilMs.delete(id);
+      return list;
     } catch (error) {
       this.problem = { kind: kindOf(error), message: describeError(error) };
       this.failingSinceMs ??= startedMs;
@@ -194,6 +195,7 @@ export class Ownership {
       // Refused credentials have a reason of their own.
       this.lastingProblem = isLasting && this.problem.kind !== 'Refused' ? this.problem.message : undefined;
       this.pausedUntilMs.set(id, clock.monotonicMs() + PAUSE_AFTER_FAILURE_MS);
+      throw error;
     }
   }
 }

@@ -1,11 +1,11 @@
 import { LRUCache } from 'lru-cache';
-import { type Clock, TIMER_MS_MAX } from '../base/clock.ts';
-import { Semaphore } from '../base/concurrency.ts';
-import { startDeadline, untilAborted } from '../base/deadline.ts';
-import { Failure } from '../base/failure.ts';
-import type { SafekeeperId, TenantId, TenantTimelineId } from '../domain/ids.ts';
-import type { OwnershipEvidence } from '../domain/observation.ts';
-import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
+import { type Clock, TIMER_MS_MAX } from '../../base/clock.ts';
+import { Semaphore } from '../../base/concurrency.ts';
+import { NEVER_ABORTED, startDeadline, untilAborted } from '../../base/deadline.ts';
+import { Failure } from '../../base/failure.ts';
+import type { SafekeeperId, TenantId, TenantTimelineId } from '../../domain/ids.ts';
+import type { OwnershipEvidence } from '../../domain/observation.ts';
+import type { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 
 /** Age at which the storage controller's responses no longer permit a restore. */
 export const RESPONSE_AGE_MAX_MS = 30_000;
@@ -123,7 +123,7 @@ export class ControllerCache {
     const known = this.tenants.get(tenant);
     if (known !== undefined && known.startedMs >= Math.max(sinceMs, nowMs - RESPONSE_AGE_MAX_MS))
       return untilAborted(known.timelines, signal);
-    const reading = { startedMs: nowMs, timelines: client.timelinesOfTenant(tenant, NEVER) };
+    const reading = { startedMs: nowMs, timelines: client.timelinesOfTenant(tenant, NEVER_ABORTED) };
     this.tenants.set(tenant, reading);
     reading.timelines.catch(() => {
       if (this.tenants.get(tenant) === reading) this.tenants.delete(tenant);
@@ -151,6 +151,3 @@ export class ControllerCache {
     }
   }
 }
-
-/** A request has its own deadline, and serves all callers. */
-const NEVER = new AbortController().signal;

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../src/domain/ids.ts';
-import { HttpClient } from '../../src/http/client.ts';
-import { ControllerCache } from '../../src/recovery/controller-cache.ts';
-import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
-import { safekeeperId } from '../support/agent/test-agent.ts';
-import { FakeClock } from '../support/fake-clock.ts';
-import { error } from '../support/safekeeper/controller-answer.ts';
-import { type Scope, TestStorageController } from '../support/safekeeper/storage-controller.ts';
+import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../../src/domain/ids.ts';
+import { HttpClient } from '../../../src/http/client.ts';
+import { ControllerCache } from '../../../src/recovery/access/controller-cache.ts';
+import { StorageControllerClient } from '../../../src/safekeeper/storage-controller.ts';
+import { safekeeperId } from '../../support/agent/test-agent.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
+import { error } from '../../support/safekeeper/controller-answer.ts';
+import { type Scope, TestStorageController } from '../../support/safekeeper/storage-controller.ts';
 
 const never = new AbortController().signal;
 const [TENANT, FIRST, SECOND] = ['a'.repeat(32), '1'.repeat(32), '2'.repeat(32)];

@@ -1,8 +1,8 @@
-import type { Clock } from '../base/clock.ts';
-import { describeError } from '../base/failure.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
-import type { Answer, Observation, Reading } from '../domain/observation.ts';
-import { readTooEarly, statusOf } from '../domain/replicas/replica-state.ts';
+import type { Clock } from '../../base/clock.ts';
+import { describeError } from '../../base/failure.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { Answer, Observation, Reading } from '../../domain/observation.ts';
+import { readTooEarly, statusOf } from '../../domain/replicas/replica-state.ts';
 
 /** The safekeeper that responds at an address. */
 export interface Identified {

@@ -1,12 +1,12 @@
-import type { Clock } from '../base/clock.ts';
-import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
-import type { MemberSources } from '../domain/members/members.ts';
-import type { Answer, Observation } from '../domain/observation.ts';
-import { resolveMembers } from '../domain/members/recovery-members.ts';
-import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import type { MemberSources } from '../../domain/members/members.ts';
+import type { Answer, Observation } from '../../domain/observation.ts';
+import { resolveMembers } from '../../domain/members/recovery-members.ts';
+import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import type { Peers } from './peers.ts';
 import { readInOrder, readReplicas, type ReplicaSource } from './read-replicas.ts';
-import { toReplicaStatus } from './replica-status.ts';
+import { askReplica, identify } from './safekeeper-access.ts';
 
 export interface MemberReaderOptions {
   readonly timeline: TenantTimelineId;
@@ -36,10 +36,7 @@ export class MemberReader {
     this.source = {
       clock,
       ask: (id, signal) => this.ask(id, signal),
-      identify: async (id, signal) => {
-        const peer = peers.get(id);
-        return peer === undefined ? undefined : { id: (await peer.identity.get(signal)).id, url: peer.url };
-      },
+      identify: (id, signal) => identify(peers.get(id), signal),
     };
   }
 
@@ -85,10 +82,6 @@ export class MemberReader {
       const problem = peers.silent.length > 0 ? 'no peer has responded with this id yet' : 'it is not among the peers';
       return { kind: 'Unreachable', problem };
     }
-    const answer = await peer.client.timelineStatus(timeline, signal);
-    signal.throwIfAborted();
-    if (answer.kind !== 'Status') return answer;
-    this.statuses.set(id, answer.status);
-    return { kind: 'Status', status: toReplicaStatus(answer.status) };
+    return await askReplica(peer, timeline, signal, (status) => this.statuses.set(id, status));
   }
 }

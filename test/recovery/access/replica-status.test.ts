@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { toReplicaStatus } from '../../src/recovery/replica-status.ts';
-import { parseTimelineStatus, type WalReceiver } from '../../src/safekeeper/http-api/api.ts';
-import { bodyOf, readExchange } from '../support/safekeeper/http-fixtures.ts';
+import { toReplicaStatus } from '../../../src/recovery/access/replica-status.ts';
+import { parseTimelineStatus, type WalReceiver } from '../../../src/safekeeper/http-api/api.ts';
+import { bodyOf, readExchange } from '../../support/safekeeper/http-fixtures.ts';
 
 const recorded = parseTimelineStatus(bodyOf(readExchange('status', 'status_resident')));
 

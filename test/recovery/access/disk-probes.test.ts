@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Failure } from '../../src/base/failure.ts';
-import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../src/domain/ids.ts';
-import { DiskProbes } from '../../src/recovery/disk-probes.ts';
-import type { SafekeeperClient } from '../../src/safekeeper/http-api/client.ts';
-import { settle } from '../support/fake-clock.ts';
+import { Failure } from '../../../src/base/failure.ts';
+import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../../src/domain/ids.ts';
+import { DiskProbes } from '../../../src/recovery/access/disk-probes.ts';
+import type { SafekeeperClient } from '../../../src/safekeeper/http-api/client.ts';
+import { settle } from '../../support/fake-clock.ts';
 
 const never = new AbortController().signal;
 const timeline = timelineOf('2');

@@ -1,13 +1,13 @@
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../base/clock.ts';
-import { Semaphore } from '../base/concurrency.ts';
-import { startDeadline, untilAborted } from '../base/deadline.ts';
-import { describeError, Failure } from '../base/failure.ts';
-import { limits } from '../base/limits.ts';
-import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
-import type { DiskEvidence } from '../domain/observation.ts';
-import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
-import { readDisk, readSomeOfDisk } from './disk-evidence.ts';
+import type { Clock } from '../../base/clock.ts';
+import { Semaphore } from '../../base/concurrency.ts';
+import { NEVER_ABORTED, startDeadline, untilAborted } from '../../base/deadline.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import { limits } from '../../base/limits.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
+import type { DiskEvidence } from '../../domain/observation.ts';
+import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
+import { readDisk, readSomeOfDisk } from '../disk-evidence.ts';
 
 /** Timelines that are checked at once on one safekeeper, because other requests need connections, too. */
 const QUESTIONS_MAX = 4;
@@ -55,13 +55,13 @@ export class DiskProbes {
    * next caller gets its response. `bringsBack` is that of `readDisk`. Throws only the signal's reason.
    */
   async ask(timeline: TenantTimelineId, signal: AbortSignal, bringsBack = false): Promise<DiskEvidence | undefined> {
-    const read = () => readDisk(this.client, timeline, NEVER, bringsBack);
+    const read = () => readDisk(this.client, timeline, NEVER_ABORTED, bringsBack);
     return await this.share(formatTenantTimelineId(timeline), read, signal);
   }
 
   /** Like `ask`, for `readSomeOfDisk`. */
   async askForSome(timeline: TenantTimelineId, turn: number, signal: AbortSignal): Promise<DiskEvidence | undefined> {
-    const read = () => readSomeOfDisk(this.client, timeline, turn, NEVER);
+    const read = () => readSomeOfDisk(this.client, timeline, turn, NEVER_ABORTED);
     // Its response says too little for callers of `ask`.
     return await this.share(`${formatTenantTimelineId(timeline)} in part`, read, signal);
   }
@@ -123,5 +123,3 @@ export class DiskProbes {
     this.unanswered.set(key, { problem: describeError(error), pausedUntilMs, pauseMs });
   }
 }
-
-const NEVER = new AbortController().signal;

@@ -1,0 +1,58 @@
+import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import { stormBrake } from '../../domain/recovery/storm-brake.ts';
+import type { Inventory } from '../access/inventory/inventory.ts';
+import { isGoneForGood } from './replacements.ts';
+import type { TimelineTable } from './table.ts';
+
+/**
+ * Each derivation walks all losses. In a mass loss it therefore waits for one change in this many losses, or for the
+ * next scan.
+ */
+const LOSSES_PER_CHANGE = 100;
+
+interface Derived {
+  readonly spec: ClusterSpec;
+  readonly inventory: Inventory;
+  /** The table's revision from which on it is outdated. */
+  readonly untilRevision: number;
+  readonly reason: string | undefined;
+}
+
+/** The storm brake of one cluster (docs/internals/safety.md). It follows the table by itself: nobody has to update it. */
+export class Brake {
+  private readonly table: TimelineTable;
+  private readonly onSwitch: () => void;
+  private last: Derived | undefined;
+
+  /** `onSwitch` hears when it turns out to be engaged or released. */
+  constructor(table: TimelineTable, onSwitch: () => void) {
+    this.table = table;
+    this.onSwitch = onSwitch;
+  }
+
+  /** Why no recovery may start, if so. */
+  reason(spec: ClusterSpec): string | undefined {
+    const { last, table } = this;
+    if (last?.spec === spec && last.inventory === table.inventory && table.revision < last.untilRevision)
+      return last.reason;
+    this.last = derive(table, spec);
+    if ((last?.reason === undefined) !== (this.last.reason === undefined)) this.onSwitch();
+    return this.last.reason;
+  }
+}
+
+function derive(table: TimelineTable, spec: ClusterSpec): Derived {
+  const { inventory, revision, size } = table;
+  const expected = [...inventory.views.values()].filter((view) => !isGoneForGood(spec, view));
+  const lost = [...table.lostReplicas()];
+  const reason = stormBrake({
+    safekeeperCount: expected.length,
+    unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
+    timelineCount: size,
+    lost,
+    gracePeriodMs: spec.recovery.gracePeriodMs,
+    maxUnavailable: spec.recovery.maxUnavailablePercent / 100,
+    maxLost: spec.recovery.maxLostPercent / 100,
+  });
+  return { spec, inventory, untilRevision: revision + 1 + Math.floor(table.lossCount / LOSSES_PER_CHANGE), reason };
+}

@@ -1,0 +1,137 @@
+import type { Outcome } from '../conditions/conditions.ts';
+import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
+import { USUAL_MEMBER_COUNT } from '../membership.ts';
+import { answersOf, type Observation } from '../observation.ts';
+import type { Plan } from '../recovery/plan.ts';
+import type { Planned } from '../recovery/recovery-plan.ts';
+import type { Replica } from '../replicas/replica-state.ts';
+import type { MemberFacts } from '../replicas/timeline-facts.ts';
+
+// Timelines that safekeepers lack although nothing was lost: new ones, deleted ones and wrong ids.
+
+type Blocked = Extract<Plan, { kind: 'Blocked' }>;
+
+/** What the operator remembers of a timeline. */
+export interface Past {
+  readonly memberFacts: MemberFacts;
+  /** Since when each missing replica is missing, in monotonic ms. */
+  readonly losses: ReadonlyMap<SafekeeperId, { readonly sinceMs: number }>;
+  /** Whether a former operator has seen it. */
+  readonly isInherited: boolean;
+  /** Whether any safekeeper is known to have had it. */
+  readonly wasSeen: boolean;
+}
+
+/** Monotonic times in ms. */
+export interface Grace {
+  readonly nowMs: number;
+  readonly gracePeriodMs: number;
+}
+
+/**
+ * Replaces a lost quorum for a timeline that was never seen on the safekeepers that lack it: the id may be wrong, or the
+ * timeline is just being created. Undefined for a real loss. `isNamed`: the storage controller lists it. `wasListed`: a
+ * safekeeper once did.
+ */
+export function judgeNeverComplete(
+  { reason }: Blocked,
+  past: Past,
+  {
+    timeline,
+    isNamed,
+    wasListed,
+  }: { readonly timeline: TenantTimelineId; readonly isNamed: boolean; readonly wasListed: boolean },
+  { nowMs, gracePeriodMs }: Grace,
+): Outcome | undefined {
+  const { holders, hollow, damaged } = past.memberFacts;
+  const wasThere =
+    past.isInherited ||
+    [...past.losses.keys()].some((id) => holders.includes(id)) ||
+    hollow.length + damaged.length > 0;
+  if ((reason !== 'QuorumLost' && reason !== 'AllReplicasLost') || wasThere) return undefined;
+  if (reason === 'AllReplicasLost' && !isNamed) {
+    if (past.wasSeen || wasListed) return undefined;
+    const message = `No safekeeper has timeline ${timeline.timelineId} of tenant ${timeline.tenantId}, and none was ever seen to have it. Check both ids. If one is mistyped, create the object again.`;
+    return { kind: 'Problem', reason: 'TimelineNotFound', message, remedy: 'DeleteObject' };
+  }
+  return nowMs - firstLossMs(past) < gracePeriodMs ? { kind: 'Observing' } : undefined;
+}
+
+/**
+ * Whether a deleted timeline is still disappearing, which needs no warning: branches come and go all the time. `sinceMs`
+ * is when the deletion was first seen; `isWarned`, whether a leftover has been reported.
+ */
+export function isDisappearing(
+  replicas: readonly Replica[],
+  { sinceMs, isWarned }: { readonly sinceMs: number; readonly isWarned: boolean },
+  { nowMs, gracePeriodMs }: Grace,
+): boolean {
+  if (replicas.every(({ status }) => status === undefined)) return true;
+  // One safekeeper may have deleted by mistake what the others still have.
+  return !isWarned && nowMs - sinceMs < gracePeriodMs;
+}
+
+/** Where a timeline is to be found, beside its replicas. */
+export interface Whereabouts {
+  /** The storage controller lists it. */
+  readonly isNamed: boolean;
+  /** All safekeepers are known and have sent lists, none with it. */
+  readonly isListedNowhere: boolean;
+  readonly hasObject: boolean;
+  /** All of today's safekeepers, and those of them that should respond. */
+  readonly safekeepers: readonly SafekeeperId[];
+  readonly expected: readonly SafekeeperId[];
+}
+
+/**
+ * Whether nothing is left to remember: no safekeeper has the timeline, and it was deleted, or has no object and never was on
+ * one of today's safekeepers. A timeline that is missing for other reasons is an alarm.
+ */
+export function mayForget({ plan, replicas }: Planned, past: Past, where: Whereabouts): boolean {
+  const mayHaveIt = ({ id, state, status }: Replica) =>
+    status !== undefined || (state !== 'Lost' && state !== 'Deleted' && where.expected.includes(id));
+  if (where.isNamed || !where.isListedNowhere || replicas.some(mayHaveIt)) return false;
+  const { holders, replaced } = past.memberFacts;
+  const isOfOthers =
+    replaced.length === 0 &&
+    (holders.length === 0 ? !past.isInherited : holders.every((id) => !where.safekeepers.includes(id)));
+  return (plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted') || (!where.hasObject && isOfOthers);
+}
+
+/** A request to the storage controller about a timeline that some safekeepers lack. */
+export interface DeletionQuery {
+  readonly lacking: readonly SafekeeperId[];
+  /** One that still has it. The controller's lists also lack timelines that it does not manage, so they never condemn a last replica. */
+  readonly holder: SafekeeperId | undefined;
+  /** Older responses do not count. */
+  readonly sinceMs: number;
+}
+
+/**
+ * Whether to ask the storage controller before a loss is an alarm: safekeepers forget deletions, it does not. Without
+ * generations it never even tells them.
+ */
+export function deletionQuery(
+  reads: Observation,
+  past: Past,
+  { nowMs, gracePeriodMs }: Grace,
+): DeletionQuery | undefined {
+  const { holders, deletedOn, isConfigured } = past.memberFacts;
+  const lacking = [...reads.values()].flatMap(({ id, answer }) => (answer.kind === 'NotFound' ? [id] : []));
+  const left = answersOf(reads);
+  const hasNoMajority = left.length < Math.min(lacking.length, USUAL_MEMBER_COUNT);
+  const isNewLoss = lacking.some((id) => holders.includes(id) && !past.losses.has(id));
+  const isIdle = !isConfigured && left.length > 0 && left.every(({ status }) => status.computes === 0);
+  if (deletedOn.length > 0 || !(hasNoMajority || (isIdle && isNewLoss))) return undefined;
+  const sinceMs = Math.min(nowMs, firstLossMs(past));
+  // It does not name a timeline that is still being created either.
+  const isOld =
+    lacking.some((id) => holders.includes(id)) ||
+    (past.wasSeen && nowMs - sinceMs >= gracePeriodMs) ||
+    past.isInherited;
+  return isOld ? { lacking, holder: left[0]?.id, sinceMs } : undefined;
+}
+
+function firstLossMs({ losses }: Past): number {
+  return Math.min(...[...losses.values()].map(({ sinceMs }) => sinceMs));
+}

@@ -1,0 +1,52 @@
+import type { Clock } from '../../base/clock.ts';
+import { SharedReading } from '../../base/shared-reading.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import type { Answer } from '../../domain/observation.ts';
+import type { NodeStatus, TimelineStatus } from '../../safekeeper/http-api/api.ts';
+import { WalClient } from '../../safekeeper/http-api/wal-client.ts';
+import { DiskProbes } from './disk-probes.ts';
+import type { Identified } from './read-replicas.ts';
+import { toReplicaStatus } from './replica-status.ts';
+
+/** One safekeeper at one address, for the operator and for commands alike. */
+export interface SafekeeperAccess<Client extends WalClient = WalClient> {
+  readonly id: SafekeeperId;
+  /** Without a trailing slash. */
+  readonly url: string;
+  readonly client: Client;
+  /** The safekeeper that responds at `url` now ("Verified ids" in docs/internals/safety.md). */
+  readonly identity: SharedReading<NodeStatus>;
+  /** Checks whether it can read its WAL. */
+  readonly disk: DiskProbes;
+}
+
+export function accessTo<Client extends WalClient>(
+  { id, url }: Pick<SafekeeperAccess, 'id' | 'url'>,
+  client: Client,
+  clock: Pick<Clock, 'monotonicMs'>,
+): SafekeeperAccess<Client> {
+  const identity = new SharedReading((signal) => client.nodeStatus(signal), clock);
+  return { id, url, client, identity, disk: new DiskProbes(client, clock) };
+}
+
+/** See `ReplicaSource.identify`. */
+export async function identify(
+  safekeeper: SafekeeperAccess | undefined,
+  signal: AbortSignal,
+): Promise<Identified | undefined> {
+  return safekeeper === undefined ? undefined : { id: (await safekeeper.identity.get(signal)).id, url: safekeeper.url };
+}
+
+/** Reads its replica of a timeline. `onStatus` gets the whole response. Throws only the signal's reason. */
+export async function askReplica(
+  { client }: SafekeeperAccess,
+  timeline: TenantTimelineId,
+  signal: AbortSignal,
+  onStatus?: (status: TimelineStatus) => void,
+): Promise<Answer> {
+  const answer = await client.timelineStatus(timeline, signal);
+  signal.throwIfAborted();
+  if (answer.kind !== 'Status') return answer;
+  onStatus?.(answer.status);
+  return { kind: 'Status', status: toReplicaStatus(answer.status) };
+}
