@@ -10,7 +10,7 @@ export default defineConfig({
       'test/controllers/sockets/*.test.ts',
       'test/kube/api-server.test.ts',
       'test/demo/api-server/*.test.ts',
-      'test/{cli,status}/**/*-api.test.ts',
+      'test/{admin,cli,status}/**/*-api.test.ts',
       'test/**/*.real.test.ts',
     ],
     exclude: ['test/**/*.embedded.test.ts'],

@@ -1,14 +1,14 @@
 import { Command } from 'commander';
 import { checkCommand } from './check.ts';
-import { reportCommand } from './report/command.ts';
+import { reportCommand } from './report.ts';
 import { addStatusOptions } from './status.ts';
-import { approveCommand } from './verbs/approve.ts';
-import { drainCommand } from './verbs/drain.ts';
-import { forceDonorCommand } from './verbs/force-donor.ts';
-import { inspectPodCommand } from './verbs/inspect-pod.ts';
-import { pauseCommand, resumeCommand } from './verbs/pause.ts';
-import { repairCommand } from './verbs/repair.ts';
-import { replaceCommand } from './verbs/replace.ts';
+import { approveCommand } from '../admin/approve.ts';
+import { drainCommand } from '../admin/drain.ts';
+import { forceDonorCommand } from '../admin/force-donor.ts';
+import { inspectPodCommand } from '../admin/inspect-pod.ts';
+import { pauseCommand, resumeCommand } from '../admin/pause.ts';
+import { repairCommand } from '../admin/repair.ts';
+import { replaceCommand } from '../admin/replace.ts';
 
 const NAME = 'kubectl safekeepers';
 

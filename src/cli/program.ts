@@ -11,18 +11,18 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
   'See how it is:': {
     status: async () => (await import('./status.ts')).statusCommand(),
     check: async () => (await import('./check.ts')).checkCommand(NAME),
-    report: async () => (await import('./report/command.ts')).reportCommand(NAME),
+    report: async () => (await import('./report.ts')).reportCommand(NAME),
   },
   'Decide on recoveries:': {
-    approve: async () => (await import('./verbs/approve.ts')).approveCommand(NAME),
-    'force-donor': async () => (await import('./verbs/force-donor.ts')).forceDonorCommand(NAME),
-    pause: async () => (await import('./verbs/pause.ts')).pauseCommand(NAME),
-    resume: async () => (await import('./verbs/pause.ts')).resumeCommand(NAME),
+    approve: async () => (await import('../admin/approve.ts')).approveCommand(NAME),
+    'force-donor': async () => (await import('../admin/force-donor.ts')).forceDonorCommand(NAME),
+    pause: async () => (await import('../admin/pause.ts')).pauseCommand(NAME),
+    resume: async () => (await import('../admin/pause.ts')).resumeCommand(NAME),
   },
   'Change safekeepers:': {
-    repair: async () => (await import('./verbs/repair.ts')).repairCommand(NAME),
-    replace: async () => (await import('./verbs/replace.ts')).replaceCommand(NAME),
-    drain: async () => (await import('./verbs/drain.ts')).drainCommand(NAME),
+    repair: async () => (await import('../admin/repair.ts')).repairCommand(NAME),
+    replace: async () => (await import('../admin/replace.ts')).replaceCommand(NAME),
+    drain: async () => (await import('../admin/drain.ts')).drainCommand(NAME),
   },
   'Work on a disk:': {
     restore: async () => (await import('./restore.ts')).restoreCommand(),

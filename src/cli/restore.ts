@@ -25,9 +25,9 @@ import { describeDeparted, exitCodeOf, summaryJson, summaryLines } from './resto
 import { followRoster } from '../restore/follow-roster.ts';
 import { BY_FLAGS, type Placement } from '../restore/placement.ts';
 import { stoppedSafekeeper } from '../restore/stopped-safekeeper.ts';
-import { PodReport } from './restore/pod-report.ts';
-import { prepareVolume } from './restore/pod-volume.ts';
-import { startCommand } from './restore/start-command.ts';
+import { PodReport } from '../restore/pod/pod-report.ts';
+import { prepareVolume } from '../restore/pod/pod-volume.ts';
+import { startCommand } from '../restore/pod/start-command.ts';
 import { createRestoreView, type RestoreView } from './restore/view.ts';
 import { keepHeapSmall, optimizeLater } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';
@@ -43,9 +43,9 @@ const CHECK_TIMEOUT_MS = 750;
 
 /** Each brings libraries that only its option needs, and the safekeeper waits while they are loaded. */
 const onDemand = {
-  textfile: () => import('./restore/textfile.ts'),
-  peerClaims: () => import('./restore/peer-claims.ts'),
-  timelinesFile: () => import('./restore/timelines-file.ts'),
+  textfile: () => import('../restore/textfile.ts'),
+  peerClaims: () => import('../restore/pod/peer-claims.ts'),
+  timelinesFile: () => import('../restore/timelines-file.ts'),
 };
 
 /** `restore`: refills a data directory from its peers before its safekeeper starts. */

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { type Clock, systemClock } from '../../src/base/clock.ts';
 import { parseOne } from '../../src/status/objects/targets.ts';
-import { approve } from '../../src/cli/verbs/approve.ts';
-import { forceDonor } from '../../src/cli/verbs/force-donor.ts';
-import { pause, resume } from '../../src/cli/verbs/pause.ts';
+import { approve } from '../../src/admin/approve.ts';
+import { forceDonor } from '../../src/admin/force-donor.ts';
+import { pause, resume } from '../../src/admin/pause.ts';
 import { conditionOf, isReady, reasonsOf } from '../support/controllers/conditions.ts';
 import { place, TestWorld } from '../support/controllers/test-operator.ts';
 import { FakeConsole, NEVER } from '../support/cli/api-objects.ts';

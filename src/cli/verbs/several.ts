@@ -7,7 +7,7 @@ import { listTimelines } from '../../status/objects/selector.ts';
 import { checkScope } from '../../status/model/scope.ts';
 import { parseNamed, parseTargets, type Target } from '../../status/objects/targets.ts';
 import { withoutRepeats } from './console.ts';
-import { openSession, type Session } from './session.ts';
+import { openSession, type Session } from '../../admin/session.ts';
 
 export interface SeveralFlags extends NamespaceFlags {
   readonly selector?: string;

@@ -7,7 +7,7 @@ import { KubeClient } from '../../../src/kube/kube-client.ts';
 import type { Runtime } from '../../../src/kube/runtime.ts';
 import { createRegistry, createRuntimeMetrics } from '../../../src/observability/metrics.ts';
 import type { Console } from '../../../src/cli/verbs/console.ts';
-import type { Session } from '../../../src/cli/verbs/session.ts';
+import type { Session } from '../../../src/admin/session.ts';
 import { type ApiServer, openApi } from '../kubernetes/api-server.ts';
 
 export const NEVER = new AbortController().signal;

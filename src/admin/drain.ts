@@ -1,0 +1,108 @@
+import { Command } from 'commander';
+import type { SafekeeperCluster } from '../api/resources.ts';
+import type { SafekeeperId } from '../domain/ids.ts';
+import { MIGRATIONS_MAX } from '../domain/members/migration.ts';
+import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
+import { parseSafekeeperIdArgument } from '../cli/options/safekeeper-id-argument.ts';
+import { badUsage, refused } from '../base/failure.ts';
+import { withExamples } from '../cli/process/help.ts';
+import { formatSeconds } from '../terminal/quantities.ts';
+import { confirm, count, findCluster, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
+import { openNamedSession, type Session } from './session.ts';
+
+interface DrainFlags extends NamespaceFlags {
+  readonly to?: SafekeeperId;
+  readonly cluster?: string;
+  readonly undo?: boolean;
+  readonly yes?: boolean;
+}
+
+/** Duration of a migration while all its safekeepers respond. */
+const MIGRATION_MS = 1_000;
+
+/** `drain 3 --to 4`: exit code 3 when that is not possible, or was not confirmed. */
+export function drainCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('drain')
+      .description('move the timelines of a safekeeper that still runs to another one')
+      .argument('<safekeeper>', 'id of the safekeeper to take out of service', parseSafekeeperIdArgument),
+  )
+    .option('--to <id>', 'id of the safekeeper that gets them', parseSafekeeperIdArgument)
+    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
+    .option('--undo', 'move no further timelines')
+    .option('-y, --yes', 'do not ask; what may go wrong is still printed')
+    .action(async (safekeeper: SafekeeperId, flags: DrainFlags) => {
+      if ((flags.to === undefined) === (flags.undo !== true)) throw badUsage('give either --to or --undo');
+      await using session = await openNamedSession(flags);
+      await drain(session, safekeeper, flags);
+    });
+  return withExamples(command, [
+    [`${program} drain 3 --to 4`, 'say what that means, and ask'],
+    [`${program} drain 3 --undo`, 'leave the other timelines where they are'],
+  ]);
+}
+
+/** Checks whether the safekeeper can be drained, says what it means, asks, and writes it to `spec.drain`. */
+export async function drain(
+  session: Session,
+  safekeeper: SafekeeperId,
+  { to, cluster: name, undo = false, yes = false }: Omit<DrainFlags, keyof NamespaceFlags>,
+): Promise<void> {
+  const { console } = session;
+  const cluster = await findCluster(session, name);
+  const others = (cluster.spec.drain ?? []).filter((entry) => entry.safekeeper !== Number(safekeeper));
+  const title = `safekeepercluster.safekeeper.dev/${cluster.metadata.name}`;
+  if (undo || to === undefined) {
+    if (others.length === (cluster.spec.drain ?? []).length) {
+      console.print(`${title} ${notLeaving(safekeeper, 'drained', others)}`);
+      return;
+    }
+    await write(session, cluster, { drain: others });
+    console.print(`${title} changed: safekeeper ${safekeeper} keeps its other timelines`);
+    return;
+  }
+  const affected = await survey(session, cluster, safekeeper, to);
+  refuseUnlessPossible(cluster, safekeeper, to, affected);
+  const moving = affected.timelines - affected.shared;
+  const seconds = formatSeconds(Math.max(1_000, (moving * MIGRATION_MS) / MIGRATIONS_MAX));
+  for (const line of [
+    `The storage controller moves ${count(moving)} from safekeeper ${safekeeper} to ${to}. That takes about ${seconds}, and longer for large ones.`,
+    ...staying(affected, to),
+    '',
+    'What may go wrong:',
+    '- Each running compute pauses its commits for about a second.',
+    `- Safekeeper ${safekeeper} never becomes empty while the storage controller gives it new timelines: pause it there first.`,
+    '- Until the migration of a timeline ends, its commits need a majority of both the old and the new safekeepers.',
+    `- While safekeeper ${safekeeper} is unreachable, the rest waits. Stop it when status.replacements says that all have moved.`,
+  ])
+    console.warn(line);
+  if (!yes) await confirm(safekeeper, 'to drain', console);
+  await write(session, cluster, { drain: withEntry(others, { safekeeper: Number(safekeeper), to: Number(to) }, 'to') });
+  console.print(`${title} changed: the timelines of safekeeper ${safekeeper} move to ${to}`);
+}
+
+function refuseUnlessPossible(
+  { spec, status, metadata }: SafekeeperCluster,
+  safekeeper: SafekeeperId,
+  to: SafekeeperId,
+  { timelines, configured }: Survey,
+): void {
+  const isReachable = (id: SafekeeperId) =>
+    status?.safekeepers?.some((entry) => entry.id === Number(id) && entry.reachable) === true;
+  if (safekeeper === to) throw badUsage('a safekeeper cannot be drained to itself');
+  if (status?.observedGeneration !== metadata.generation)
+    throw refused('the operator has not read the cluster yet: is it running?');
+  if (spec.drain?.some((entry) => entry.safekeeper === Number(to)) === true)
+    throw refused(`safekeeper ${to} is drained itself`);
+  if (!isReachable(to)) throw refused(`safekeeper ${to} is unreachable, or is not in the cluster`);
+  if (!isReachable(safekeeper))
+    throw refused(
+      `safekeeper ${safekeeper} is unreachable. If it is gone for good, use replace ${safekeeper} --by ${to}`,
+    );
+  if (configured < timelines)
+    throw refused(
+      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Nothing keeps their computes from using it while it runs, and commits would be lost. Stop it for good, and use replace ${safekeeper} --by ${to}`,
+    );
+  if (spec.storageController === undefined)
+    throw refused('only the storage controller can change the members of these timelines: set spec.storageController');
+}

@@ -1,0 +1,108 @@
+import { posix } from 'node:path';
+import { Command } from 'commander';
+import { badUsage, Failure, refused } from '../base/failure.ts';
+import type { ContainerStatus } from '../kube/core-objects.ts';
+import { findRestore } from '../protection/pods/layout.ts';
+import { type Container, type Pod, PODS } from '../protection/pods/pod.ts';
+import { parseTimelineId, type SafekeeperId } from '../domain/ids.ts';
+import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
+import { idArgument, type NamedSafekeeper, parseSafekeeperOrPod } from '../cli/options/safekeeper-id-argument.ts';
+import { withExamples } from '../cli/process/help.ts';
+import { findCluster } from './leaving.ts';
+import { findSafekeeperPod, idOfSafekeeper, poll, type SafekeeperPod } from './safekeeper-pod.ts';
+import { openSession, type Session } from './session.ts';
+
+interface InspectPodFlags {
+  readonly cluster?: string;
+  readonly image?: string;
+  readonly deep?: boolean;
+  readonly json?: boolean;
+  readonly timeline?: string;
+}
+
+type InspectedPod = Pod & { readonly status?: { readonly ephemeralContainerStatuses?: readonly ContainerStatus[] } };
+
+const MOUNT_PATH = '/volume';
+const START_TIMEOUT_MS = 2 * 60_000;
+const RUN_TIMEOUT_MS = 60 * 60_000;
+
+/** `kubectl safekeepers inspect ID`, with the exit code of `inspect`. */
+export function inspectPodCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('inspect')
+      .description("check a safekeeper's volume from an ephemeral container, also while its pod is in a crash loop")
+      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
+  )
+    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
+    .option('--deep', 'check every WAL record')
+    .option('--json', 'print one JSON document instead of the table')
+    .option('--timeline <id>', 'only this timeline', idArgument(parseTimelineId))
+    .option('--image <image>', "the operator's image; by default that of the pod's restore container")
+    .action(async (named: NamedSafekeeper, flags: InspectPodFlags & NamespaceFlags) => {
+      await using session = await openSession(flags);
+      process.exitCode = await inspectPod(session, await idOfSafekeeper(session, named, flags.cluster), flags);
+    });
+  return withExamples(command, [[`${program} inspect 3 --deep`, 'check every WAL record of safekeeper 3']]);
+}
+
+export async function inspectPod(session: Session, id: SafekeeperId, flags: InspectPodFlags): Promise<number> {
+  const { client, namespace, console, clock, signal } = session;
+  const found = await findSafekeeperPod(session, await findCluster(session, flags.cluster), id);
+  const { metadata, spec } = found.pod;
+  if (spec.nodeName === undefined) throw refused(`pod ${metadata.name} is not scheduled, so its volume is not mounted`);
+  const name = `inspect-${Math.floor(clock.wallTimeMs()).toString(36)}`;
+  const patch = {
+    metadata: { uid: metadata.uid },
+    spec: { ephemeralContainers: [inspectContainer(name, found, flags)] },
+  };
+  await client.patchEphemeralContainers(PODS, metadata, patch, signal);
+  const what = `container ${name} of pod ${metadata.name}`;
+  const readState = async () => {
+    const pod: InspectedPod = await client.get(PODS, metadata, signal);
+    if (pod.metadata.uid !== metadata.uid) throw new Failure('ResourceGone', `pod ${metadata.name} was replaced`);
+    const state = pod.status?.ephemeralContainerStatuses?.find((each) => each.name === name)?.state;
+    if (state?.waiting?.message !== undefined)
+      throw new Failure('Unreachable', `${what} does not start: ${state.waiting.message}`);
+    return state?.waiting === undefined ? state : undefined;
+  };
+  await poll(session, START_TIMEOUT_MS, `${what} has not started`, readState);
+  const { exitCode } = await poll(
+    session,
+    RUN_TIMEOUT_MS,
+    `${what} still runs`,
+    async () => (await readState())?.terminated,
+  );
+  const log = await client.text(
+    `/api/v1/namespaces/${namespace}/pods/${metadata.name}/log`,
+    { container: name },
+    signal,
+  );
+  for (const line of log.trimEnd().split('\n')) console.print(line);
+  return exitCode;
+}
+
+/** Ephemeral containers cannot mount a subPath, so it becomes a part of the directory. */
+function inspectContainer(name: string, { pod, layout }: SafekeeperPod, flags: InspectPodFlags): Container {
+  const restore = findRestore(pod);
+  const image = flags.image ?? restore?.image;
+  if (image === undefined)
+    throw badUsage(`pod ${pod.metadata.name} has no restore container: name the operator's image with --image`);
+  const { mount, dataDirectory, container } = layout;
+  const below = mount.subPath ?? mount.subPathExpr ?? '';
+  return {
+    name,
+    image,
+    imagePullPolicy: restore?.imagePullPolicy ?? 'IfNotPresent',
+    args: [
+      'inspect',
+      posix.join(MOUNT_PATH, below, posix.relative(mount.mountPath, dataDirectory)),
+      // It shares the safekeeper's limits.
+      '--threads=1',
+      ...(['deep', 'json'] as const).filter((flag) => flags[flag] === true).map((flag) => `--${flag}`),
+      ...(flags.timeline === undefined ? [] : [`--timeline=${flags.timeline}`]),
+    ],
+    env: container.env?.filter((each) => below.includes(`$(${each.name})`)) ?? [],
+    volumeMounts: [{ name: mount.name, mountPath: MOUNT_PATH, readOnly: true }],
+    securityContext: (restore ?? container).securityContext ?? {},
+  };
+}

@@ -1,0 +1,164 @@
+import { Command } from 'commander';
+import type { SafekeeperCluster } from '../api/resources.ts';
+import type { SafekeeperId } from '../domain/ids.ts';
+import { MIGRATIONS_MAX } from '../domain/members/migration.ts';
+import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
+import { parseSafekeeperIdArgument } from '../cli/options/safekeeper-id-argument.ts';
+import { badUsage, refused } from '../base/failure.ts';
+import { withExamples } from '../cli/process/help.ts';
+import { formatSeconds } from '../terminal/quantities.ts';
+import { confirm, count, findCluster, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
+import { openNamedSession, type Session } from './session.ts';
+
+interface ReplaceFlags extends NamespaceFlags {
+  readonly by?: SafekeeperId;
+  readonly cluster?: string;
+  readonly undo?: boolean;
+  readonly yes?: boolean;
+}
+
+/** The default of `spec.recovery.maxConcurrent`. */
+const CONCURRENT_DEFAULT = 8;
+/** Duration of a migration away from a dead safekeeper. */
+const MIGRATION_MS = 8_000;
+
+/** `replace 3 --by 4`: exit code 3 when that is not safe, or was not confirmed. */
+export function replaceCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('replace')
+      .description('give the timelines of a safekeeper that is gone for good to another one')
+      .argument('<safekeeper>', 'id of the safekeeper that is gone', parseSafekeeperIdArgument),
+  )
+    .option('--by <id>', 'id of its successor, which runs already', parseSafekeeperIdArgument)
+    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
+    .option('--undo', 'cancel the replacement, if nothing was copied yet')
+    .option('-y, --yes', 'do not ask; what may go wrong is still printed')
+    .action(async (safekeeper: SafekeeperId, flags: ReplaceFlags) => {
+      if ((flags.by === undefined) === (flags.undo !== true)) throw badUsage('give either --by or --undo');
+      await using session = await openNamedSession(flags);
+      await replace(session, safekeeper, flags);
+    });
+  return withExamples(command, [
+    [`${program} replace 3 --by 4`, 'say what that means, and ask'],
+    [`${program} replace 3 --undo`, 'keep safekeeper 3, before the first copy'],
+  ]);
+}
+
+/** Checks whether the replacement is safe, says what it means, asks, and writes it to `spec.replace`. */
+export async function replace(
+  session: Session,
+  safekeeper: SafekeeperId,
+  { by, cluster: name, undo = false, yes = false }: Omit<ReplaceFlags, keyof NamespaceFlags>,
+): Promise<void> {
+  const { console } = session;
+  const cluster = await findCluster(session, name);
+  const affected = await survey(session, cluster, safekeeper, by);
+  const others = (cluster.spec.replace ?? []).filter((entry) => entry.safekeeper !== Number(safekeeper));
+  const title = `safekeepercluster.safekeeper.dev/${cluster.metadata.name}`;
+  const successor = cluster.spec.replace?.find((entry) => entry.safekeeper === Number(safekeeper))?.by;
+  const copied = affected.moved - affected.movedByController;
+  if (successor !== undefined && successor !== Number(by) && copied > 0)
+    throw refused(
+      `safekeeper ${successor} has ${count(copied)} of safekeeper ${safekeeper} already, and their computes may use it`,
+    );
+  if (undo || by === undefined) {
+    if (others.length === (cluster.spec.replace ?? []).length) {
+      console.print(`${title} ${notLeaving(safekeeper, 'replaced', others)}`);
+      return;
+    }
+    await write(session, cluster, { replace: others });
+    const moved = affected.movedByController;
+    const rest = moved === 0 ? '' : `; ${count(moved)} had been moved, and ${moved === 1 ? 'stays' : 'stay'} so`;
+    console.print(`${title} changed: safekeeper ${safekeeper} is not replaced${rest}`);
+    return;
+  }
+  refuseUnlessSafe(cluster, safekeeper, by, affected);
+  for (const line of consequences(cluster, safekeeper, by, affected)) console.warn(line);
+  if (!yes) await confirm(safekeeper, 'that never returns', console);
+  const replace = withEntry(others, { safekeeper: Number(safekeeper), by: Number(by) }, 'by');
+  await write(session, cluster, { replace });
+  console.print(`${title} changed: safekeeper ${by} gets the timelines of ${safekeeper}`);
+}
+
+function refuseUnlessSafe(
+  { spec, status, metadata }: SafekeeperCluster,
+  safekeeper: SafekeeperId,
+  by: SafekeeperId,
+  { configured, isUseless }: Survey,
+): void {
+  const entryOf = (id: SafekeeperId) => status?.safekeepers?.find((entry) => entry.id === Number(id));
+  const [former, successor] = [entryOf(safekeeper), entryOf(by)];
+  if (safekeeper === by) throw badUsage('a safekeeper cannot replace itself');
+  if (status?.observedGeneration !== metadata.generation)
+    throw refused('the operator has not read the cluster yet: is it running?');
+  if (spec.replace?.some((entry) => entry.safekeeper === Number(by)) === true)
+    throw refused(`safekeeper ${by} is replaced itself`);
+  if (former === undefined)
+    throw refused(`safekeeper ${safekeeper} is not in the cluster, so nobody would notice its return`);
+  if (successor?.reachable !== true) throw refused(`safekeeper ${by} is unreachable, or is not in the cluster`);
+  if (former.reachable)
+    throw refused(
+      `safekeeper ${safekeeper} still responds. Nothing keeps a compute with the old list from using it, and commits would be lost. Stop it for good first`,
+    );
+  if (isUseless)
+    throw refused(
+      `safekeeper ${by} has them already, so it cannot take the place of ${safekeeper}: start a new safekeeper, best with the id ${safekeeper} and an empty disk`,
+    );
+  if (configured > 0 && spec.storageController === undefined)
+    throw refused(
+      `${count(configured)} of safekeeper ${safekeeper} ${configured === 1 ? 'has' : 'have'} a membership configuration, which only the storage controller can change: set spec.storageController`,
+    );
+}
+
+function consequences(
+  { spec }: SafekeeperCluster,
+  safekeeper: SafekeeperId,
+  by: SafekeeperId,
+  affected: Survey,
+): string[] {
+  const { timelines, configured, exposed, shared, sharedPlain, recoveryMs } = affected;
+  const concurrent = spec.recovery?.maxConcurrent ?? CONCURRENT_DEFAULT;
+  const copied = timelines - configured - sharedPlain;
+  const duration =
+    recoveryMs === undefined
+      ? 'How long that takes is not known, because nothing was restored here yet.'
+      : `That takes about ${formatSeconds((copied * Math.max(recoveryMs, 1_000)) / concurrent)}, by the last recoveries.`;
+  return [
+    ...(copied > 0 || configured === 0
+      ? [`Safekeeper ${by} gets a copy of ${count(copied)} of safekeeper ${safekeeper}. ${duration}`]
+      : []),
+    ...(sharedPlain > 0
+      ? [
+          `${count(sharedPlain)} ${sharedPlain === 1 ? 'is' : 'are'} on safekeeper ${by} already, and nothing restores them until their spec.members name another one.`,
+        ]
+      : []),
+    ...(configured > 0
+      ? [
+          `The storage controller moves ${count(configured - shared)} from safekeeper ${safekeeper} to ${by}. That takes about ${formatSeconds(((configured - shared) * MIGRATION_MS) / MIGRATIONS_MAX)}, and ten times as long if its node does not even refuse connections.`,
+          ...staying(affected, by),
+        ]
+      : []),
+    ...(exposed > 0 ? [`${count(exposed)} lack another replica, too, and may have to wait for it.`] : []),
+    '',
+    'What may go wrong:',
+    ...(copied > 0 || configured === 0
+      ? [
+          `- If safekeeper ${safekeeper} ever starts again, acknowledged commits may be lost. Delete its pod, its PVC`,
+          '  and its disk, or lock it out, and never reuse its id.',
+        ]
+      : []),
+    ...(configured > 0
+      ? [
+          `- If safekeeper ${safekeeper} starts again with its old disk, the storage controller deletes its old replicas, and with`,
+          '  them WAL in remote storage that the live ones need. Delete that disk, or run restore before it starts.',
+        ]
+      : []),
+    '- Until a copy is complete, another lost disk may lose commits.',
+    '- Each running compute pauses its commits for about a second.',
+    '',
+    ...(copied > 0 || configured === 0
+      ? ['Afterwards each compute needs a new list of safekeepers: status.replacement of its timeline has it.']
+      : []),
+    `A new safekeeper with the id ${safekeeper} and an empty disk needs none of this.`,
+  ];
+}

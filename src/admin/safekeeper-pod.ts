@@ -1,0 +1,80 @@
+import type { SafekeeperCluster } from '../api/resources.ts';
+import { Failure, refused } from '../base/failure.ts';
+import { formatSelector } from '../api/pod-selection.ts';
+import { identify, layoutOf } from '../protection/pods/identities.ts';
+import type { Layout } from '../protection/pods/layout.ts';
+import { type Pod, PODS } from '../protection/pods/pod.ts';
+import { parseSafekeeperId, type SafekeeperId } from '../domain/ids.ts';
+import { listObjects } from '../status/objects/objects.ts';
+import type { NamedSafekeeper } from '../cli/options/safekeeper-id-argument.ts';
+import { findCluster } from './leaving.ts';
+import type { Session } from './session.ts';
+
+export interface SafekeeperPod {
+  readonly pod: Pod;
+  readonly layout: Layout;
+  /** The pods of the other safekeepers. */
+  readonly others: readonly Pod[];
+}
+
+const POLL_MS = 1_000;
+
+/** The id of a safekeeper that was named by its id or its pod. Throws a Failure `Refused`. */
+export async function idOfSafekeeper(
+  session: Session,
+  named: NamedSafekeeper,
+  clusterName: string | undefined,
+): Promise<SafekeeperId> {
+  if (typeof named !== 'object') return named;
+  const cluster = await findCluster(session, clusterName);
+  const { pods, idOf } = await listPods(session, cluster);
+  const pod = pods.find(({ metadata }) => metadata.name === named.pod);
+  if (pod === undefined) throw refused(`cluster ${cluster.metadata.name} has no pod ${named.pod}`);
+  const id = parseSafekeeperId(String(idOf(pod)));
+  if (id === undefined) throw refused(`it is not known which safekeeper pod ${named.pod} is`);
+  return id;
+}
+
+async function listPods({ client, namespace, signal }: Session, { metadata, spec, status }: SafekeeperCluster) {
+  const selector = spec.discovery?.pods.selector;
+  if (selector === undefined)
+    throw refused(`cluster ${metadata.name} has no spec.discovery, so its pods are not known`);
+  const pods: Pod[] = [];
+  const selection = { namespace, labelSelector: formatSelector(selector) };
+  for await (const pod of listObjects(client, PODS, selection, signal, () => void pods.splice(0))) pods.push(pod);
+  const identities = status?.protection?.identities ?? [];
+  const idOf = (pod: Pod) =>
+    status?.safekeepers?.find(({ podUid }) => podUid === pod.metadata.uid)?.id ?? identify(pod, identities);
+  return { pods, identities, idOf };
+}
+
+/** Finds a safekeeper's pod and volume, also while it does not run. Throws a Failure `Refused`. */
+export async function findSafekeeperPod(
+  session: Session,
+  cluster: SafekeeperCluster,
+  id: SafekeeperId,
+): Promise<SafekeeperPod> {
+  const { metadata } = cluster;
+  const { pods, identities, idOf } = await listPods(session, cluster);
+  const [pod, another] = pods.filter((each) => idOf(each) === Number(id));
+  if (pod === undefined) throw refused(`no pod of cluster ${metadata.name} is known to be safekeeper ${id}`);
+  if (another !== undefined)
+    throw refused(`pods ${pod.metadata.name} and ${another.metadata.name} are both safekeeper ${id}`);
+  const layout = layoutOf(pod, identities);
+  if (!layout.ok) throw refused(`pod ${pod.metadata.name}: ${layout.error.message}`);
+  return { pod, layout: layout.value, others: pods.filter((each) => each !== pod) };
+}
+
+/** Reads until there is a result. Throws a Failure `DeadlineExceeded` that begins with `problem`. */
+export async function poll<Result>(
+  { clock, signal }: Session,
+  timeoutMs: number,
+  problem: string,
+  read: () => Promise<Result | undefined>,
+): Promise<Result> {
+  for (const endMs = clock.monotonicMs() + timeoutMs; clock.monotonicMs() < endMs; await clock.sleep(POLL_MS, signal)) {
+    const result = await read();
+    if (result !== undefined) return result;
+  }
+  throw new Failure('DeadlineExceeded', `${problem} after ${timeoutMs / 1_000} s`);
+}

@@ -1,0 +1,97 @@
+import { describeError } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import { isApiError } from '../../kube/api-error.ts';
+import { KubeClient } from '../../kube/kube-client.ts';
+import type { ResourceType } from '../../kube/object.ts';
+import { accessOf, interactiveRuntime, namespaceOf } from '../../cli/options/kube-options.ts';
+
+const CLAIMS: ResourceType = {
+  group: '',
+  version: 'v1',
+  plural: 'persistentvolumeclaims',
+  kind: 'PersistentVolumeClaim',
+  namespaced: true,
+};
+
+export interface PeerClaimsOptions {
+  /** Name of a claim, with `{pod}` for the first label of an address. */
+  readonly template: string;
+  /** Address of this safekeeper. Its own claim shows whether the template is right. */
+  readonly ownUrl: string | undefined;
+  readonly log: Logger;
+}
+
+/** Finds out whether peers have disks, by the PersistentVolumeClaims of their pods. */
+export interface PeerClaims extends AsyncDisposable {
+  /**
+   * False only when the API server says that the claim does not exist, and the claim of this safekeeper is found in the
+   * same way. Otherwise a wrong template would make every unreachable peer look like one that never had a disk.
+   */
+  readonly hasDisk: (url: string, signal: AbortSignal) => Promise<boolean>;
+}
+
+type Existence = 'Exists' | 'NotFound' | 'Unknown';
+
+export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): PeerClaims {
+  const access = accessOf({});
+  const client = new KubeClient(access, interactiveRuntime());
+  const option = `--peer-claim ${template}`;
+  const warned = new Set<string>();
+  const warnOnce = (fields: Readonly<Record<string, unknown>>, message: string) => {
+    if (!warned.has(message)) log.warn({ option, ...fields }, message);
+    warned.add(message);
+  };
+
+  const lookUp = async (claim: string, signal: AbortSignal): Promise<Existence> => {
+    try {
+      await client.get(CLAIMS, { namespace: await namespaceOf({}, access), name: claim }, signal);
+      return 'Exists';
+    } catch (error) {
+      signal.throwIfAborted();
+      if (isApiError(error, 'NotFound')) return 'NotFound';
+      warnOnce({ claim, problem: describeError(error) }, 'it is not known whether a peer has a disk');
+      return 'Unknown';
+    }
+  };
+
+  /** Whether a claim that does not exist means that this peer has no disk. */
+  const isTemplateRightFor = async (url: string, signal: AbortSignal): Promise<boolean> => {
+    if (ownUrl === undefined) {
+      warnOnce({}, 'every unreachable peer is waited for: --peer-claim needs --own-url, to check the name of a PVC');
+      return false;
+    }
+    const own = splitHost(ownUrl);
+    if (splitHost(url).rest !== own.rest) {
+      const message =
+        'an unreachable peer is waited for: its address and --own-url differ in more than the name of the pod';
+      warnOnce({ peer: url, ownUrl }, message);
+      return false;
+    }
+    const claim = claimOf(template, own.pod);
+    const answer = await lookUp(claim, signal);
+    if (answer === 'NotFound') {
+      const message =
+        'every unreachable peer is waited for: --peer-claim is wrong, this safekeeper itself has no such PVC';
+      warnOnce({ claim, namespace: await namespaceOf({}, access) }, message);
+    }
+    return answer === 'Exists';
+  };
+
+  return {
+    hasDisk: async (url, signal) => {
+      const answer = await lookUp(claimOf(template, splitHost(url).pod), signal);
+      return answer !== 'NotFound' || !(await isTemplateRightFor(url, signal));
+    },
+    [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
+  };
+}
+
+function claimOf(template: string, pod: string): string {
+  return template.replaceAll('{pod}', pod);
+}
+
+/** The rest stands for the Service, and with it for the namespace. */
+function splitHost(url: string): { readonly pod: string; readonly rest: string } {
+  const [pod = '', ...rest] = new URL(url).hostname.split('.');
+  return { pod, rest: rest.join('.') };
+}

@@ -1,0 +1,46 @@
+import { writeFile } from 'node:fs/promises';
+import type { RestoreReport } from '../../api/roster.ts';
+import type { Logger } from '../../base/log.ts';
+import { nodeFileSystem } from '../../disk/node-file-system.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import { measureQuarantine } from '../quarantine.ts';
+import { readSafekeeperId } from '../../transfer/timelines/safekeeper-identity.ts';
+
+/** The kubelet cuts a termination message at 4 KiB, or earlier in pods with many containers. */
+const PROBLEM_LENGTH_MAX = 500;
+const SEALS_NAMED_MAX = 16;
+
+/** What the container tells the operator. Mistakes show here while the disk is intact, and do not stop its safekeeper. */
+export class PodReport {
+  private readonly log: Logger;
+  private problem: string | undefined;
+  private sealed: RestoreReport['sealed'];
+
+  constructor(log: Logger) {
+    this.log = log;
+  }
+
+  readonly addProblem = (problem: string): void => {
+    this.log.warn({ problem }, 'this command could not refill the disk after a loss');
+    this.problem ??= problem.slice(0, PROBLEM_LENGTH_MAX);
+  };
+
+  setSealed(ids: readonly TenantTimelineId[], isManaged: boolean): void {
+    const timelines = ids.slice(0, SEALS_NAMED_MAX).map(({ timelineId }) => timelineId);
+    this.sealed = ids.length === 0 ? undefined : { count: ids.length, timelines, isManaged };
+  }
+
+  async checkId(dataDirectory: string, given: SafekeeperId | undefined): Promise<void> {
+    const stored = await readSafekeeperId(nodeFileSystem, dataDirectory, undefined).catch(() => given);
+    if (given !== undefined && stored !== given)
+      this.addProblem(`--id is ${given}, but the disk belongs to safekeeper ${stored}`);
+  }
+
+  /** The kubelet copies the file into the pod's status. Outside of a pod there is none. */
+  async write(dataDirectory: string, restored: number, bytes = 0): Promise<void> {
+    if (process.env['POD_NAME'] === undefined || process.env['KUBERNETES_SERVICE_HOST'] === undefined) return;
+    const quarantine = await measureQuarantine(nodeFileSystem, dataDirectory).catch(() => undefined);
+    const report: RestoreReport = { restored, bytes, quarantine, sealed: this.sealed, problem: this.problem };
+    await writeFile('/dev/termination-log', JSON.stringify(report), { flag: 'r+' }).catch(() => undefined);
+  }
+}

@@ -1,0 +1,190 @@
+import { CsvError, parse as parseCsv } from 'csv-parse/sync';
+import { CLUSTER_RESOURCE } from '../api/names.ts';
+import { isRecord, parseJson } from '../base/json.ts';
+import { parseTypedTimeline, type TenantTimelineId, TYPED_ID_PATTERN as ID } from '../domain/ids.ts';
+import { badUsage } from '../base/failure.ts';
+
+export const LINE_FORM = '<tenant id>/<timeline id>, of 32 hex digits each';
+
+const JSON_START = /^\s*(\[\s*[[{"\]]|\{\s*")/;
+/** Also a mistyped one. */
+const LIKE_AN_ID = /[0-9a-f](?:-?[0-9a-f]){19,63}/gi;
+const PAIR = new RegExp(`(?<![\\w-])(${ID})[\\s/,;:|│"']+(${ID})(?![\\w-])`, 'i');
+const COMMENT = /^\s*#/;
+/** Empty rows, rules, the footers of psql, and the line that tells Excel the delimiter. */
+const DECORATION = /^([\s,;|:+="\u2500-\u257f-]*|\(\d+ \p{L}+\)|Time: [\d.,]+ ms( \([\d:.,]+\))?|"?sep=.?"?)$/iu;
+const RULE = /^[\s|:+├]*[-─]{3}/;
+const SPACES = ' ';
+const DELIMITERS = [',', ';', '\t', '|', '│', '/', SPACES];
+
+interface Header {
+  readonly lineIndex: number;
+  readonly delimiter: string;
+  readonly columnCount: number;
+  readonly tenant: number;
+  readonly timeline: number;
+}
+
+interface Row {
+  /** From 1. */
+  readonly line: number;
+  readonly cells: readonly string[];
+}
+
+/**
+ * Parses lines with two ids, a table with column titles (CSV, psql, Markdown), or JSON. A line that holds ids is never
+ * skipped: it is read, or a Failure `BadUsage` names it in `source`.
+ */
+export function parseTimelineList(text: string, source: string): TenantTimelineId[] {
+  if (JSON_START.test(text)) return fromJson(text, source);
+  const lines = text.split('\n');
+  const header = findHeader(lines);
+  if (header !== undefined) return fromTable(lines, header, source);
+  return lines.flatMap((line, index) => parseTypedTimeline(...onlyPair(line)) ?? skip(line, `${source}:${index + 1}`));
+}
+
+/** The two ids of a line, if they are neighbours and no third makes them ambiguous. */
+function onlyPair(line: string): [string | undefined, string | undefined] {
+  const [before = '', first, second, ...after] = line.split(PAIR);
+  const rest = after.join(' ');
+  // Ids that stick to a comment's last word are the next line, after a file that lacks its last line end.
+  const isJoined = after.length === 1 && countIds(rest) > 1;
+  const isClear = !COMMENT.test(line) && !isJoined && countIds(`${before} ${withoutComment(rest)}`) === 0;
+  return isClear ? [first, second] : [undefined, undefined];
+}
+
+/** Throws unless the line can be left out. */
+function skip(line: string, place: string, commentIdsMax = 1): [] {
+  if (DECORATION.test(line.trim())) return [];
+  if (!COMMENT.test(line)) {
+    throw badUsage(`${place}: must be ${LINE_FORM}, or a row under the column titles tenant_id and timeline_id`);
+  }
+  if (countIds(line) <= commentIdsMax) return [];
+  throw badUsage(`${place}: begins with # but holds ids: remove the # to include the timeline, or else the line`);
+}
+
+/** The last line with both titles before the first row. A caption may stand above it. */
+function findHeader(lines: readonly string[]): Header | undefined {
+  const end = lines.findIndex((line) => countIds(line) > (COMMENT.test(line) ? 1 : 0));
+  for (let lineIndex = (end === -1 ? lines.length : end) - 1; lineIndex >= 0; lineIndex--) {
+    const line = lines[lineIndex] ?? '';
+    if (!/tenant/i.test(line)) continue;
+    for (const delimiter of DELIMITERS) {
+      // "#" may be the title of a column, or begin a comment that has the same words.
+      if (COMMENT.test(line) && (delimiter === SPACES || lines[end]?.includes(delimiter) !== true)) continue;
+      const unquoted = line.replaceAll(/"[^"]*"/g, (title) => title.replaceAll(delimiter, ''));
+      const titles = split(unquoted.replaceAll(/(?<=tenant|timeline) id\b/gi, ''), delimiter);
+      const columns = findColumns(titles);
+      if (columns !== undefined) return { lineIndex, delimiter, columnCount: titles.length, ...columns };
+    }
+  }
+  return undefined;
+}
+
+function findColumns(titles: readonly string[]): Pick<Header, 'tenant' | 'timeline'> | undefined {
+  const words = titles.map((title) => title.toLowerCase().replaceAll(/[\W_]/g, ''));
+  // Beside tenant_id, a column "tenant" has names.
+  const find = (name: string) => words.indexOf(words.includes(`${name}id`) ? `${name}id` : name);
+  const [tenant, timeline] = [find('tenant'), find('timeline')];
+  return tenant === -1 || timeline === -1 ? undefined : { tenant, timeline };
+}
+
+function fromTable(lines: readonly string[], header: Header, source: string): TenantTimelineId[] {
+  const { lineIndex, delimiter, tenant, timeline } = header;
+  const body = lines.slice(lineIndex);
+  // Tables that are drawn for people have no quoting.
+  const isDrawn = delimiter === SPACES || RULE.test(lines[lineIndex + 1] ?? '');
+  const rows = isDrawn
+    ? body.map((line, index) => ({ line: lineIndex + index + 1, cells: split(line, delimiter) }))
+    : csvRows(body.join('\n'), header, source);
+  return rows.slice(1).flatMap(({ line, cells }) => {
+    const id = fromCells(cells, header);
+    if (id !== undefined) return [id];
+    const text = cells.join(delimiter);
+    const titles = findColumns(cells);
+    const isHeaderAgain = titles?.tenant === tenant && titles.timeline === timeline;
+    const continuesCell = isDrawn && cells[tenant] === '' && cells[timeline] === '';
+    if ((isHeaderAgain || continuesCell) && countIds(text) === 0) return [];
+    return skip(text, `${source}:${line}`, cells.length === header.columnCount ? 0 : 1);
+  });
+}
+
+function fromCells(cells: readonly string[], header: Header): TenantTimelineId | undefined {
+  const { columnCount, delimiter, tenant, timeline } = header;
+  const cell = (column: number) => withoutComment(cells[column] ?? '').replaceAll(/["'`=]/g, '');
+  const isAligned =
+    delimiter === SPACES ? cells.length === columnCount : cells.slice(columnCount).every((extra) => extra === '');
+  const text = cells.join(' ');
+  // A delimiter in a cell shifts the columns, and might put a third id in the place of one of ours.
+  const id = isAligned || countIds(text) === 2 ? parseTypedTimeline(cell(tenant), cell(timeline)) : undefined;
+  if (id !== undefined || cells.length === columnCount || Math.abs(tenant - timeline) > 1) return id;
+  const [first, second] = onlyPair(text);
+  return tenant < timeline ? parseTypedTimeline(first, second) : parseTypedTimeline(second, first);
+}
+
+function csvRows(text: string, { delimiter, lineIndex }: Header, source: string): Row[] {
+  const rows: Row[] = [];
+  let line = lineIndex + 1;
+  const unclosed = () => badUsage(`${source}:${line}: a quote is not closed`);
+  const collect = (cells: string[], { lines }: { readonly lines: number }) => {
+    // Two stray quotes would make one cell of all rows between them.
+    if (cells.some((cell) => cell.includes('\n') && countIds(cell) > 1)) throw unclosed();
+    rows.push({ line, cells: cells.map((cell) => cell.trim()) });
+    line = lineIndex + lines + 1;
+    return null;
+  };
+  try {
+    parseCsv(text, { delimiter, relax_column_count: true, relax_quotes: true, on_record: collect });
+  } catch (error) {
+    throw error instanceof CsvError ? unclosed() : error;
+  }
+  return rows;
+}
+
+/** The lists of safekeepers, the storage controller and kubectl, or what jq makes of them. */
+function fromJson(text: string, source: string): TenantTimelineId[] {
+  let documents: unknown[];
+  try {
+    // One document may follow another. No string has a raw line end.
+    documents = parseJson(`[${text.replaceAll(/(?<=[\]}])[ \t]*\n\s*(?=[[{])/g, ',')}]`) as unknown[];
+  } catch (cause) {
+    throw badUsage(`${source} is not valid JSON`, cause);
+  }
+  const itemsOf = (document: unknown) => {
+    if (fromItem(document) !== undefined) return [document];
+    if (!isRecord(document) || (document.timelines ?? document.items) === undefined) return document;
+    const { timelines, items, ...others } = document;
+    const listed = [timelines ?? [], items ?? []]
+      .flat()
+      .filter((item) => !isRecord(item) || item.kind !== CLUSTER_RESOURCE.kind);
+    // Such as the storage controller's "offloaded".
+    const further = Object.values(others).flatMap((value) => (Array.isArray(value) ? (value as unknown[]) : []));
+    return [...listed, ...further.filter((item) => fromItem(item) !== undefined)];
+  };
+  return documents.flatMap(itemsOf).map((item, index) => {
+    const id = fromItem(item);
+    if (id !== undefined) return id;
+    throw badUsage(`${source}: item ${index + 1} must have tenant_id and timeline_id, of 32 hex digits each`);
+  });
+}
+
+function fromItem(item: unknown): TenantTimelineId | undefined {
+  if (typeof item === 'string') return parseTypedTimeline(...onlyPair(item));
+  if (Array.isArray(item)) return item.length === 2 ? parseTypedTimeline(item[0], item[1]) : undefined;
+  if (!isRecord(item)) return undefined;
+  const [columns, values] = [findColumns(Object.keys(item)), Object.values(item)];
+  if (columns === undefined) return fromItem(item.spec);
+  return parseTypedTimeline(values[columns.tenant], values[columns.timeline]);
+}
+
+function split(line: string, delimiter: string): string[] {
+  return delimiter === SPACES ? line.trim().split(/\s+/) : line.split(delimiter).map((cell) => cell.trim());
+}
+
+function withoutComment(text: string): string {
+  return text.replace(/#.*/, '');
+}
+
+function countIds(text: string): number {
+  return text.match(LIKE_AN_ID)?.length ?? 0;
+}

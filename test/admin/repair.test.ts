@@ -1,0 +1,144 @@
+import { describe, expect, test } from 'vitest';
+import { systemClock } from '../../src/base/clock.ts';
+import { inspectPod } from '../../src/admin/inspect-pod.ts';
+import { repair } from '../../src/admin/repair.ts';
+import { fixedAccess } from '../../src/kube/access/kube-access.ts';
+import { KubeClient } from '../../src/kube/kube-client.ts';
+import { interactiveRuntime } from '../../src/cli/options/kube-options.ts';
+import { idOfSafekeeper } from '../../src/admin/safekeeper-pod.ts';
+import { safekeeperId } from '../support/agent/test-agent.ts';
+import { startHttpStub } from '../support/http-stub.ts';
+import { FakeConsole } from '../support/cli/api-objects.ts';
+
+const THIRD = safekeeperId(3);
+const CLAIM = {
+  metadata: {
+    name: 'data-3',
+    namespace: 'neon',
+    uid: 'old',
+    annotations: { 'volume.kubernetes.io/selected-node': 'gone' },
+  },
+  spec: { storageClassName: 'local', volumeName: 'pv-3', dataSource: { name: 'snapshot' } },
+};
+
+function podOf(id: number, isReady: boolean) {
+  const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'sk', controller: true }];
+  const volumeMounts = [{ name: 'data', mountPath: '/data', subPath: 'neon' }];
+  return {
+    metadata: { name: `sk-${id}`, namespace: 'neon', uid: `uid-${id}`, ownerReferences },
+    spec: {
+      nodeName: 'node',
+      initContainers: [{ name: 'restore', image: 'operator:1', args: ['restore', '--data-dir=/data/wal'] }],
+      containers: [{ name: 'safekeeper', command: ['safekeeper', '-D', '/data/wal', `--id=${id}`], volumeMounts }],
+      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: `data-${id}` } }],
+    },
+    status: { conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }] },
+  };
+}
+
+/** An API server with three safekeepers, whose replicas of one timeline are in these states. */
+async function cluster(...states: string[]) {
+  const safekeepers = states.map((state, index) => ({ id: index + 1, reachable: state !== 'Unreachable' }));
+  const replicas = states.map((state, index) => ({
+    safekeeperId: index + 1,
+    state: state === 'Detached' ? 'Present' : state,
+  }));
+  const detached = states.flatMap((state, index) => (state === 'Detached' ? index + 1 : []));
+  const metadata = { name: 'main', namespace: 'neon' };
+  const lists: Record<string, unknown[]> = {
+    pods: safekeepers.map(({ id, reachable }) => podOf(id, reachable)),
+    safekeepertimelines: [{ metadata, spec: { clusterRef: metadata }, status: { members: [1, 2, 3], replicas } }],
+    safekeeperclusters: [
+      {
+        metadata,
+        spec: { discovery: { pods: { selector: { matchLabels: { app: 'sk' } } } } },
+        status: { safekeepers, maintenance: { detached }, timelines: { total: 1, redundant: 0, degraded: 1 } },
+      },
+    ],
+  };
+  const writes: Array<readonly [string, unknown]> = [];
+  const stub = await startHttpStub(({ method, url = '' }, response) => {
+    const last = url.split('?')[0]?.split('/').at(-1) ?? '';
+    const send = (body: unknown, code = 200) => void response.writeHead(code).end(JSON.stringify(body));
+    if (method !== 'GET') {
+      writes.push([`${method} ${last}`, JSON.parse(stub.requests.at(-1)?.body ?? '')]);
+      return send({ metadata });
+    }
+    if (last === 'log') return void response.end('a hole\n');
+    if (last === 'data-3')
+      return writes.length < 2
+        ? send(CLAIM)
+        : send({ kind: 'Status', reason: 'NotFound', code: 404, message: 'not found', details: { name: last } }, 404);
+    if (last !== 'sk-3') return send({ metadata: {}, items: lists[last] ?? [] });
+    const ended = { name: /inspect-\w+/.exec(JSON.stringify(writes))?.[0], state: { terminated: { exitCode: 1 } } };
+    return send({ ...podOf(3, false), status: { ephemeralContainerStatuses: [ended] } });
+  });
+  const access = fixedAccess({ server: stub.url, headers: {}, tls: { verify: true }, namespace: 'neon' });
+  const client = new KubeClient(access, interactiveRuntime());
+  const console = new FakeConsole(async () => '3');
+  const close = async () => {
+    for (const each of [client, stub]) await each[Symbol.asyncDispose]();
+  };
+  return {
+    client,
+    namespace: 'neon',
+    console,
+    clock: systemClock,
+    signal: new AbortController().signal,
+    writes,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+describe('repair', () => {
+  test('deletes the pod that it has checked', async () => {
+    await using session = await cluster('Present', 'Present', 'Damaged');
+    await repair(session, THIRD, {});
+    expect(session.writes).toMatchObject([['DELETE sk-3', { preconditions: { uid: 'uid-3' } }]]);
+  });
+
+  test('--new-disk replaces the claim by one that is tied to no volume, node or snapshot', async () => {
+    await using session = await cluster('Present', 'Present', 'Unreachable');
+    await repair(session, THIRD, { newDisk: true });
+    expect(session.writes).toMatchObject([
+      ['DELETE data-3', { preconditions: { uid: 'old' } }],
+      ['DELETE sk-3', {}],
+      ['POST persistentvolumeclaims', { metadata: { name: 'data-3' }, spec: { storageClassName: 'local' } }],
+    ]);
+    expect(JSON.stringify(session.writes)).not.toMatch(/pv-3|gone|snapshot/);
+  });
+
+  test.each([
+    ['Present Unreachable Damaged', false, 'sk-2 is not ready'],
+    ['Present Hollow Unreachable', true, 'no majority of healthy replicas'],
+    ['Present Present Damaged', true, 'its disk is there'],
+  ])('changes nothing with the replicas %s (new disk: %s)', async (states, newDisk, message) => {
+    await using session = await cluster(...states.split(' '));
+    await expect(repair(session, THIRD, { newDisk, yes: true })).rejects.toThrow(message);
+    expect(session.writes).toEqual([]);
+  });
+});
+
+test("inspect mounts the pod's volume read-only, and passes output and exit code on", async () => {
+  await using session = await cluster('Present', 'Present', 'Unreachable');
+  expect(await inspectPod(session, THIRD, { deep: true })).toBe(1);
+  const container = {
+    image: 'operator:1',
+    args: ['inspect', '/volume/neon/wal', '--threads=1', '--deep'],
+    volumeMounts: [{ name: 'data', readOnly: true }],
+  };
+  expect(session.writes).toMatchObject([['PATCH ephemeralcontainers', { spec: { ephemeralContainers: [container] } }]]);
+  expect(session.console.printed).toEqual(['a hole']);
+});
+
+test('a safekeeper can be named by its pod', async () => {
+  await using it = await cluster('Present', 'Present', 'Hollow');
+  expect(await idOfSafekeeper(it, { pod: 'sk-3' }, undefined)).toBe(THIRD);
+  await expect(idOfSafekeeper(it, { pod: 'sk-9' }, undefined)).rejects.toThrow('has no pod sk-9');
+});
+
+test('no pod is deleted while commits need it in place of one that takes no WAL', async () => {
+  await using it = await cluster('Present', 'Detached', 'Present');
+  await expect(repair(it, THIRD, { yes: true })).rejects.toThrow('does not stream to safekeeper 2');
+  expect(it.writes).toEqual([]);
+});
