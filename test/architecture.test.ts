@@ -29,8 +29,20 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   },
   inspect: { folders: ['base', 'http', 'domain', 'safekeeper', 'disk', 'remote-storage'], packages: [] },
   restore: {
-    folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'remote-storage', 'transfer', 'api'],
-    packages: [],
+    folders: [
+      'base',
+      'http',
+      'domain',
+      'safekeeper',
+      'recovery',
+      'disk',
+      'remote-storage',
+      'transfer',
+      'api',
+      'kube',
+      'observability',
+    ],
+    packages: ['csv-parse'],
   },
   agent: {
     folders: ['base', 'observability', 'http', 'domain', 'safekeeper', 'disk', 'remote-storage', 'transfer'],
@@ -51,6 +63,7 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
   },
   terminal: { folders: ['base', 'transfer'], packages: ['picocolors', 'string-width'] },
   status: { folders: ['base', 'observability', 'http', 'domain', 'api', 'kube', 'terminal'], packages: ['yaml'] },
+  admin: { folders: ['base', 'domain', 'api', 'kube', 'protection', 'status', 'terminal'], packages: [] },
   library: {
     folders: ['base', 'http', 'domain', 'safekeeper', 'recovery', 'disk', 'transfer'],
     packages: [],
@@ -89,6 +102,7 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     model: ['objects'],
     reading: ['objects', 'model'],
     text: ['objects', 'model', 'reading'],
+    report: ['objects', 'model', 'reading', 'text'],
     page: ['objects', 'model', 'reading'],
   },
   cli: {
@@ -96,7 +110,6 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     options: ['process'],
     completion: ['options', 'process'],
     verbs: ['completion', 'options', 'process'],
-    report: ['options', 'process'],
     restore: ['options', 'process'],
     inspect: ['options', 'process'],
   },

@@ -3,10 +3,12 @@ import type { SafekeeperTimeline } from '../api/resources.ts';
 import type { ProposalEntry, SafekeeperTimelineStatus } from '../api/timeline-status.ts';
 import { Failure, refused } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
+import { printable } from '../base/printable.ts';
 import { isApiError } from '../kube/api-error.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
+import { findCondition } from '../kube/reporting/conditions.ts';
 import type { Target } from '../status/objects/targets.ts';
-import { findTimeline } from './find-one.ts';
+import { clusterOf, findTimeline } from './find.ts';
 import type { Session } from './session.ts';
 
 /** A kind of decision about a proposal. */
@@ -128,4 +130,18 @@ function unnoticed({ metadata }: SafekeeperTimeline): Failure {
     `this proposal for timeline ${metadata.name} was decided once before, and the operator has not taken notice of ` +
       `that being withdrawn within ${limits.noticeTimeoutMs / 1_000} s: is it running? Then decide again`,
   );
+}
+
+/** Why a decided recovery does not start yet, for people. */
+export async function obstacles(session: Session, timeline: SafekeeperTimeline): Promise<string[]> {
+  const cluster = await clusterOf(session, timeline);
+  const stalled = findCondition(cluster?.status?.conditions, 'Stalled');
+  return [
+    ...(findCondition(timeline.status?.conditions, 'Paused')?.status === 'True'
+      ? [`Recovery of ${timeline.metadata.name} is paused: it runs when the pause ends.`]
+      : []),
+    ...(stalled?.status === 'True' && stalled.reason === 'StormBrake'
+      ? [`The cluster starts no recovery at present. ${printable(stalled.message)}`]
+      : []),
+  ];
 }

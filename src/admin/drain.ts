@@ -1,16 +1,13 @@
-import { Command } from 'commander';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { MIGRATIONS_MAX } from '../domain/members/migration.ts';
-import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
-import { parseSafekeeperIdArgument } from '../cli/options/safekeeper-id-argument.ts';
 import { badUsage, refused } from '../base/failure.ts';
-import { withExamples } from '../cli/process/help.ts';
 import { formatSeconds } from '../terminal/quantities.ts';
-import { confirm, count, findCluster, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
-import { openNamedSession, type Session } from './session.ts';
+import { findCluster } from './find.ts';
+import { count, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
+import { confirm, type Session } from './session.ts';
 
-interface DrainFlags extends NamespaceFlags {
+export interface DrainOptions {
   readonly to?: SafekeeperId;
   readonly cluster?: string;
   readonly undo?: boolean;
@@ -20,33 +17,11 @@ interface DrainFlags extends NamespaceFlags {
 /** Duration of a migration while all its safekeepers respond. */
 const MIGRATION_MS = 1_000;
 
-/** `drain 3 --to 4`: exit code 3 when that is not possible, or was not confirmed. */
-export function drainCommand(program: string): Command {
-  const command = addNamespaceOptions(
-    new Command('drain')
-      .description('move the timelines of a safekeeper that still runs to another one')
-      .argument('<safekeeper>', 'id of the safekeeper to take out of service', parseSafekeeperIdArgument),
-  )
-    .option('--to <id>', 'id of the safekeeper that gets them', parseSafekeeperIdArgument)
-    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
-    .option('--undo', 'move no further timelines')
-    .option('-y, --yes', 'do not ask; what may go wrong is still printed')
-    .action(async (safekeeper: SafekeeperId, flags: DrainFlags) => {
-      if ((flags.to === undefined) === (flags.undo !== true)) throw badUsage('give either --to or --undo');
-      await using session = await openNamedSession(flags);
-      await drain(session, safekeeper, flags);
-    });
-  return withExamples(command, [
-    [`${program} drain 3 --to 4`, 'say what that means, and ask'],
-    [`${program} drain 3 --undo`, 'leave the other timelines where they are'],
-  ]);
-}
-
 /** Checks whether the safekeeper can be drained, says what it means, asks, and writes it to `spec.drain`. */
 export async function drain(
   session: Session,
   safekeeper: SafekeeperId,
-  { to, cluster: name, undo = false, yes = false }: Omit<DrainFlags, keyof NamespaceFlags>,
+  { to, cluster: name, undo = false, yes = false }: DrainOptions,
 ): Promise<void> {
   const { console } = session;
   const cluster = await findCluster(session, name);
@@ -76,7 +51,7 @@ export async function drain(
     `- While safekeeper ${safekeeper} is unreachable, the rest waits. Stop it when status.replacements says that all have moved.`,
   ])
     console.warn(line);
-  if (!yes) await confirm(safekeeper, 'to drain', console);
+  if (!yes) await confirm(console, 'the id of the safekeeper to drain', String(safekeeper));
   await write(session, cluster, { drain: withEntry(others, { safekeeper: Number(safekeeper), to: Number(to) }, 'to') });
   console.print(`${title} changed: the timelines of safekeeper ${safekeeper} move to ${to}`);
 }

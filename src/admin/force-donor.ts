@@ -1,56 +1,25 @@
-import { Command } from 'commander';
-import { NameArgument } from '../cli/completion/name-argument.ts';
-import { withExamples } from '../cli/process/help.ts';
-import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
 import { describeLoss } from '../status/model/advice.ts';
-import { formatTarget, parseOne, type Target } from '../status/objects/targets.ts';
+import { formatTarget, type Target } from '../status/objects/targets.ts';
 import { printable } from '../base/printable.ts';
-import type { Console } from '../cli/verbs/console.ts';
-import { decide, FORCE_DONOR, type OpenProposal, openProposal } from './decide.ts';
-import { refused } from '../base/failure.ts';
-import { obstacles } from './obstacles.ts';
-import { openNamedSession, type Session } from './session.ts';
+import { decide, FORCE_DONOR, obstacles, type OpenProposal, openProposal } from './decide.ts';
+import { confirm, type Session } from './session.ts';
 
-interface ForceDonorFlags extends NamespaceFlags {
+export interface ForceDonorOptions {
   readonly yes?: boolean;
   readonly proposal?: string;
-}
-
-/**
- * `force-donor NAME`: accepts the loss of WAL. Exit code 3 when there is nothing to accept, or it was not confirmed.
- */
-export function forceDonorCommand(program: string): Command {
-  const command = addNamespaceOptions(
-    new Command('force-donor')
-      .description('restore a timeline whose quorum is lost from a remaining replica, and give up the missing WAL')
-      .addArgument(new NameArgument('<name...>', 'timeline: NAME, skt/NAME or skt NAME', 'forced')),
-  )
-    // Several words are allowed, because the first may be a type, but only one timeline.
-    .usage('[options] <name>')
-    .option('--proposal <id>', 'only if this is the open proposal')
-    .option('-y, --yes', 'do not ask; the loss is still printed')
-    .action(async (args: string[], flags: ForceDonorFlags) => {
-      const target = parseOne(args);
-      await using session = await openNamedSession(flags);
-      await forceDonor(session, target, flags);
-    });
-  return withExamples(command, [
-    [`${program} force-donor NAME`, 'print what is lost, and ask'],
-    [`${program} force-donor NAME --proposal ID --yes`, 'for scripts: exactly this proposal'],
-  ]);
 }
 
 /** Prints what is lost, asks for the proposal's id unless `yes` is given, and writes the decision. */
 export async function forceDonor(
   session: Session,
   target: Target,
-  { yes = false, proposal: id }: Pick<ForceDonorFlags, 'yes' | 'proposal'>,
+  { yes = false, proposal: id }: ForceDonorOptions,
 ): Promise<void> {
   const { console } = session;
   const shown = await openProposal(session, target, FORCE_DONOR, id);
   const { proposal, timeline } = shown;
   for (const line of consequences(shown)) console.warn(line);
-  if (!yes) await confirm(proposal.id, console);
+  if (!yes) await confirm(console, "the proposal's id", proposal.id);
   const isNew = await decide(session, shown, FORCE_DONOR);
   const title = formatTarget('timeline', timeline.metadata.name);
   console.print(
@@ -59,13 +28,6 @@ export async function forceDonor(
       : `${title} unchanged: it is already decided and waits for the operator`,
   );
   for (const obstacle of await obstacles(session, timeline)) console.warn(obstacle);
-}
-
-async function confirm(id: string, { ask }: Console): Promise<void> {
-  if (ask === undefined)
-    throw refused('standard input is not a terminal, so nobody can confirm: add --yes if you mean it');
-  const answer = await ask(`Type the proposal's id, ${id}, to go on: `);
-  if (answer !== id) throw refused('not confirmed, nothing was written');
 }
 
 /** What people must know before they accept it. */

@@ -1,18 +1,14 @@
 import { posix } from 'node:path';
-import { Command } from 'commander';
 import { badUsage, Failure, refused } from '../base/failure.ts';
 import type { ContainerStatus } from '../kube/core-objects.ts';
 import { findRestore } from '../protection/pods/layout.ts';
 import { type Container, type Pod, PODS } from '../protection/pods/pod.ts';
-import { parseTimelineId, type SafekeeperId } from '../domain/ids.ts';
-import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
-import { idArgument, type NamedSafekeeper, parseSafekeeperOrPod } from '../cli/options/safekeeper-id-argument.ts';
-import { withExamples } from '../cli/process/help.ts';
-import { findCluster } from './leaving.ts';
-import { findSafekeeperPod, idOfSafekeeper, poll, type SafekeeperPod } from './safekeeper-pod.ts';
-import { openSession, type Session } from './session.ts';
+import type { SafekeeperId } from '../domain/ids.ts';
+import { findCluster } from './find.ts';
+import { findSafekeeperPod, type SafekeeperPod } from './safekeeper-pod.ts';
+import { poll, type Session } from './session.ts';
 
-interface InspectPodFlags {
+export interface InspectPodOptions {
   readonly cluster?: string;
   readonly image?: string;
   readonly deep?: boolean;
@@ -26,26 +22,7 @@ const MOUNT_PATH = '/volume';
 const START_TIMEOUT_MS = 2 * 60_000;
 const RUN_TIMEOUT_MS = 60 * 60_000;
 
-/** `kubectl safekeepers inspect ID`, with the exit code of `inspect`. */
-export function inspectPodCommand(program: string): Command {
-  const command = addNamespaceOptions(
-    new Command('inspect')
-      .description("check a safekeeper's volume from an ephemeral container, also while its pod is in a crash loop")
-      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
-  )
-    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
-    .option('--deep', 'check every WAL record')
-    .option('--json', 'print one JSON document instead of the table')
-    .option('--timeline <id>', 'only this timeline', idArgument(parseTimelineId))
-    .option('--image <image>', "the operator's image; by default that of the pod's restore container")
-    .action(async (named: NamedSafekeeper, flags: InspectPodFlags & NamespaceFlags) => {
-      await using session = await openSession(flags);
-      process.exitCode = await inspectPod(session, await idOfSafekeeper(session, named, flags.cluster), flags);
-    });
-  return withExamples(command, [[`${program} inspect 3 --deep`, 'check every WAL record of safekeeper 3']]);
-}
-
-export async function inspectPod(session: Session, id: SafekeeperId, flags: InspectPodFlags): Promise<number> {
+export async function inspectPod(session: Session, id: SafekeeperId, flags: InspectPodOptions): Promise<number> {
   const { client, namespace, console, clock, signal } = session;
   const found = await findSafekeeperPod(session, await findCluster(session, flags.cluster), id);
   const { metadata, spec } = found.pod;
@@ -82,7 +59,7 @@ export async function inspectPod(session: Session, id: SafekeeperId, flags: Insp
 }
 
 /** Ephemeral containers cannot mount a subPath, so it becomes a part of the directory. */
-function inspectContainer(name: string, { pod, layout }: SafekeeperPod, flags: InspectPodFlags): Container {
+function inspectContainer(name: string, { pod, layout }: SafekeeperPod, flags: InspectPodOptions): Container {
   const restore = findRestore(pod);
   const image = flags.image ?? restore?.image;
   if (image === undefined)

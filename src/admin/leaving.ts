@@ -3,36 +3,13 @@ import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts'
 import { parseDuration } from '../base/duration.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { KubeApiError } from '../kube/api-error.ts';
-import { explained, getOrNothing, listObjects, notFound } from '../status/objects/objects.ts';
-import { badUsage, refused } from '../base/failure.ts';
-import type { Console } from '../cli/verbs/console.ts';
+import { explained, listObjects } from '../status/objects/objects.ts';
 import type { Session } from './session.ts';
 
 // Shared by the commands that take a safekeeper out of its timelines.
 
 /** While many timelines change, the operator writes the cluster's status all the time. */
 const WRITE_ATTEMPTS = 10;
-
-/** The named cluster, or the only one of the namespace. */
-export async function findCluster(
-  { client, namespace, signal }: Session,
-  name: string | undefined,
-): Promise<SafekeeperCluster> {
-  if (name !== undefined) {
-    const found = await getOrNothing<SafekeeperCluster>(client, CLUSTER_RESOURCE, { namespace, name }, signal);
-    if (found === undefined) throw await notFound(client, namespace, { kind: 'cluster', name }, [], signal);
-    return found;
-  }
-  const found: SafekeeperCluster[] = [];
-  const restart = () => void (found.length = 0);
-  for await (const each of listObjects<SafekeeperCluster>(client, CLUSTER_RESOURCE, { namespace }, signal, restart))
-    found.push(each);
-  const [only, another] = found;
-  if (only === undefined) throw badUsage(`namespace ${namespace} has no SafekeeperCluster`);
-  if (another !== undefined)
-    throw badUsage(`namespace ${namespace} has ${found.length} clusters: name one with --cluster`);
-  return only;
-}
 
 /** What the timelines say about a safekeeper's replacement. */
 export interface Survey {
@@ -112,14 +89,6 @@ export async function survey(
     seen.timelines === 0 ? spec.storageController !== undefined : seen.configured === seen.timelines;
   const isUseless = seen.timelines > 0 && seen.sharedPlain === seen.timelines;
   return { ...seen, isUseless, timelines: all, configured: areAllConfigured ? all : seen.configured, recoveryMs };
-}
-
-/** Asks for the id of the safekeeper, unless standard input is no terminal. */
-export async function confirm(safekeeper: SafekeeperId, what: string, { ask }: Console): Promise<void> {
-  if (ask === undefined)
-    throw refused('standard input is not a terminal, so nobody can confirm: add --yes if you mean it');
-  const answer = await ask(`Type the id of the safekeeper ${what}, ${safekeeper}, to go on: `);
-  if (answer !== String(safekeeper)) throw refused('not confirmed, nothing was written');
 }
 
 /** Fails when the spec has changed since it was read. The operator may write the status at any time. */

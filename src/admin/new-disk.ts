@@ -2,8 +2,8 @@ import { isApiError } from '../kube/api-error.ts';
 import type { KubeObject, ResourceType } from '../kube/object.ts';
 import { getOrNothing } from '../status/objects/objects.ts';
 import { refused } from '../base/failure.ts';
-import { poll, type SafekeeperPod } from './safekeeper-pod.ts';
-import type { Session } from './session.ts';
+import type { SafekeeperPod } from './safekeeper-pod.ts';
+import { poll, type Session } from './session.ts';
 
 export interface Claim extends KubeObject {
   readonly spec: { readonly volumeName?: string; readonly dataSource?: object; readonly dataSourceRef?: object };

@@ -1,54 +1,13 @@
-import { Command } from 'commander';
 import { annotations, CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../api/names.ts';
 import { describePause, readPause } from '../api/pause.ts';
 import { formatTimestamp } from '../base/clock.ts';
 import { isApiError } from '../kube/api-error.ts';
-import { durationOption } from '../cli/options/duration-option.ts';
-import { NameArgument } from '../cli/completion/name-argument.ts';
-import { withExamples } from '../cli/process/help.ts';
 import { explained, type FoundObject } from '../status/objects/objects.ts';
 import { formatTarget, type Target } from '../status/objects/targets.ts';
-import { findOne } from './find-one.ts';
-import { clusterOf } from './obstacles.ts';
-import { addSeveral, forEachChosen, type SeveralFlags } from '../cli/verbs/several.ts';
+import { clusterOf, findOne } from './find.ts';
 import type { Session } from './session.ts';
 
-interface PauseFlags extends SeveralFlags {
-  /** In milliseconds. */
-  readonly for?: number;
-}
-
 const ATTEMPTS_MAX = 10;
-const NAMES = 'NAME, skt/NAME, skt NAME… (timelines), skc/NAME or skc NAME… (clusters with all their timelines)';
-
-/** `pause NAME…`: nothing is restored until `resume`, or until the time of `--for` is over. */
-export function pauseCommand(program: string): Command {
-  const command = addSeveral(
-    new Command('pause').description('pause recoveries: the operator only observes a timeline or a whole cluster'),
-    new NameArgument('[names...]', NAMES, 'any'),
-  )
-    .addOption(
-      durationOption('--for', 'end the pause after this time, for example 2h; by default it lasts until resume'),
-    )
-    .action(async (args: string[], flags: PauseFlags) => {
-      await forEachChosen(args, flags, 'all', (session, target) => pause(session, target, flags.for));
-    });
-  return withExamples(command, [
-    [`${program} pause skc/main --for 2h`, 'a cluster, for two hours of maintenance'],
-    [`${program} pause NAME`, 'a timeline, until it is resumed'],
-  ]);
-}
-
-/** `resume NAME…`: ends both kinds of pause. */
-export function resumeCommand(program: string): Command {
-  const command = addSeveral(
-    new Command('resume').description('end the pause of a timeline or a cluster'),
-    new NameArgument('[names...]', NAMES, 'any'),
-  ).action((args: string[], flags: SeveralFlags) =>
-    forEachChosen(args, flags, 'all', (session, target) => resume(session, target)),
-  );
-  return withExamples(command, [[`${program} resume skc/main`, 'a cluster and its timelines']]);
-}
 
 /** Pauses an object: for a time by the annotation, otherwise by its spec. */
 export async function pause(session: Session, target: Target, durationMs: number | undefined): Promise<void> {

@@ -1,4 +1,3 @@
-import { Command } from 'commander';
 import { TIMELINE_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
 import { findRestore, isPersistent } from '../protection/pods/layout.ts';
@@ -6,45 +5,23 @@ import { isReady, isTerminating, PODS, workloadOf } from '../protection/pods/pod
 import type { SafekeeperId } from '../domain/ids.ts';
 import { quorumSize } from '../domain/membership.ts';
 import { listObjects } from '../status/objects/objects.ts';
-import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
-import { type NamedSafekeeper, parseSafekeeperOrPod } from '../cli/options/safekeeper-id-argument.ts';
 import { refused } from '../base/failure.ts';
-import { withExamples } from '../cli/process/help.ts';
 import { describeNotice } from '../status/model/operator-notice.ts';
 import { OperatorWatch } from '../status/reading/operator-watch.ts';
-import { confirm, count, findCluster } from './leaving.ts';
+import { findCluster } from './find.ts';
+import { count } from './leaving.ts';
 import { readClaim, replaceClaim } from './new-disk.ts';
-import { findSafekeeperPod, idOfSafekeeper, type SafekeeperPod } from './safekeeper-pod.ts';
-import { openNamedSession, type Session } from './session.ts';
+import { findSafekeeperPod, type SafekeeperPod } from './safekeeper-pod.ts';
+import { confirm, type Session } from './session.ts';
 
-interface RepairFlags {
+export interface RepairOptions {
   readonly cluster?: string;
   readonly newDisk?: boolean;
   readonly yes?: boolean;
 }
 
-/** `repair 3`: exit code 3 when that is not safe, or was not confirmed. */
-export function repairCommand(program: string): Command {
-  const command = addNamespaceOptions(
-    new Command('repair')
-      .description("restart a safekeeper's pod, so that its restore container replaces bad replicas")
-      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
-  )
-    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
-    .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
-    .option('-y, --yes', 'do not ask; what is given up is still printed')
-    .action(async (named: NamedSafekeeper, flags: RepairFlags & NamespaceFlags) => {
-      await using session = await openNamedSession(flags);
-      await repair(session, await idOfSafekeeper(session, named, flags.cluster), flags);
-    });
-  return withExamples(command, [
-    [`${program} repair 3`, 'check that the others suffice, and ask'],
-    [`${program} repair 3 --new-disk`, 'for a pod that is Pending because its node is gone'],
-  ]);
-}
-
 /** Acts with the user's own permissions. */
-export async function repair(session: Session, id: SafekeeperId, flags: RepairFlags): Promise<void> {
+export async function repair(session: Session, id: SafekeeperId, flags: RepairOptions): Promise<void> {
   const { client, namespace, console, signal } = session;
   const { found, warnings } = await check(session, id, flags);
   const { name, uid = '' } = found.pod.metadata;
@@ -58,7 +35,7 @@ export async function repair(session: Session, id: SafekeeperId, flags: RepairFl
   }
   console.warn(`Pod ${name} will be deleted. Its successor copies from the others, and commits pause for a moment.`);
   if (flags.yes !== true) {
-    await confirm(id, 'to repair', console);
+    await confirm(console, 'the id of the safekeeper to repair', String(id));
     // A person may take long to respond.
     const again = await check(session, id, flags);
     if (again.found.pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
@@ -68,7 +45,7 @@ export async function repair(session: Session, id: SafekeeperId, flags: RepairFl
   console.print(`pod/${name} deleted: follow the repair with kubectl safekeepers -n ${namespace} --watch`);
 }
 
-async function check(session: Session, id: SafekeeperId, flags: RepairFlags) {
+async function check(session: Session, id: SafekeeperId, flags: RepairOptions) {
   const cluster = await findCluster(session, flags.cluster);
   const found = await findSafekeeperPod(session, cluster, id);
   const { pod, layout } = found;

@@ -1,16 +1,13 @@
-import { Command } from 'commander';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { MIGRATIONS_MAX } from '../domain/members/migration.ts';
-import { addNamespaceOptions, type NamespaceFlags } from '../cli/options/kube-options.ts';
-import { parseSafekeeperIdArgument } from '../cli/options/safekeeper-id-argument.ts';
 import { badUsage, refused } from '../base/failure.ts';
-import { withExamples } from '../cli/process/help.ts';
 import { formatSeconds } from '../terminal/quantities.ts';
-import { confirm, count, findCluster, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
-import { openNamedSession, type Session } from './session.ts';
+import { findCluster } from './find.ts';
+import { count, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
+import { confirm, type Session } from './session.ts';
 
-interface ReplaceFlags extends NamespaceFlags {
+export interface ReplaceOptions {
   readonly by?: SafekeeperId;
   readonly cluster?: string;
   readonly undo?: boolean;
@@ -22,33 +19,11 @@ const CONCURRENT_DEFAULT = 8;
 /** Duration of a migration away from a dead safekeeper. */
 const MIGRATION_MS = 8_000;
 
-/** `replace 3 --by 4`: exit code 3 when that is not safe, or was not confirmed. */
-export function replaceCommand(program: string): Command {
-  const command = addNamespaceOptions(
-    new Command('replace')
-      .description('give the timelines of a safekeeper that is gone for good to another one')
-      .argument('<safekeeper>', 'id of the safekeeper that is gone', parseSafekeeperIdArgument),
-  )
-    .option('--by <id>', 'id of its successor, which runs already', parseSafekeeperIdArgument)
-    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
-    .option('--undo', 'cancel the replacement, if nothing was copied yet')
-    .option('-y, --yes', 'do not ask; what may go wrong is still printed')
-    .action(async (safekeeper: SafekeeperId, flags: ReplaceFlags) => {
-      if ((flags.by === undefined) === (flags.undo !== true)) throw badUsage('give either --by or --undo');
-      await using session = await openNamedSession(flags);
-      await replace(session, safekeeper, flags);
-    });
-  return withExamples(command, [
-    [`${program} replace 3 --by 4`, 'say what that means, and ask'],
-    [`${program} replace 3 --undo`, 'keep safekeeper 3, before the first copy'],
-  ]);
-}
-
 /** Checks whether the replacement is safe, says what it means, asks, and writes it to `spec.replace`. */
 export async function replace(
   session: Session,
   safekeeper: SafekeeperId,
-  { by, cluster: name, undo = false, yes = false }: Omit<ReplaceFlags, keyof NamespaceFlags>,
+  { by, cluster: name, undo = false, yes = false }: ReplaceOptions,
 ): Promise<void> {
   const { console } = session;
   const cluster = await findCluster(session, name);
@@ -74,7 +49,7 @@ export async function replace(
   }
   refuseUnlessSafe(cluster, safekeeper, by, affected);
   for (const line of consequences(cluster, safekeeper, by, affected)) console.warn(line);
-  if (!yes) await confirm(safekeeper, 'that never returns', console);
+  if (!yes) await confirm(console, 'the id of the safekeeper that never returns', String(safekeeper));
   const replace = withEntry(others, { safekeeper: Number(safekeeper), by: Number(by) }, 'by');
   await write(session, cluster, { replace });
   console.print(`${title} changed: safekeeper ${by} gets the timelines of ${safekeeper}`);

@@ -1,14 +1,15 @@
 import type { SafekeeperCluster } from '../api/resources.ts';
-import { Failure, refused } from '../base/failure.ts';
+import { refused } from '../base/failure.ts';
 import { formatSelector } from '../api/pod-selection.ts';
 import { identify, layoutOf } from '../protection/pods/identities.ts';
 import type { Layout } from '../protection/pods/layout.ts';
 import { type Pod, PODS } from '../protection/pods/pod.ts';
 import { parseSafekeeperId, type SafekeeperId } from '../domain/ids.ts';
 import { listObjects } from '../status/objects/objects.ts';
-import type { NamedSafekeeper } from '../cli/options/safekeeper-id-argument.ts';
-import { findCluster } from './leaving.ts';
+import { findCluster } from './find.ts';
 import type { Session } from './session.ts';
+
+export type NamedSafekeeper = SafekeeperId | { readonly pod: string };
 
 export interface SafekeeperPod {
   readonly pod: Pod;
@@ -16,8 +17,6 @@ export interface SafekeeperPod {
   /** The pods of the other safekeepers. */
   readonly others: readonly Pod[];
 }
-
-const POLL_MS = 1_000;
 
 /** The id of a safekeeper that was named by its id or its pod. Throws a Failure `Refused`. */
 export async function idOfSafekeeper(
@@ -63,18 +62,4 @@ export async function findSafekeeperPod(
   const layout = layoutOf(pod, identities);
   if (!layout.ok) throw refused(`pod ${pod.metadata.name}: ${layout.error.message}`);
   return { pod, layout: layout.value, others: pods.filter((each) => each !== pod) };
-}
-
-/** Reads until there is a result. Throws a Failure `DeadlineExceeded` that begins with `problem`. */
-export async function poll<Result>(
-  { clock, signal }: Session,
-  timeoutMs: number,
-  problem: string,
-  read: () => Promise<Result | undefined>,
-): Promise<Result> {
-  for (const endMs = clock.monotonicMs() + timeoutMs; clock.monotonicMs() < endMs; await clock.sleep(POLL_MS, signal)) {
-    const result = await read();
-    if (result !== undefined) return result;
-  }
-  throw new Failure('DeadlineExceeded', `${problem} after ${timeoutMs / 1_000} s`);
 }

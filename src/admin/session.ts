@@ -1,8 +1,6 @@
-import { type Clock, systemClock } from '../base/clock.ts';
-import { NEVER_ABORTED } from '../base/deadline.ts';
+import type { Clock } from '../base/clock.ts';
+import { Failure, refused } from '../base/failure.ts';
 import { KubeClient } from '../kube/kube-client.ts';
-import { accessOf, interactiveRuntime, type NamespaceFlags, namespaceOf } from '../cli/options/kube-options.ts';
-import { type Console, processConsole } from '../cli/verbs/console.ts';
 
 /** What a command that changes objects works with. */
 export interface Session {
@@ -14,24 +12,35 @@ export interface Session {
   readonly signal: AbortSignal;
 }
 
-export async function openSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
-  const access = accessOf(flags);
-  const namespace = await namespaceOf(flags, access);
-  const client = new KubeClient(access, interactiveRuntime());
-  return {
-    client,
-    context: (await access.current()).context,
-    namespace,
-    console: processConsole(process),
-    clock: systemClock,
-    signal: NEVER_ABORTED,
-    [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
-  };
+/** Output and prompts of a command. */
+export interface Console {
+  /** Prints results, for people and scripts. */
+  print(line: string): void;
+  /** Prints warnings, and what people should read before they confirm. */
+  warn(line: string): void;
+  /** Undefined when there is nobody to ask. */
+  readonly ask: ((question: string) => Promise<string | undefined>) | undefined;
 }
 
-/** For a command that can destroy something: it first says where it acts. */
-export async function openNamedSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
-  const session = await openSession(flags);
-  session.console.warn(`Context ${session.context ?? '(none)'}, namespace ${session.namespace}`);
-  return session;
+/** Has a person type `word`. `what` names it in the prompt. Throws a Failure `Refused` otherwise. */
+export async function confirm({ ask }: Console, what: string, word: string): Promise<void> {
+  if (ask === undefined)
+    throw refused('standard input is not a terminal, so nobody can confirm: add --yes if you mean it');
+  if ((await ask(`Type ${what}, ${word}, to go on: `)) !== word) throw refused('not confirmed, nothing was written');
+}
+
+const POLL_MS = 1_000;
+
+/** Reads until there is a result. Throws a Failure `DeadlineExceeded` that begins with `problem`. */
+export async function poll<Result>(
+  { clock, signal }: Session,
+  timeoutMs: number,
+  problem: string,
+  read: () => Promise<Result | undefined>,
+): Promise<Result> {
+  for (const endMs = clock.monotonicMs() + timeoutMs; clock.monotonicMs() < endMs; await clock.sleep(POLL_MS, signal)) {
+    const result = await read();
+    if (result !== undefined) return result;
+  }
+  throw new Failure('DeadlineExceeded', `${problem} after ${timeoutMs / 1_000} s`);
 }

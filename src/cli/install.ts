@@ -17,10 +17,10 @@ import { INITIAL_TERM, type Term } from '../domain/term.ts';
 import { HttpClient } from '../http/client.ts';
 import { localSpace } from '../recovery/access/disk-space.ts';
 import { OwnRecovery } from '../recovery/own-recovery.ts';
-import { describeUnreachablePeer, type Peer, Peers } from '../recovery/access/peers.ts';
+import { describeUnreachablePeer, Peers } from '../recovery/access/peers.ts';
 import type { RemoteStorageLocation } from '../remote-storage/location.ts';
 import { openRemoteStorage } from '../remote-storage/open-remote-storage.ts';
-import { installArchive, type InstallOutcome } from '../restore/install-archive.ts';
+import { installArchive, type InstallOutcome, introduceTo, requireTimeline } from '../restore/install-archive.ts';
 import { readQuarantinedTerms } from '../restore/quarantine.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
 import { offloadedWalKey } from '../safekeeper/control-file/uploaded-segment.ts';
@@ -202,12 +202,6 @@ async function openInput(file: string, memory: TransferMemory): Promise<Input> {
   return { ...(await openArchiveFile(nodeFileSystem, path, memory)), watch };
 }
 
-function requireTimeline({ controlFile }: OpenedArchive, wanted: TenantTimelineId | undefined): void {
-  if (wanted === undefined || formatTenantTimelineId(controlFile) === formatTenantTimelineId(wanted)) return;
-  const problem = `the archive is of timeline ${formatTenantTimelineId(controlFile)}, not ${formatTenantTimelineId(wanted)}`;
-  throw new Failure('WrongTimeline', problem, { retry: 'never' });
-}
-
 async function openRecovery(
   { controlFile: { tenantId, timelineId, membership } }: OpenedArchive,
   { members, unknownTimeout, fencing }: InstallFlags,
@@ -233,29 +227,6 @@ async function openRecovery(
     readOwnership: () => Promise.resolve('NotConfigured'),
     clock: systemClock,
   });
-}
-
-/**
- * Asks the peers for their ids until all have responded. Each gets one request that needs the token for all timelines,
- * because a refused token does not get better by waiting. Throws a Failure `CredentialsInvalid` or
- * `SafekeeperIdConflict`.
- */
-function introduceTo(peers: Peers): (signal: AbortSignal) => Promise<void> {
-  const trusted = new Set<SafekeeperId>();
-  return async (signal) => {
-    if (peers.silent.length > 0) await peers.identify(signal);
-    const strangers = peers.known.filter(({ id }) => !trusted.has(id));
-    const present = async ({ id, client }: Peer) => {
-      const refused = await client.utilization(signal).then(
-        () => undefined,
-        (error: unknown) => (error instanceof Failure && error.reason === 'CredentialsInvalid' ? error : undefined),
-      );
-      if (refused !== undefined) throw refused;
-      trusted.add(id);
-    };
-    await Promise.all(strangers.map(present));
-    signal.throwIfAborted();
-  };
 }
 
 function report(

@@ -2,13 +2,8 @@ import { Command } from 'commander';
 import { checkCommand } from './check.ts';
 import { reportCommand } from './report.ts';
 import { addStatusOptions } from './status.ts';
-import { approveCommand } from '../admin/approve.ts';
-import { drainCommand } from '../admin/drain.ts';
-import { forceDonorCommand } from '../admin/force-donor.ts';
-import { inspectPodCommand } from '../admin/inspect-pod.ts';
-import { pauseCommand, resumeCommand } from '../admin/pause.ts';
-import { repairCommand } from '../admin/repair.ts';
-import { replaceCommand } from '../admin/replace.ts';
+import { approveCommand, forceDonorCommand, pauseCommand, resumeCommand } from './verbs/recoveries.ts';
+import { drainCommand, inspectPodCommand, repairCommand, replaceCommand } from './verbs/safekeepers.ts';
 
 const NAME = 'kubectl safekeepers';
 

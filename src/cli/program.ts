@@ -14,15 +14,15 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     report: async () => (await import('./report.ts')).reportCommand(NAME),
   },
   'Decide on recoveries:': {
-    approve: async () => (await import('../admin/approve.ts')).approveCommand(NAME),
-    'force-donor': async () => (await import('../admin/force-donor.ts')).forceDonorCommand(NAME),
-    pause: async () => (await import('../admin/pause.ts')).pauseCommand(NAME),
-    resume: async () => (await import('../admin/pause.ts')).resumeCommand(NAME),
+    approve: async () => (await import('./verbs/recoveries.ts')).approveCommand(NAME),
+    'force-donor': async () => (await import('./verbs/recoveries.ts')).forceDonorCommand(NAME),
+    pause: async () => (await import('./verbs/recoveries.ts')).pauseCommand(NAME),
+    resume: async () => (await import('./verbs/recoveries.ts')).resumeCommand(NAME),
   },
   'Change safekeepers:': {
-    repair: async () => (await import('../admin/repair.ts')).repairCommand(NAME),
-    replace: async () => (await import('../admin/replace.ts')).replaceCommand(NAME),
-    drain: async () => (await import('../admin/drain.ts')).drainCommand(NAME),
+    repair: async () => (await import('./verbs/safekeepers.ts')).repairCommand(NAME),
+    replace: async () => (await import('./verbs/safekeepers.ts')).replaceCommand(NAME),
+    drain: async () => (await import('./verbs/safekeepers.ts')).drainCommand(NAME),
   },
   'Work on a disk:': {
     restore: async () => (await import('./restore.ts')).restoreCommand(),

@@ -44,8 +44,9 @@ const CHECK_TIMEOUT_MS = 750;
 /** Each brings libraries that only its option needs, and the safekeeper waits while they are loaded. */
 const onDemand = {
   textfile: () => import('../restore/textfile.ts'),
+  kube: () => import('./options/kube-options.ts'),
   peerClaims: () => import('../restore/pod/peer-claims.ts'),
-  timelinesFile: () => import('../restore/timelines-file.ts'),
+  timelinesFile: () => import('../restore/timeline-list.ts'),
 };
 
 /** `restore`: refills a data directory from its peers before its safekeeper starts. */
@@ -101,9 +102,8 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
     await using remoteStorage =
       flags.remoteStorage === undefined ? undefined : openRemoteStorage(flags.remoteStorage, randomName);
 
-    const { peerClaim: template, ownUrl } = flags;
-    await using claims =
-      template === undefined ? undefined : (await onDemand.peerClaims()).openPeerClaims({ template, ownUrl, log });
+    const { ownUrl } = flags;
+    await using claims = await openClaims(flags, log);
     const options: RestoreOptions = {
       dataDirectory,
       safekeeperId: flags.id,
@@ -212,6 +212,12 @@ async function tell(
 
 function printJson(fields: Readonly<Record<string, unknown>>): void {
   print(process.stdout, `${JSON.stringify(fields)}\n`);
+}
+
+async function openClaims({ peerClaim: template, ownUrl }: RestoreFlags, log: Logger) {
+  if (template === undefined) return undefined;
+  const [kube, { openPeerClaims }] = await Promise.all([onDemand.kube(), onDemand.peerClaims()]);
+  return openPeerClaims({ template, ownUrl, access: kube.accessOf({}), runtime: kube.interactiveRuntime(), log });
 }
 
 /** Its token is not the safekeepers'. */

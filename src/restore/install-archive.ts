@@ -1,9 +1,12 @@
 import type { Clock } from '../base/clock.ts';
 import { assertNever } from '../base/assert.ts';
+import { Failure } from '../base/failure.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { archiveBehind, refuseArchive } from '../domain/replicas/archive-rules.ts';
 import { fenceTerm } from '../domain/recovery/fence.ts';
 import { replanDelayMs } from '../domain/recovery/recovery-policy.ts';
 import { maxTerm, type Term } from '../domain/term.ts';
+import type { Peer, Peers } from '../recovery/access/peers.ts';
 import type { OwnDecision } from '../recovery/own-decision.ts';
 import type { ConfirmedRecovery, OwnRecovery } from '../recovery/own-recovery.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
@@ -194,4 +197,33 @@ async function conclude(
 
 function refused(message: string): Refusal {
   return { kind: 'Refused', message };
+}
+
+/**
+ * Asks the peers for their ids until all have responded. Each gets one request that needs the token for all timelines,
+ * because a refused token does not get better by waiting. Throws a Failure `CredentialsInvalid` or
+ * `SafekeeperIdConflict`.
+ */
+export function introduceTo(peers: Peers): (signal: AbortSignal) => Promise<void> {
+  const trusted = new Set<SafekeeperId>();
+  return async (signal) => {
+    if (peers.silent.length > 0) await peers.identify(signal);
+    const strangers = peers.known.filter(({ id }) => !trusted.has(id));
+    const present = async ({ id, client }: Peer) => {
+      const refused = await client.utilization(signal).then(
+        () => undefined,
+        (error: unknown) => (error instanceof Failure && error.reason === 'CredentialsInvalid' ? error : undefined),
+      );
+      if (refused !== undefined) throw refused;
+      trusted.add(id);
+    };
+    await Promise.all(strangers.map(present));
+    signal.throwIfAborted();
+  };
+}
+
+export function requireTimeline({ controlFile }: OpenedArchive, wanted: TenantTimelineId | undefined): void {
+  if (wanted === undefined || formatTenantTimelineId(controlFile) === formatTenantTimelineId(wanted)) return;
+  const problem = `the archive is of timeline ${formatTenantTimelineId(controlFile)}, not ${formatTenantTimelineId(wanted)}`;
+  throw new Failure('WrongTimeline', problem, { retry: 'never' });
 }

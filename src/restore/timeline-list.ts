@@ -1,10 +1,28 @@
 import { CsvError, parse as parseCsv } from 'csv-parse/sync';
 import { CLUSTER_RESOURCE } from '../api/names.ts';
+import { startDeadline } from '../base/deadline.ts';
+import { badUsage, whyUnusable } from '../base/failure.ts';
 import { isRecord, parseJson } from '../base/json.ts';
+import { limits } from '../base/limits.ts';
+import { readInput } from '../disk/read-input.ts';
 import { parseTypedTimeline, type TenantTimelineId, TYPED_ID_PATTERN as ID } from '../domain/ids.ts';
-import { badUsage } from '../base/failure.ts';
 
-export const LINE_FORM = '<tenant id>/<timeline id>, of 32 hex digits each';
+/** A pipe is read to its end, within `timeoutMs`. Throws a Failure `BadUsage`, also when the file has no timeline. */
+export async function readTimelinesFile(
+  path: string,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<TenantTimelineId[]> {
+  using deadline = startDeadline(timeoutMs, 'the list', signal);
+  const text = await readInput(path, limits.timelineListBytesMax, deadline.signal).catch((error: unknown) => {
+    throw badUsage(`--timelines-file ${path} cannot be read: ${whyUnusable(error)}`);
+  });
+  const timelines = parseTimelineList(text, path);
+  if (timelines.length > 0) return timelines;
+  throw badUsage(`--timelines-file ${path} names no timeline: it must have lines ${LINE_FORM}`);
+}
+
+const LINE_FORM = '<tenant id>/<timeline id>, of 32 hex digits each';
 
 const JSON_START = /^\s*(\[\s*[[{"\]]|\{\s*")/;
 /** Also a mistyped one. */

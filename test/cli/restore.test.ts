@@ -14,7 +14,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { runProgram } from '../../src/cli/program.ts';
 import { peerUrlsOf } from '../../src/cli/restore/options.ts';
-import { readTimelinesFile } from '../../src/restore/timelines-file.ts';
+import { readTimelinesFile } from '../../src/restore/timeline-list.ts';
 import { UNFINISHED_FILE_NAME } from '../../src/disk/data-directory.ts';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
 import { startTestAgent } from '../support/agent/test-agent.ts';

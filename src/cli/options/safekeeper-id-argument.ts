@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander';
+import type { NamedSafekeeper } from '../../admin/safekeeper-pod.ts';
 import { idDigits, parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
 
 export function parseSafekeeperIdArgument(text: string): SafekeeperId {
@@ -6,8 +7,6 @@ export function parseSafekeeperIdArgument(text: string): SafekeeperId {
   if (id === undefined) throw new InvalidArgumentError('It must be a number from 0 to 2^64 - 1, for example 3.');
   return id;
 }
-
-export type NamedSafekeeper = SafekeeperId | { readonly pod: string };
 
 const POD_NAME = /^(?:pods?\/)?([a-z][a-z0-9.-]{0,252})$/;
 

@@ -1,20 +1,17 @@
 import type { Command } from 'commander';
+import { findSelected, type Selected } from '../../admin/find.ts';
 import { mapBounded } from '../../base/concurrency.ts';
-import { badUsage, Failure, refused } from '../../base/failure.ts';
+import { badUsage } from '../../base/failure.ts';
 import type { NameArgument } from '../completion/name-argument.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { listTimelines } from '../../status/objects/selector.ts';
 import { checkScope } from '../../status/model/scope.ts';
 import { parseNamed, parseTargets, type Target } from '../../status/objects/targets.ts';
-import { withoutRepeats } from './console.ts';
-import { openSession, type Session } from '../../admin/session.ts';
+import { openSession, withoutRepeats } from './session.ts';
+import type { Session } from '../../admin/session.ts';
 
 export interface SeveralFlags extends NamespaceFlags {
   readonly selector?: string;
 }
-
-/** Timelines that labels select: those with an open proposal, or all. */
-export type Selected = 'proposed' | 'all';
 
 /** After a lost disk there may be thousands, and each takes several requests to an API server that may be far away. */
 const SELECTED_AT_ONCE = 16;
@@ -49,23 +46,6 @@ function checkSelector(args: readonly string[], labelSelector: string): void {
   const targets = parseTargets(args);
   checkScope({ namespace: '', labelSelector, targets });
   if (targets.kinds.includes('cluster')) throw badUsage('labels select timelines: write clusters by their names');
-}
-
-/** Throws a Failure when there is none: `NotFound`, or `Refused` without proposals. */
-export async function findSelected(
-  { client, namespace, signal }: Session,
-  labelSelector: string,
-  selected: Selected,
-): Promise<readonly Target[]> {
-  const names = new Map<string, boolean>();
-  const selection = { namespace, labelSelector };
-  const timelines = listTimelines(client, selection, signal, () => names.clear());
-  for await (const { metadata, status } of timelines) names.set(metadata.name, status?.proposal !== undefined);
-  const where = `in namespace ${namespace} with the labels ${labelSelector}`;
-  if (names.size === 0) throw new Failure('NotFound', `there is no timeline ${where}`);
-  const wanted = [...names].filter(([, isProposed]) => isProposed || selected === 'all');
-  if (wanted.length === 0) throw refused(`no timeline ${where} has an open proposal`);
-  return wanted.map(([name]) => ({ kind: 'timeline', name }));
 }
 
 /**

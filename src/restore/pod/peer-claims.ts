@@ -1,9 +1,10 @@
 import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
+import type { AccessSource } from '../../kube/access/kube-access.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
 import type { ResourceType } from '../../kube/object.ts';
-import { accessOf, interactiveRuntime, namespaceOf } from '../../cli/options/kube-options.ts';
+import type { Runtime } from '../../kube/runtime.ts';
 
 const CLAIMS: ResourceType = {
   group: '',
@@ -18,6 +19,8 @@ export interface PeerClaimsOptions {
   readonly template: string;
   /** Address of this safekeeper. Its own claim shows whether the template is right. */
   readonly ownUrl: string | undefined;
+  readonly access: AccessSource;
+  readonly runtime: Runtime;
   readonly log: Logger;
 }
 
@@ -32,9 +35,9 @@ export interface PeerClaims extends AsyncDisposable {
 
 type Existence = 'Exists' | 'NotFound' | 'Unknown';
 
-export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): PeerClaims {
-  const access = accessOf({});
-  const client = new KubeClient(access, interactiveRuntime());
+export function openPeerClaims({ template, ownUrl, access, runtime, log }: PeerClaimsOptions): PeerClaims {
+  const client = new KubeClient(access, runtime);
+  const namespaceOf = async () => (await access.current()).namespace ?? 'default';
   const option = `--peer-claim ${template}`;
   const warned = new Set<string>();
   const warnOnce = (fields: Readonly<Record<string, unknown>>, message: string) => {
@@ -44,7 +47,7 @@ export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): Pe
 
   const lookUp = async (claim: string, signal: AbortSignal): Promise<Existence> => {
     try {
-      await client.get(CLAIMS, { namespace: await namespaceOf({}, access), name: claim }, signal);
+      await client.get(CLAIMS, { namespace: await namespaceOf(), name: claim }, signal);
       return 'Exists';
     } catch (error) {
       signal.throwIfAborted();
@@ -72,7 +75,7 @@ export function openPeerClaims({ template, ownUrl, log }: PeerClaimsOptions): Pe
     if (answer === 'NotFound') {
       const message =
         'every unreachable peer is waited for: --peer-claim is wrong, this safekeeper itself has no such PVC';
-      warnOnce({ claim, namespace: await namespaceOf({}, access) }, message);
+      warnOnce({ claim, namespace: await namespaceOf() }, message);
     }
     return answer === 'Exists';
   };

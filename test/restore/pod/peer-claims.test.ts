@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { createLogger } from '../../../src/base/log.ts';
+import { accessOf, interactiveRuntime } from '../../../src/cli/options/kube-options.ts';
 import { openPeerClaims } from '../../../src/restore/pod/peer-claims.ts';
 import { temporaryData } from '../../support/restore/harness.ts';
 import { type HttpStub, startHttpStub } from '../../support/http-stub.ts';
@@ -37,10 +38,10 @@ async function askFor(api: HttpStub, peers: readonly string[], template: string,
     'current-context': 'stub',
   };
   writeFileSync(join(data.path, 'kubeconfig'), JSON.stringify(kubeconfig));
-  vi.stubEnv('KUBECONFIG', join(data.path, 'kubeconfig'));
+  const access = accessOf({ kubeconfig: join(data.path, 'kubeconfig') });
   const log = createLogger('silent');
   const warn = vi.spyOn(log, 'warn');
-  await using claims = openPeerClaims({ template, ownUrl, log });
+  await using claims = openPeerClaims({ template, ownUrl, access, runtime: interactiveRuntime(), log });
   const { signal } = new AbortController();
   const haveDisks = await Promise.all(peers.map((url) => claims.hasDisk(url, signal)));
   return { haveDisks, warnings: warn.mock.calls.map((call) => JSON.stringify(call)) };

@@ -6,8 +6,7 @@ import { type AccessSource, fixedAccess } from '../../../src/kube/access/kube-ac
 import { KubeClient } from '../../../src/kube/kube-client.ts';
 import type { Runtime } from '../../../src/kube/runtime.ts';
 import { createRegistry, createRuntimeMetrics } from '../../../src/observability/metrics.ts';
-import type { Console } from '../../../src/cli/verbs/console.ts';
-import type { Session } from '../../../src/admin/session.ts';
+import type { Console, Session } from '../../../src/admin/session.ts';
 import { type ApiServer, openApi } from '../kubernetes/api-server.ts';
 
 export const NEVER = new AbortController().signal;

@@ -1,15 +1,32 @@
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import type { Console, Session } from '../../admin/session.ts';
+import { systemClock } from '../../base/clock.ts';
+import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { printableOutput } from '../../base/printable.ts';
+import { KubeClient } from '../../kube/kube-client.ts';
+import { accessOf, interactiveRuntime, type NamespaceFlags, namespaceOf } from '../options/kube-options.ts';
 
-/** Output and prompts of a command. */
-export interface Console {
-  /** Prints results, for people and scripts. */
-  print(line: string): void;
-  /** Prints warnings, and what people should read before they confirm. */
-  warn(line: string): void;
-  /** Undefined when there is nobody to ask. */
-  readonly ask: ((question: string) => Promise<string | undefined>) | undefined;
+export async function openSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
+  const access = accessOf(flags);
+  const namespace = await namespaceOf(flags, access);
+  const client = new KubeClient(access, interactiveRuntime());
+  return {
+    client,
+    context: (await access.current()).context,
+    namespace,
+    console: processConsole(process),
+    clock: systemClock,
+    signal: NEVER_ABORTED,
+    [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
+  };
+}
+
+/** For a command that can destroy something: it first says where it acts. */
+export async function openNamedSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
+  const session = await openSession(flags);
+  session.console.warn(`Context ${session.context ?? '(none)'}, namespace ${session.namespace}`);
+  return session;
 }
 
 interface Streams {

@@ -1,0 +1,99 @@
+import { Command } from 'commander';
+import { approve } from '../../admin/approve.ts';
+import { forceDonor, type ForceDonorOptions } from '../../admin/force-donor.ts';
+import { pause, resume } from '../../admin/pause.ts';
+import { labels } from '../../api/names.ts';
+import { parseOne } from '../../status/objects/targets.ts';
+import { NameArgument } from '../completion/name-argument.ts';
+import { durationOption } from '../options/duration-option.ts';
+import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
+import { withExamples } from '../process/help.ts';
+import { openNamedSession } from './session.ts';
+import { addSeveral, forEachChosen, type SeveralFlags } from './several.ts';
+
+// The commands that decide on recoveries. src/admin does their work.
+
+interface ApproveFlags extends SeveralFlags {
+  readonly proposal?: string;
+}
+
+/**
+ * `approve NAME…`: runs proposed recoveries. Exit code 3 when there is no proposal, or another one; 1 if one of several
+ * fails.
+ */
+export function approveCommand(program: string): Command {
+  const command = addSeveral(
+    new Command('approve').description('run the proposed recoveries of timelines'),
+    new NameArgument('[names...]', 'timelines: NAME, skt/NAME or skt NAME…', 'proposed'),
+  )
+    .option('--proposal <id>', 'only if this is the open proposal, of one timeline')
+    .action(async (args: string[], flags: ApproveFlags) => {
+      if (flags.proposal !== undefined) parseOne(args);
+      await forEachChosen(args, flags, 'proposed', (session, target) => approve(session, target, flags.proposal));
+    });
+  return withExamples(command, [
+    [`${program} approve NAME`, 'the proposal that is open now'],
+    [`${program} approve -l ${labels.cluster}=main`, 'all of a cluster, for example after a lost disk'],
+    [`${program} approve NAME -n neon --proposal ID`, 'exactly this one, or nothing'],
+  ]);
+}
+
+/**
+ * `force-donor NAME`: accepts the loss of WAL. Exit code 3 when there is nothing to accept, or it was not confirmed.
+ */
+export function forceDonorCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('force-donor')
+      .description('restore a timeline whose quorum is lost from a remaining replica, and give up the missing WAL')
+      .addArgument(new NameArgument('<name...>', 'timeline: NAME, skt/NAME or skt NAME', 'forced')),
+  )
+    // Several words are allowed, because the first may be a type, but only one timeline.
+    .usage('[options] <name>')
+    .option('--proposal <id>', 'only if this is the open proposal')
+    .option('-y, --yes', 'do not ask; the loss is still printed')
+    .action(async (args: string[], flags: ForceDonorOptions & NamespaceFlags) => {
+      const target = parseOne(args);
+      await using session = await openNamedSession(flags);
+      await forceDonor(session, target, flags);
+    });
+  return withExamples(command, [
+    [`${program} force-donor NAME`, 'print what is lost, and ask'],
+    [`${program} force-donor NAME --proposal ID --yes`, 'for scripts: exactly this proposal'],
+  ]);
+}
+
+interface PauseFlags extends SeveralFlags {
+  /** In milliseconds. */
+  readonly for?: number;
+}
+
+const NAMES = 'NAME, skt/NAME, skt NAME… (timelines), skc/NAME or skc NAME… (clusters with all their timelines)';
+
+/** `pause NAME…`: nothing is restored until `resume`, or until the time of `--for` is over. */
+export function pauseCommand(program: string): Command {
+  const command = addSeveral(
+    new Command('pause').description('pause recoveries: the operator only observes a timeline or a whole cluster'),
+    new NameArgument('[names...]', NAMES, 'any'),
+  )
+    .addOption(
+      durationOption('--for', 'end the pause after this time, for example 2h; by default it lasts until resume'),
+    )
+    .action(async (args: string[], flags: PauseFlags) => {
+      await forEachChosen(args, flags, 'all', (session, target) => pause(session, target, flags.for));
+    });
+  return withExamples(command, [
+    [`${program} pause skc/main --for 2h`, 'a cluster, for two hours of maintenance'],
+    [`${program} pause NAME`, 'a timeline, until it is resumed'],
+  ]);
+}
+
+/** `resume NAME…`: ends both kinds of pause. */
+export function resumeCommand(program: string): Command {
+  const command = addSeveral(
+    new Command('resume').description('end the pause of a timeline or a cluster'),
+    new NameArgument('[names...]', NAMES, 'any'),
+  ).action((args: string[], flags: SeveralFlags) =>
+    forEachChosen(args, flags, 'all', (session, target) => resume(session, target)),
+  );
+  return withExamples(command, [[`${program} resume skc/main`, 'a cluster and its timelines']]);
+}

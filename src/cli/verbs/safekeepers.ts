@@ -1,0 +1,97 @@
+import { Command } from 'commander';
+import { drain, type DrainOptions } from '../../admin/drain.ts';
+import { inspectPod, type InspectPodOptions } from '../../admin/inspect-pod.ts';
+import { repair, type RepairOptions } from '../../admin/repair.ts';
+import { replace, type ReplaceOptions } from '../../admin/replace.ts';
+import { idOfSafekeeper, type NamedSafekeeper } from '../../admin/safekeeper-pod.ts';
+import { badUsage } from '../../base/failure.ts';
+import { parseTimelineId, type SafekeeperId } from '../../domain/ids.ts';
+import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
+import { idArgument, parseSafekeeperIdArgument, parseSafekeeperOrPod } from '../options/safekeeper-id-argument.ts';
+import { withExamples } from '../process/help.ts';
+import { openNamedSession, openSession } from './session.ts';
+
+// The commands about one safekeeper. src/admin does their work.
+
+/** `repair 3`: exit code 3 when that is not safe, or was not confirmed. */
+export function repairCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('repair')
+      .description("restart a safekeeper's pod, so that its restore container replaces bad replicas")
+      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
+  )
+    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
+    .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
+    .option('-y, --yes', 'do not ask; what is given up is still printed')
+    .action(async (named: NamedSafekeeper, flags: RepairOptions & NamespaceFlags) => {
+      await using session = await openNamedSession(flags);
+      await repair(session, await idOfSafekeeper(session, named, flags.cluster), flags);
+    });
+  return withExamples(command, [
+    [`${program} repair 3`, 'check that the others suffice, and ask'],
+    [`${program} repair 3 --new-disk`, 'for a pod that is Pending because its node is gone'],
+  ]);
+}
+
+/** `replace 3 --by 4`: exit code 3 when that is not safe, or was not confirmed. */
+export function replaceCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('replace')
+      .description('give the timelines of a safekeeper that is gone for good to another one')
+      .argument('<safekeeper>', 'id of the safekeeper that is gone', parseSafekeeperIdArgument),
+  )
+    .option('--by <id>', 'id of its successor, which runs already', parseSafekeeperIdArgument)
+    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
+    .option('--undo', 'cancel the replacement, if nothing was copied yet')
+    .option('-y, --yes', 'do not ask; what may go wrong is still printed')
+    .action(async (safekeeper: SafekeeperId, flags: ReplaceOptions & NamespaceFlags) => {
+      if ((flags.by === undefined) === (flags.undo !== true)) throw badUsage('give either --by or --undo');
+      await using session = await openNamedSession(flags);
+      await replace(session, safekeeper, flags);
+    });
+  return withExamples(command, [
+    [`${program} replace 3 --by 4`, 'say what that means, and ask'],
+    [`${program} replace 3 --undo`, 'keep safekeeper 3, before the first copy'],
+  ]);
+}
+
+/** `drain 3 --to 4`: exit code 3 when that is not possible, or was not confirmed. */
+export function drainCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('drain')
+      .description('move the timelines of a safekeeper that still runs to another one')
+      .argument('<safekeeper>', 'id of the safekeeper to take out of service', parseSafekeeperIdArgument),
+  )
+    .option('--to <id>', 'id of the safekeeper that gets them', parseSafekeeperIdArgument)
+    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
+    .option('--undo', 'move no further timelines')
+    .option('-y, --yes', 'do not ask; what may go wrong is still printed')
+    .action(async (safekeeper: SafekeeperId, flags: DrainOptions & NamespaceFlags) => {
+      if ((flags.to === undefined) === (flags.undo !== true)) throw badUsage('give either --to or --undo');
+      await using session = await openNamedSession(flags);
+      await drain(session, safekeeper, flags);
+    });
+  return withExamples(command, [
+    [`${program} drain 3 --to 4`, 'say what that means, and ask'],
+    [`${program} drain 3 --undo`, 'leave the other timelines where they are'],
+  ]);
+}
+
+/** `kubectl safekeepers inspect ID`, with the exit code of `inspect`. */
+export function inspectPodCommand(program: string): Command {
+  const command = addNamespaceOptions(
+    new Command('inspect')
+      .description("check a safekeeper's volume from an ephemeral container, also while its pod is in a crash loop")
+      .argument('<safekeeper>', 'id of the safekeeper, or name of its pod', parseSafekeeperOrPod),
+  )
+    .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
+    .option('--deep', 'check every WAL record')
+    .option('--json', 'print one JSON document instead of the table')
+    .option('--timeline <id>', 'only this timeline', idArgument(parseTimelineId))
+    .option('--image <image>', "the operator's image; by default that of the pod's restore container")
+    .action(async (named: NamedSafekeeper, flags: InspectPodOptions & NamespaceFlags) => {
+      await using session = await openSession(flags);
+      process.exitCode = await inspectPod(session, await idOfSafekeeper(session, named, flags.cluster), flags);
+    });
+  return withExamples(command, [[`${program} inspect 3 --deep`, 'check every WAL record of safekeeper 3']]);
+}
