@@ -2,7 +2,7 @@ import { isMadeByInventory } from '../src/api/names.ts';
 import type { SafekeeperTimeline } from '../src/api/resources.ts';
 import type { HistoryEntry } from '../src/api/timeline-status.ts';
 import { systemClock } from '../src/base/clock.ts';
-import { shellWord } from '../src/base/shell.ts';
+import { shellWord } from '../src/base/text.ts';
 import { EVENTS, type KubeEvent } from '../src/kube/reporting/events.ts';
 import type { KubeClient } from '../src/kube/kube-client.ts';
 import { formatBytes, formatSeconds } from '../src/terminal/quantities.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../src/base/clock.ts';
-import { createLiveFrame } from '../src/terminal/live-frame.ts';
+import { createLiveFrame } from '../src/terminal/screen.ts';
 import type { Environment, Output } from '../src/terminal/output.ts';
 import { composeFrame } from './frame.ts';
 import type { TimelineRow } from './timeline-row.ts';

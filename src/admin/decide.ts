@@ -3,7 +3,7 @@ import type { SafekeeperTimeline } from '../api/resources.ts';
 import type { ProposalEntry, SafekeeperTimelineStatus } from '../api/timeline-status.ts';
 import { Failure, refused } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
-import { printable } from '../base/printable.ts';
+import { printable } from '../base/text.ts';
 import { isApiError } from '../kube/api-error.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { findCondition } from '../kube/reporting/conditions.ts';

@@ -1,6 +1,6 @@
 import { describeLoss } from '../status/model/advice.ts';
 import { formatTarget, type Target } from '../status/objects/targets.ts';
-import { printable } from '../base/printable.ts';
+import { printable } from '../base/text.ts';
 import { decide, FORCE_DONOR, obstacles, type OpenProposal, openProposal } from './decide.ts';
 import { confirm, type Session } from './session.ts';
 

@@ -1,6 +1,6 @@
 import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
-import { parseDuration } from '../base/duration.ts';
+import { parseDuration } from '../base/units.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { KubeApiError } from '../kube/api-error.ts';
 import { explained, listObjects } from '../status/objects/objects.ts';

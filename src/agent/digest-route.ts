@@ -7,7 +7,7 @@ import type { Timeline } from '../transfer/timelines/timeline.ts';
 import type { TransferMemory } from '../transfer/transfer-memory.ts';
 import { jsonReply } from './reply.ts';
 import type { AgentContext } from './context.ts';
-import { pathTimeline } from './path-ids.ts';
+import { pathTimeline } from './request-parsing.ts';
 import type { Handler } from './request-listener.ts';
 
 /** WAL from `from` up to, but not including, `until`. */

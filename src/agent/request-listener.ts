@@ -6,9 +6,9 @@ import type { RouteMatch, Router } from '../http/router.ts';
 import { readRequestBody } from '../http/server.ts';
 import type { TokenVerifier } from '../http/token-verifier.ts';
 import type { AgentMetrics } from '../observability/agent-metrics.ts';
+import { TRANSFER_STATUS_BY_REASON } from '../transfer/transfer-failure.ts';
 import { type Access, type Caller, identifyCaller, requireAccess } from './access.ts';
-import { type Reply, NOT_FOUND, sendReply } from './reply.ts';
-import { answerFailure } from './failure-reply.ts';
+import { errorReply, NOT_FOUND, type Reply, sendReply } from './reply.ts';
 
 /** A request as handlers see it. */
 export interface Call {
@@ -156,4 +156,28 @@ async function admit(
   const caller = await identifyCaller(tokens, request.headers.authorization, log);
   if (match !== undefined) requireAccess(caller, match.handler.access, match.params['tenant_id']);
   return caller;
+}
+
+const STATUS_BY_REASON: Readonly<Record<string, number>> = {
+  ...TRANSFER_STATUS_BY_REASON,
+  InvalidRequest: 400,
+  BodyTooLarge: 413,
+  TokenMissing: 401,
+  TokenRefused: 403,
+};
+
+/** Text that safekeepers put before the message. */
+const PREFIX_BY_STATUS: Readonly<Record<number, string>> = {
+  401: 'Unauthorized: ',
+  403: 'Forbidden: ',
+  404: 'NotFound: ',
+  409: 'Conflict: ',
+};
+
+/** Maps a failure to a response by its reason. Unlisted reasons and other errors are internal errors. */
+function answerFailure(error: unknown): Reply {
+  const status = (error instanceof Failure ? STATUS_BY_REASON[error.reason] : undefined) ?? 500;
+  const message = describeError(error);
+  // Safekeepers quote the message of a 400 once more.
+  return errorReply(status, status === 400 ? JSON.stringify(message) : `${PREFIX_BY_STATUS[status] ?? ''}${message}`);
 }

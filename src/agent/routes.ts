@@ -3,7 +3,7 @@ import type { Access } from './access.ts';
 import type { AgentContext } from './context.ts';
 import { debugDump } from './debug-dump.ts';
 import { digestRoute } from './digest-route.ts';
-import { filesystemUsage, metrics, nodeStatus, utilization } from './node-routes.ts';
+import { jsonReply } from './reply.ts';
 import type { Handler, Route } from './request-listener.ts';
 import {
   checkpointRoute,
@@ -16,8 +16,7 @@ import {
   termBumpRoute,
   timelineStatus,
 } from './timeline-routes.ts';
-import { transferProgress } from './transfer-progress-route.ts';
-import { pullRoute, snapshotRoute } from './transfer-routes.ts';
+import { pullRoute, snapshotRoute, transferProgress } from './transfer-routes.ts';
 
 const TIMELINE = '/v1/tenant/:tenant_id/timeline/:timeline_id';
 
@@ -49,4 +48,36 @@ export function createRoutes(context: AgentContext): Router<Route> {
   const router = new Router<Route>();
   for (const [method, pattern, access, handle] of routes) router.add(method, pattern, { access, handle });
   return router;
+}
+
+/** `GET /v1/status`: the safekeeper's id. */
+function nodeStatus(context: AgentContext): Handler {
+  return async () => jsonReply({ id: context.safekeeperId });
+}
+
+/** `GET /v1/utilization`. */
+function utilization(context: AgentContext): Handler {
+  return async () => jsonReply({ timeline_count: context.timelines.count });
+}
+
+/** `GET /v1/debug/filesystem_usage`: usage of the file system that holds the data directory. */
+function filesystemUsage(context: AgentContext): Handler {
+  return async () => {
+    const { capacityBytes, usedBytes } = await context.diskUsage(context.dataDirectory);
+    return jsonReply({
+      capacity_bytes: capacityBytes,
+      data_dir: context.dataDirectory,
+      usage_bytes: usedBytes,
+    });
+  };
+}
+
+/** `GET /metrics`, in the text format of Prometheus. */
+export function metrics({ registry }: AgentContext): Handler {
+  return async () => ({
+    kind: 'text',
+    status: 200,
+    contentType: registry.contentType,
+    text: await registry.metrics(),
+  });
 }

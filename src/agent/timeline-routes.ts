@@ -1,7 +1,7 @@
 import { formatLsn } from '../domain/lsn.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
 import { timelineStatusToJson } from '../safekeeper/http-api/api-json.ts';
-import { membershipToJson } from '../safekeeper/control-file/shared-json.ts';
+import { membershipToJson } from '../safekeeper/control-file/control-file-json.ts';
 import { createTimeline } from '../transfer/timelines/create-timeline.ts';
 import {
   deleteTenant,
@@ -14,9 +14,15 @@ import type { Timeline } from '../transfer/timelines/timeline.ts';
 import { requireTenant } from './access.ts';
 import { jsonReply } from './reply.ts';
 import type { AgentContext } from './context.ts';
-import { parseFlag } from './debug-dump-query.ts';
-import { pathTenantId, pathTimeline } from './path-ids.ts';
-import { parseCreateBody, parseMembershipBody, parseTermBumpBody, requireNoBody } from './request-bodies.ts';
+import { parseFlag } from './debug-dump.ts';
+import {
+  parseCreateBody,
+  parseMembershipBody,
+  parseTermBumpBody,
+  pathTenantId,
+  pathTimeline,
+  requireNoBody,
+} from './request-parsing.ts';
 import type { Call, Handler } from './request-listener.ts';
 
 /** Defaults of a creation request. */

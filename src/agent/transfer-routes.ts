@@ -3,13 +3,13 @@ import type { SafekeeperId } from '../domain/ids.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
 import { donate } from '../transfer/donor/donate.ts';
 import { handlePullRequest } from '../transfer/recipient/pull.ts';
-import type { Timeline } from '../transfer/timelines/timeline.ts';
-import type { TransferKind } from '../transfer/transfer-progress.ts';
 import { encodeZeroRuns, ZERO_RUNS } from '../transfer/stream/zero-runs.ts';
-import { jsonReply } from './reply.ts';
+import type { Timeline } from '../transfer/timelines/timeline.ts';
+import type { TransferKind, TransferProgress, TransferTotals } from '../transfer/transfer-progress.ts';
 import type { AgentContext } from './context.ts';
-import { pathDestinationId, pathTimeline } from './path-ids.ts';
-import { parsePullBody } from './request-bodies.ts';
+import { bytesPerSecond } from './observed-agent.ts';
+import { parsePullBody, pathDestinationId, pathTimeline } from './request-parsing.ts';
+import { jsonReply } from './reply.ts';
 import type { Handler } from './request-listener.ts';
 
 /** `GET …/snapshot/N`: the timeline as an archive for safekeeper N. Errors after the first byte cut the body. */
@@ -80,4 +80,40 @@ async function* streamSnapshot(
 
 function countFailure({ metrics }: AgentContext, kind: TransferKind, error: unknown): void {
   metrics.transferFailures.inc({ kind, reason: error instanceof Failure ? error.reason : 'InternalError' });
+}
+
+/**
+ * `GET /v1/debug/transfers`, which only agents have: `{running: [{kind: "Pull" | "Snapshot", tenant_id, timeline_id,
+ * peer, started_at, elapsed_ms, bytes, total_bytes, segments, bytes_per_second}], totals: {pull, snapshot}}`. `peer` is
+ * the URL of the donor or the id of the recipient. `total_bytes` is null until known. Totals since the start are
+ * `{bytes, segments, started}`.
+ */
+export function transferProgress(context: AgentContext): Handler {
+  return async () => {
+    const { transfers } = context;
+    return jsonReply({
+      running: transfers.list().map(progressToJson),
+      totals: { pull: totalsToJson(transfers.totals('Pull')), snapshot: totalsToJson(transfers.totals('Snapshot')) },
+    });
+  };
+}
+
+function progressToJson(progress: TransferProgress) {
+  const { kind, id, peer, startedAtMs, elapsedMs, bytes, totalBytes, segments } = progress;
+  return {
+    kind,
+    tenant_id: id.tenantId,
+    timeline_id: id.timelineId,
+    peer,
+    started_at: new Date(startedAtMs).toISOString(),
+    elapsed_ms: Math.round(elapsedMs),
+    bytes,
+    total_bytes: totalBytes ?? null,
+    segments,
+    bytes_per_second: bytesPerSecond(progress),
+  };
+}
+
+function totalsToJson({ bytes, segments, started }: TransferTotals) {
+  return { bytes, segments, started };
 }

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { durationMsOf, parseDuration } from '../base/duration.ts';
+import { durationMsOf, parseDuration } from '../base/units.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { Replacements } from '../domain/members/replacement.ts';
 import { bounds } from './bounds.ts';

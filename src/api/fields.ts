@@ -1,6 +1,5 @@
 import * as z from 'zod';
-import { BYTE_SIZE_PATTERN, bytesOf } from '../base/byte-size.ts';
-import { durationMsOf, parseDuration } from '../base/duration.ts';
+import { BYTE_SIZE_PATTERN, bytesOf, durationMsOf, parseDuration } from '../base/units.ts';
 import { assert } from '../base/assert.ts';
 import { ID_PATTERN, parseSafekeeperId, type SafekeeperId } from '../domain/ids.ts';
 import { LSN_PATTERN } from '../domain/lsn.ts';

@@ -1,6 +1,5 @@
 import * as z from 'zod';
-import { parseByteSize } from '../base/byte-size.ts';
-import { parseDuration } from '../base/duration.ts';
+import { parseByteSize, parseDuration } from '../base/units.ts';
 import { FENCING_POLICIES, type RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { byteSize, choice, duration, PERCENT_FORM, text, whole } from './fields.ts';
 

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import { printable } from './printable.ts';
+import { printable } from './text.ts';
 
 /** What the caller may do about a failure: try again later, give up, or wait until its input changes. */
 export type Retry = 'backoff' | 'never' | 'after-change';

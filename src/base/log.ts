@@ -1,5 +1,5 @@
 import { destination, pino, type Logger } from 'pino';
-import { printableOutput } from './printable.ts';
+import { printableOutput } from './text.ts';
 
 export type { Logger } from 'pino';
 

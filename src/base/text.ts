@@ -1,3 +1,5 @@
+import { redact } from './secrets.ts';
+
 /** Bytes that are checked to recognize UTF-16 without a byte-order mark. */
 const SAMPLE_BYTES = 512;
 
@@ -38,4 +40,33 @@ function encodingOf(bytes: Uint8Array): string {
   };
   if (isMostlyZero(1) && !isMostlyZero(0)) return 'utf-16le';
   return isMostlyZero(0) && !isMostlyZero(1) ? 'utf-16be' : 'utf-8';
+}
+
+/** Escape sequences, line ends and characters that change the direction of writing. */
+const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}\u202A-\u202E\u2066-\u2069]+/gu;
+
+/** Makes foreign text safe to print within a line: it cannot move the cursor, change colours or show a secret. */
+export function printable(text: string): string {
+  return redact(text).replaceAll(UNPRINTABLE, ' ');
+}
+
+/** The same for finished output. Lines and tabs stay, the rest is escaped, so that JSON keeps its meaning. */
+export function printableOutput(text: string): string {
+  return escapeControls(redact(text));
+}
+
+/** For stored objects, which programs read as they are. */
+export function escapeControls(text: string): string {
+  const escape = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return text.replaceAll(UNPRINTABLE, (run) => run.replaceAll(/[^\n\t]/g, escape));
+}
+
+/** Quotes a word for a shell if necessary, so that a printed command works as it is. */
+export function shellWord(text: string): string {
+  return /^[\w./:@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+}
+
+/** The words of a printed command. Quoted ones stay whole. */
+export function shellWordsOf(command: string): string[] {
+  return command.match(/(?:[^\s']|'[^']*')+/g) ?? [];
 }

@@ -13,11 +13,14 @@ import { createRegistry, registerProcessMetrics } from '../observability/metrics
 import type { RemoteStorageLocation } from '../remote-storage/location.ts';
 import { openRemoteStorage } from '../remote-storage/open-remote-storage.ts';
 import { addCredentialOptions, type CredentialFlags, openIncoming, openOutgoing } from './options/agent-credentials.ts';
-import { durationOption } from './options/duration-option.ts';
+import {
+  durationOption,
+  type ListenAddress,
+  listenOption,
+  parseSafekeeperIdArgument,
+  remoteStorageOption,
+} from './options/values.ts';
 import { withExamples } from './process/help.ts';
-import { type ListenAddress, listenOption } from './options/listen-address.ts';
-import { remoteStorageOption } from './options/remote-storage.ts';
-import { parseSafekeeperIdArgument } from './options/safekeeper-id-argument.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { keepHeapSmall } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';

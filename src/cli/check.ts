@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { Failure } from '../base/failure.ts';
-import { printable } from '../base/printable.ts';
+import { printable } from '../base/text.ts';
 import { unlessMissing } from '../protection/api-calls.ts';
 import { hasEnded, PODS } from '../protection/pods/pod.ts';
 import { KubeClient } from '../kube/kube-client.ts';

@@ -18,16 +18,14 @@ import { remoteJson, remoteLines } from './inspect/remote-report.ts';
 import { InspectTable } from './inspect/inspect-table.ts';
 import type { InspectTotals, InspectView } from './inspect/inspect-view.ts';
 import { openOutput, print } from './process/output.ts';
-import { ownCommand } from '../terminal/own-command.ts';
+import { knowsUnicode, lineWidthOf, ownCommand } from '../terminal/output.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { openStretchChecker, STRETCH_THREADS } from './inspect/stretch-checker.ts';
 import { type Example, withExamples } from './process/help.ts';
-import { remoteStorageOption } from './options/remote-storage.ts';
+import { idArgument, remoteStorageOption } from './options/values.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
-import { knowsUnicode, lineWidthOf } from '../terminal/output.ts';
 import { colorsFor } from '../terminal/paint.ts';
-import { idArgument } from './options/safekeeper-id-argument.ts';
 
 interface InspectFlags {
   readonly dataDir?: string;

@@ -33,17 +33,19 @@ import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import { TransferMemory } from '../transfer/transfer-memory.ts';
 import type { BodyWatch, SnapshotBody } from '../transfer/stream/watched-body.ts';
 import { addOutgoingOptions, openOutgoing, type OutgoingFlags } from './options/agent-credentials.ts';
-import { durationOption } from './options/duration-option.ts';
-import { fencingOption } from './options/fencing-option.ts';
+import {
+  durationOption,
+  fencingOption,
+  parseSafekeeperIdArgument,
+  parseTimelineArgument,
+  remoteStorageOption,
+} from './options/values.ts';
 import { canRedraw } from '../terminal/output.ts';
-import { asRefusal, interrupted } from './process/refusals.ts';
-import { remoteStorageOption } from './options/remote-storage.ts';
+import { asRefusal, interrupted } from './process/errors.ts';
 import { collectUrls, parseIds, peerUrlsOf } from './restore/options.ts';
-import { parseSafekeeperIdArgument } from './options/safekeeper-id-argument.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { openStretchChecker, recordCheckBy } from './inspect/stretch-checker.ts';
-import { parseTimelineArgument } from './options/timeline-argument.ts';
 import { createTransferView, type TransferView } from '../terminal/transfer-view.ts';
 import { type Example, withExamples } from './process/help.ts';
 

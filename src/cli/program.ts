@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import { version } from '../../package.json';
-import { printableOutput } from '../base/printable.ts';
+import { printableOutput } from '../base/text.ts';
 import { EXIT, exitCodeOf, finalText } from './process/errors.ts';
 import { type Example, helpCommand, withExamples } from './process/help.ts';
 
@@ -35,7 +35,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
     demo: async () => (await import('../../demo/command.ts')).demoCommand(),
     crds: async () => (await import('./crds.ts')).crdsCommand(),
     operator: async () => (await import('./operator.ts')).operatorCommand(),
-    completion: async () => (await import('./completion/command.ts')).completionCommand(NAME),
+    completion: async () => (await import('./completion/scripts.ts')).completionCommand(NAME),
   },
 };
 
@@ -68,7 +68,7 @@ export async function runKubectlCompletion(words: readonly string[]): Promise<nu
 const COMPLETE = '__complete';
 
 async function printCompletions(program: Command, words: readonly string[]): Promise<number> {
-  const { printCandidates } = await import('./completion/print-candidates.ts');
+  const { printCandidates } = await import('./completion/candidates.ts');
   await printCandidates(program, words);
   return EXIT.done;
 }

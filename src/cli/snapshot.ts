@@ -27,14 +27,17 @@ import { openDirectorySnapshot, requestSnapshot, type SnapshotSource } from '../
 import { TransferMemory } from '../transfer/transfer-memory.ts';
 import { addOutgoingOptions, openOutgoing, type OutgoingFlags } from './options/agent-credentials.ts';
 import { canRedraw } from '../terminal/output.ts';
-import { asRefusal, interrupted } from './process/refusals.ts';
-import { remoteStorageOption } from './options/remote-storage.ts';
+import { asRefusal, interrupted } from './process/errors.ts';
+import {
+  lacksScheme,
+  parseLsnArgument,
+  parseSafekeeperIdArgument,
+  parseServerUrl,
+  parseTimelineArgument,
+  remoteStorageOption,
+} from './options/values.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
-import { parseLsnArgument } from './options/lsn-argument.ts';
-import { parseSafekeeperIdArgument } from './options/safekeeper-id-argument.ts';
-import { lacksScheme, parseServerUrl } from './options/url-argument.ts';
 import { stopSignal } from './process/stop-signal.ts';
-import { parseTimelineArgument } from './options/timeline-argument.ts';
 import { createTransferView } from '../terminal/transfer-view.ts';
 import { type Example, withExamples } from './process/help.ts';
 

@@ -18,11 +18,10 @@ import {
   namespaceOf,
 } from './options/kube-options.ts';
 import { print } from './process/output.ts';
-import { ownCommand } from '../terminal/own-command.ts';
+import { knowsUnicode, ownCommand, sizeOf } from '../terminal/output.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { parseTargets } from '../status/objects/targets.ts';
 import { type Line, plain } from '../terminal/line.ts';
-import { knowsUnicode, sizeOf } from '../terminal/output.ts';
 import { createPainter } from '../terminal/paint.ts';
 import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
 import { LiveStore } from '../status/reading/live-store.ts';

@@ -1,10 +1,47 @@
+import { constants, createReadStream } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
+import { Socket } from 'node:net';
 import { join } from 'node:path';
+import { addAbortSignal } from 'node:stream';
 import { NEVER_ABORTED, startDeadline } from '../base/deadline.ts';
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { decodeText } from '../base/text.ts';
-import { isStandardInput, readInput } from './read-input.ts';
+import * as descriptor from './descriptor.ts';
+
+function isStandardInput(path: string): boolean {
+  return path === '-' || path === '/dev/stdin';
+}
+
+/** Reads the text of a file, a pipe or standard input to its end. Throws the system's error or the signal's reason. */
+export async function readInput(path: string, bytesMax: number, signal: AbortSignal): Promise<string> {
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  try {
+    for await (const chunk of await openStream(path, signal)) {
+      chunks.push(chunk);
+      sizeBytes += chunk.length;
+      if (sizeBytes > bytesMax) throw new Error(`more than ${bytesMax} bytes`);
+    }
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error;
+  }
+  return decodeText(Buffer.concat(chunks));
+}
+
+/**
+ * Opens a pipe as a socket. A thread that opens a pipe without a writer, or reads an unreachable one, cannot be
+ * interrupted and would keep the process running. A socket reads only when there is data, or a writer has gone; before
+ * the first writer a read would find the end.
+ */
+async function openStream(path: string, signal: AbortSignal): Promise<AsyncIterable<Buffer>> {
+  if (isStandardInput(path)) return addAbortSignal(signal, process.stdin);
+  const fd = await descriptor.open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  return descriptor.status(fd).isFIFO()
+    ? new Socket({ fd, readable: true, writable: false, signal })
+    : createReadStream(path, { fd, signal });
+}
 
 /** By path. A pipe has its text only once, but credentials are read again and again. */
 const pipes = new Map<string, Promise<string>>();

@@ -4,22 +4,13 @@ import { describeError, errorCode, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { type ConnectionOptions, Connections } from './connections.ts';
 import { type Download, download, hostOf } from './download.ts';
-import { explainConnection } from './explain-connection.ts';
-import { redactResponse, redactStream, rememberCredentials } from './quoted-token.ts';
-import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
+import { explainConnection } from './connection-errors.ts';
+import { redactResponse, redactStream, rememberCredentials, type TokenSource } from './tokens.ts';
+import { lookupWithout, refuse, type RefusesAddress } from './addresses.ts';
 import { RequestDeadline } from './request-deadline.ts';
 import { SocketReaders } from './socket-reader.ts';
 import { type ByteConnection, startTls, type TlsPrelude } from './start-tls.ts';
 import { requestBuffered } from './buffered-response.ts';
-
-/**
- * A bearer token that may change while the program runs. `refresh` is called once after a 401, or after a 403, with
- * which safekeepers refuse an expired token.
- */
-export interface TokenSource {
-  current(): Promise<string | undefined>;
-  refresh(): Promise<string | undefined>;
-}
 
 export interface HttpRequest {
   readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';

@@ -5,9 +5,9 @@ import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
 import type { Abortable } from '../base/deadline.ts';
 import { limits } from '../base/limits.ts';
 import { normalizePem } from './pem.ts';
-import { lookupWithout, refuse, type RefusesAddress } from './refused-address.ts';
+import { lookupWithout, refuse, type RefusesAddress } from './addresses.ts';
 import type { Reloaded } from './reloaded.ts';
-import { isStaleConnection } from './stale-connection.ts';
+import { isStaleConnection } from './connection-errors.ts';
 import { defaultSecureContext, trustedCas } from './system-cas.ts';
 import type { ClientTls } from './tls.ts';
 

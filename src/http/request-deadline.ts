@@ -1,6 +1,5 @@
 import { TIMER_MS_MAX } from '../base/clock.ts';
-import { type Abortable, allowManyListeners, deadlineExceeded } from '../base/deadline.ts';
-import { startTimer, type Timer } from '../base/timers.ts';
+import { type Abortable, allowManyListeners, deadlineExceeded, startTimer, type Timer } from '../base/deadline.ts';
 
 /**
  * Like `startDeadline`, for the steps of one request. It has no AbortController, which costs as much CPU time as parsing

@@ -2,9 +2,8 @@ import { assertNever } from '../base/assert.ts';
 import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
 import { formatTenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
-import { explainOfWal } from './explain-wal.ts';
+import { ASK_PEERS, capitalize, explainOfWal, PULL_AGAIN } from './explain-wal.ts';
 import type { DirectoryFinding, Finding, Segments, TimelineFinding } from './finding.ts';
-import { ASK_PEERS, capitalize, PULL_AGAIN } from './wording.ts';
 
 /** Describes a finding, why it matters and what to do about it. */
 export function explainFinding(finding: Finding): string {

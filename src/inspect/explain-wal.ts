@@ -4,7 +4,15 @@ import type { WalBreak } from '../safekeeper/wal/verify-wal.ts';
 import type { WalOddity } from '../safekeeper/wal/wal-audit.ts';
 import { POSTGRES_VERSIONS } from '../safekeeper/wal/wal-page.ts';
 import type { TimelineFinding } from './finding.ts';
-import { ASK_PEERS, capitalize, PULL_AGAIN } from './wording.ts';
+
+/** How to get a whole copy; most advice ends with it. */
+export const PULL_AGAIN =
+  'Stop the safekeeper, move this directory to quarantine/ and let "restore --missing" pull the timeline from a peer.';
+export const ASK_PEERS = 'Compare with the flush_lsn of the peers before anything is removed.';
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
 
 type WalFinding = Extract<
   TimelineFinding,

@@ -13,7 +13,7 @@ import { EMPTY_MEMORY, remember } from '../domain/recovery/recovery-memory.ts';
 import { planRecovery as planByRules } from '../domain/recovery/recovery-plan.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
-import { toReplicaStatus } from '../recovery/access/replica-status.ts';
+import { toReplicaStatus } from '../recovery/access/safekeeper-access.ts';
 import type { TimelineAnswer } from '../safekeeper/http-api/api.ts';
 
 export interface RecoveryQuestion {

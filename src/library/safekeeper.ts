@@ -3,7 +3,7 @@ import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import { HttpClient } from '../http/client.ts';
-import { fixedToken } from '../http/token-file.ts';
+import { fixedToken } from '../http/tokens.ts';
 import type { TimelineAnswer } from '../safekeeper/http-api/api.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
 import { WatchedBody } from '../transfer/stream/watched-body.ts';

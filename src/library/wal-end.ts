@@ -2,7 +2,7 @@ import { NEVER_ABORTED } from '../base/deadline.ts';
 import { nodeFileSystem } from '../disk/node-file-system.ts';
 import type { Lsn } from '../domain/lsn.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
-import { findWalEndOnDisk } from '../transfer/timelines/wal-on-disk.ts';
+import { findWalEndOnDisk } from '../transfer/timelines/timeline.ts';
 
 /**
  * Finds the end of the WAL in a timeline's directory like a starting safekeeper: the end of the last complete record behind

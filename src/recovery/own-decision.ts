@@ -2,7 +2,8 @@ import { assert, assertNever } from '../base/assert.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { Members } from '../domain/members/members.ts';
 import type { Observation } from '../domain/observation.ts';
-import type { BlockedReason, WaitReason } from '../domain/recovery/plan.ts';
+import type { BlockedReason, Plan, WaitReason } from '../domain/recovery/plan.ts';
+import { summary } from '../domain/recovery/quorum-lost.ts';
 import {
   interruptedComputes,
   isQuorumLost,
@@ -12,7 +13,6 @@ import {
 import type { Planned } from '../domain/recovery/recovery-plan.ts';
 import type { Replica } from '../domain/replicas/replica-state.ts';
 import { describeUnheard, type Peers } from './access/peers.ts';
-import { explainRefusal } from './refusals.ts';
 
 /** What the rules allow for our own replica now. Messages are one sentence for people. */
 export type OwnDecision =
@@ -133,4 +133,31 @@ function askForPeers(unnamed: readonly SafekeeperId[]): string {
       ? [`Safekeeper ${unnamed[0]} is a member`, 'it']
       : [`Safekeepers ${unnamed.join(', ')} are members`, 'them'];
   return `${who} but not among the peers, and too few are left without ${them}. Name ${them} with --peer.`;
+}
+
+/** Explains a refusal to the user of a command, who has no object to annotate or delete. */
+function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: readonly Replica[]): string {
+  const states = summary(replicas);
+  switch (plan.reason) {
+    case 'QuorumLost':
+      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or accept the loss with force-donor once the safekeeper runs.`;
+    case 'AllReplicasLost':
+      return 'No member has this timeline any more. Restore it from a backup, or bring a lost disk back.';
+    case 'TimelineDeleted':
+      return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. Clear that if the deletion was not intended.';
+    case 'MembersUnknown':
+      if (plan.remedy === 'CorrectMembers') return plan.message;
+      return 'The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all others with --peer, or all its members, which are an odd number, with --members.';
+    case 'GenerationConflict':
+    case 'ReplacedSafekeeperRuns':
+    case 'ReplicaHollow':
+    case 'ReplicaDamaged':
+    case 'ReplicaCorrupt':
+    case 'ReplicaSealed':
+    case 'ReplicaStuck':
+    case 'RecipientDiskFull':
+    case 'StormBrake':
+    case 'RecoveryDisabled':
+      return plan.message;
+  }
 }

@@ -1,5 +1,4 @@
 import { assert } from '../base/assert.ts';
-import { commitsWait } from '../domain/recovery/commits-wait.ts';
 import type { Fence } from '../domain/recovery/fence.ts';
 import type { LogEnd } from '../domain/log-position.ts';
 import type { Membership } from '../domain/membership.ts';
@@ -14,6 +13,7 @@ import {
   type SpaceEvidence,
 } from '../domain/observation.ts';
 import { isElsewhere } from '../domain/members/ownership.ts';
+import { commitsWait } from '../domain/recovery/commits-wait.ts';
 import { NO_HISTORY, type PlanInput } from '../domain/recovery/plan.ts';
 import { donorTurn, membershipToSend, type RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
 import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../domain/recovery/recovery-memory.ts';

@@ -14,7 +14,7 @@ import type { HttpRequest } from '../http/client.ts';
 import { stringifyLosslessJson } from '../http/json.ts';
 import { Router } from '../http/router.ts';
 import { ALL_ADDRESSES, listen, type ListenOptions } from '../http/server.ts';
-import { membershipToJson } from '../safekeeper/control-file/shared-json.ts';
+import { membershipToJson } from '../safekeeper/control-file/control-file-json.ts';
 import { BEING_RESTORED } from '../safekeeper/http-api/api.ts';
 import type { Call } from '../safekeeper/http-api/client.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';

@@ -4,7 +4,7 @@ import { startDeadline } from '../base/deadline.ts';
 import { badUsage, whyUnusable } from '../base/failure.ts';
 import { isRecord, parseJson } from '../base/json.ts';
 import { limits } from '../base/limits.ts';
-import { readInput } from '../disk/read-input.ts';
+import { readInput } from '../disk/read-texts.ts';
 import { parseTypedTimeline, type TenantTimelineId, TYPED_ID_PATTERN as ID } from '../domain/ids.ts';
 
 /** A pipe is read to its end, within `timeoutMs`. Throws a Failure `BadUsage`, also when the file has no timeline. */

@@ -1,3 +1,8 @@
+import { existsSync } from 'node:fs';
+import { delimiter, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { shellWord } from '../base/text.ts';
+
 /** The used parts of a `tty.WriteStream` or another stream. */
 export interface Output {
   readonly isTTY?: boolean;
@@ -33,4 +38,16 @@ export function knowsUnicode({ LC_ALL, LC_CTYPE, LANG }: Environment): boolean {
 /** Whether printed lines can be replaced. */
 export function canRedraw(output: Output, { TERM }: Environment): boolean {
   return output.isTTY === true && TERM !== 'dumb';
+}
+
+const NAME = 'safekeeper-operator';
+
+/** Begins suggested commands: the program's name if a shell finds it, otherwise `node` with its path. */
+export function ownCommand(environment = process.env, directory = process.cwd()): string {
+  const isFound = (environment.PATH ?? '').split(delimiter).some((path) => path !== '' && existsSync(join(path, NAME)));
+  // Next to this file in the bundle. A source tree has none.
+  const script = fileURLToPath(new URL(`${NAME}.js`, import.meta.url));
+  if (isFound || !existsSync(script)) return NAME;
+  const path = relative(directory, script);
+  return `node ${shellWord(path.startsWith('..') ? script : path)}`;
 }

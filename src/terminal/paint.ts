@@ -1,5 +1,5 @@
 import { createColors } from 'picocolors';
-import { printable } from '../base/printable.ts';
+import { printable } from '../base/text.ts';
 import type { Line, Style } from './line.ts';
 import type { Environment, Output } from './output.ts';
 

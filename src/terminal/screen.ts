@@ -1,6 +1,7 @@
+import { ASCII_GLYPHS, type Glyphs, UNICODE_GLYPHS } from './glyphs.ts';
 import type { Line } from './line.ts';
-import { type Output, type ScreenSize, sizeOf } from './output.ts';
-import type { Painter } from './paint.ts';
+import { type Environment, knowsUnicode, type Output, type ScreenSize, sizeOf } from './output.ts';
+import { createPainter, type Painter } from './paint.ts';
 
 const HIDE_CURSOR = '\u001B[?25l';
 export const SHOW_CURSOR = '\u001B[?25h';
@@ -45,4 +46,28 @@ export class Screen implements Disposable {
 
 function cursorUp(lines: number): string {
   return lines === 0 ? '' : `\u001B[${lines}A`;
+}
+
+const REDRAW_INTERVAL_MS = 100;
+
+/**
+ * A picture that is redrawn in place ten times a second. `compose` returns lines that fit into the size. Disposing it
+ * leaves the last one on the terminal.
+ */
+export function createLiveFrame(
+  output: Output,
+  environment: Environment,
+  compose: (size: ScreenSize, glyphs: Glyphs) => readonly Line[],
+): Disposable {
+  const glyphs = knowsUnicode(environment) ? UNICODE_GLYPHS : ASCII_GLYPHS;
+  const screen = new Screen(output, createPainter(output, environment));
+  const draw = () => screen.draw(compose(screen.size(), glyphs));
+  const timer = setInterval(draw, REDRAW_INTERVAL_MS);
+  return {
+    [Symbol.dispose]: () => {
+      clearInterval(timer);
+      draw();
+      screen[Symbol.dispose]();
+    },
+  };
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
-import { printable } from '../base/printable.ts';
+import { printable } from '../base/text.ts';
 import type { TransferMeter } from '../transfer/transfer-progress.ts';
 import { formatBytes } from './quantities.ts';
 import { canRedraw, type Environment, type Output, sizeOf } from './output.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseMembershipBody } from '../../src/agent/request-bodies.ts';
+import { parseMembershipBody } from '../../src/agent/request-parsing.ts';
 import { decodeControlFile, encodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { recordedSnapshot } from '../support/transfer/harness.ts';
 

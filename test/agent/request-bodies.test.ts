@@ -4,7 +4,7 @@ import {
   parseMembershipBody,
   parsePullBody,
   parseTermBumpBody,
-} from '../../src/agent/request-bodies.ts';
+} from '../../src/agent/request-parsing.ts';
 import { Failure } from '../../src/base/failure.ts';
 import { formatLsn } from '../../src/domain/lsn.ts';
 import { readRecordedCase, requestBody } from '../support/agent/recorded-case.ts';

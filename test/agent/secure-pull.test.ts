@@ -6,7 +6,7 @@ import { createLogger } from '../../src/base/log.ts';
 import { readTexts } from '../../src/disk/read-texts.ts';
 import { HttpClient, type HttpClientOptions } from '../../src/http/client.ts';
 import { openClientTls, openServerTls } from '../../src/http/tls.ts';
-import { fixedToken } from '../../src/http/token-file.ts';
+import { fixedToken } from '../../src/http/tokens.ts';
 import { openPublicKeys, TokenVerifier } from '../../src/http/token-verifier.ts';
 import { fixturePath } from '../support/fixtures.ts';
 import { tokenIssuer } from '../support/tokens.ts';

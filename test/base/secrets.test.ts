@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { describeError } from '../../src/base/failure.ts';
-import { printableOutput } from '../../src/base/printable.ts';
+import { printableOutput } from '../../src/base/text.ts';
 import { redact, rememberSecret } from '../../src/base/secrets.ts';
 
 test.each([

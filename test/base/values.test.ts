@@ -2,8 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { assert, AssertionError } from '../../src/base/assert.ts';
 import { formatTimestamp } from '../../src/base/clock.ts';
-import { parseByteSize } from '../../src/base/byte-size.ts';
-import { parseDuration } from '../../src/base/duration.ts';
+import { parseByteSize, parseDuration } from '../../src/base/units.ts';
 import { describeError, errorCode, Failure } from '../../src/base/failure.ts';
 
 describe('durations', () => {

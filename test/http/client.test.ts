@@ -1,8 +1,9 @@
 import { createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net';
 import type { RequestListener } from 'node:http';
 import { describe, expect, test } from 'vitest';
-import { HttpClient, type HttpRequest, type TokenSource } from '../../src/http/client.ts';
+import { HttpClient, type HttpRequest } from '../../src/http/client.ts';
 import { listen, readRequestBody } from '../../src/http/server.ts';
+import type { TokenSource } from '../../src/http/tokens.ts';
 import { eventually } from '../support/eventually.ts';
 
 const never = new AbortController().signal;

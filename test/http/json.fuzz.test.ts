@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { parseDebugDumpQuery } from '../../src/agent/debug-dump-query.ts';
+import { parseDebugDumpQuery } from '../../src/agent/debug-dump.ts';
 import {
   parseCreateBody,
   parseMembershipBody,
   parsePullBody,
   parseTermBumpBody,
-} from '../../src/agent/request-bodies.ts';
+} from '../../src/agent/request-parsing.ts';
 import { Failure } from '../../src/base/failure.ts';
 import { parseLosslessJson, stringifyLosslessJson } from '../../src/http/json.ts';
 import {

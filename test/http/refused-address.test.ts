@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { HttpClient } from '../../src/http/client.ts';
-import { isLinkLocal } from '../../src/http/link-local.ts';
+import { isLinkLocal } from '../../src/http/addresses.ts';
 import { listen } from '../../src/http/server.ts';
 
 const never = new AbortController().signal;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { HttpClient, type HttpRequest } from '../../src/http/client.ts';
 import { RenewableHttpClient } from '../../src/http/renewable-client.ts';
 import { listen } from '../../src/http/server.ts';
-import { fixedToken } from '../../src/http/token-file.ts';
+import { fixedToken } from '../../src/http/tokens.ts';
 import { eventually } from '../support/eventually.ts';
 
 const never = new AbortController().signal;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createLogger } from '../../src/base/log.ts';
-import { fixedToken, openTokenFile } from '../../src/http/token-file.ts';
+import { fixedToken, openTokenFile } from '../../src/http/tokens.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 const openFile = (texts: readonly string[]) =>

@@ -8,7 +8,7 @@ import { HttpClient } from '../../src/http/client.ts';
 import { stringifyLosslessJson } from '../../src/http/json.ts';
 import { restore, type RestoreResult } from '../../src/restore/restore.ts';
 import type { RestoreOptions } from '../../src/restore/restore-options.ts';
-import { membershipToJson } from '../../src/safekeeper/control-file/shared-json.ts';
+import { membershipToJson } from '../../src/safekeeper/control-file/control-file-json.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
 import { agentOptions } from '../support/agent/test-agent.ts';
 import { onRequest, type Proxy, startProxy } from '../support/controllers/proxy.ts';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseTimelineArgument } from '../../src/cli/options/timeline-argument.ts';
+import { parseTimelineArgument } from '../../src/cli/options/values.ts';
 import { parseTimelineList } from '../../src/restore/timeline-list.ts';
 
 const [T, A, B] = ['1f'.repeat(16), '2e'.repeat(16), '3d'.repeat(16)];

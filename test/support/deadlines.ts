@@ -1,4 +1,4 @@
-import { useTimers } from '../../src/base/timers.ts';
+import { useTimers } from '../../src/base/deadline.ts';
 
 /** How long `restore` waits for peers before it starts with the timelines on its disk. */
 export const PEER_WAIT_MS = 10_000;

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { Failure } from '../../src/base/failure.ts';
 import type { SafekeeperId } from '../../src/domain/ids.ts';
-import { PeerIds } from '../../src/transfer/peer-ids.ts';
-import type { Peer } from '../../src/transfer/peer-statuses.ts';
+import { type Peer, PeerIds } from '../../src/transfer/peer-statuses.ts';
 import { FakeClock } from '../support/fake-clock.ts';
 
 const never = new AbortController().signal;

@@ -1,4 +1,14 @@
 import type { Command, Option } from 'commander';
+import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../api/names.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import { NEVER_ABORTED, startDeadline } from '../../base/deadline.ts';
+import { limits } from '../../base/limits.ts';
+import { KubeClient } from '../../kube/kube-client.ts';
+import type { ResourceType } from '../../kube/object.ts';
+import { listObjects } from '../../status/objects/objects.ts';
+import { parseTargets } from '../../status/objects/targets.ts';
+import { accessOf, interactiveRuntime, namespaceOf } from '../options/kube-options.ts';
+import { print } from '../process/output.ts';
 import { type CompletedNames, NameArgument } from './name-argument.ts';
 
 /** A possible word at the cursor. */
@@ -159,4 +169,56 @@ function findOption(command: Command, flag: string): Option | undefined {
 
 function takesValue(option: Option): boolean {
   return option.required || option.optional;
+}
+
+/** Nobody waits longer for a completion. */
+const TIMEOUT_MS = 2_000;
+
+/** Asks the API server that the command line selects. Returns no names when it does not respond quickly. */
+const objectNames: NameSource = async (completes, { before, current }, { kubeconfig, context, namespace }) => {
+  const flags = {
+    ...(kubeconfig === undefined ? {} : { kubeconfig }),
+    ...(context === undefined ? {} : { context }),
+    ...(namespace === undefined ? {} : { namespace }),
+  };
+  using deadline = startDeadline(TIMEOUT_MS, 'the list of names', NEVER_ABORTED);
+  const names: string[] = [];
+  try {
+    // After a type only names of that type are possible, without a prefix.
+    const [kind, another] = parseTargets(before.slice(0, 1)).kinds;
+    if (another !== undefined) return names;
+    const access = accessOf(flags, { isAttended: false, timeoutMs: TIMEOUT_MS });
+    await using client = new KubeClient(access, interactiveRuntime());
+    const selection = { namespace: await namespaceOf(flags, access) };
+    const read = async (type: ResourceType, nameOf: (timeline: SafekeeperTimeline) => string | undefined) => {
+      for await (const object of listObjects(client, type, selection, deadline.signal, () => undefined)) {
+        const name = nameOf(object as SafekeeperTimeline);
+        if (name !== undefined) names.push(name);
+        if (names.length >= limits.completedNamesMax) return;
+      }
+    };
+    if (completes === 'any' && kind !== 'timeline') {
+      const prefix = kind === undefined ? 'skc/' : '';
+      await read(CLUSTER_RESOURCE, ({ metadata }) => `${prefix}${metadata.name}`);
+    }
+    if (kind === 'cluster') return names;
+    const prefix = kind === undefined && current.includes('/') ? 'skt/' : '';
+    await read(TIMELINE_RESOURCE, ({ metadata, status }) => {
+      const isWanted = completes === 'any' || status?.proposal?.forced === (completes === 'forced');
+      return isWanted ? `${prefix}${metadata.name}` : undefined;
+    });
+  } catch {
+    // Returns what was read so far, because an error would disturb the command line.
+  }
+  return names;
+};
+
+/** The last line of the output, which says whether file names are possible (the protocol of kubectl's completion). */
+const DIRECTIVES = { files: ':0', nothing: ':4' } as const;
+
+/** Prints the candidates, one per line with the description after a tab, and the line for the shell. */
+export async function printCandidates(program: Command, words: readonly string[]): Promise<void> {
+  const { candidates, files } = await complete(program, words, objectNames);
+  const lines = candidates.map(({ value, description }) => (description === '' ? value : `${value}\t${description}`));
+  print(process.stdout, `${[...lines, files ? DIRECTIVES.files : DIRECTIVES.nothing].join('\n')}\n`);
 }

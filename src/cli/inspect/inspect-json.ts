@@ -1,4 +1,4 @@
-import { printableOutput } from '../../base/printable.ts';
+import { printableOutput } from '../../base/text.ts';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
 import { explainFinding } from '../../inspect/explain-finding.ts';

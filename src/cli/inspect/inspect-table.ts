@@ -1,4 +1,4 @@
-import { printable } from '../../base/printable.ts';
+import { printable } from '../../base/text.ts';
 import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
 import type { Member } from '../../domain/membership.ts';

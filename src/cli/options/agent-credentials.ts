@@ -4,10 +4,10 @@ import { systemClock } from '../../base/clock.ts';
 import { badUsage, Failure } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import { readTexts } from '../../disk/read-texts.ts';
-import type { HttpClientOptions, TokenSource } from '../../http/client.ts';
+import type { HttpClientOptions } from '../../http/client.ts';
 import type { CredentialSource } from '../../http/reloaded.ts';
 import { type KeyPair, openClientTls, openServerTls } from '../../http/tls.ts';
-import { fixedToken, openTokenFile } from '../../http/token-file.ts';
+import { fixedToken, openTokenFile, type TokenSource } from '../../http/tokens.ts';
 import { openPublicKeys, TokenVerifier } from '../../http/token-verifier.ts';
 
 /** Paths of files. `httpAuthPublicKeyPath`, `tlsClientCa` and `sslCaFile` may also be directories. */

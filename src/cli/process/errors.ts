@@ -1,5 +1,5 @@
-import { describeError, errorCode, Failure, firstError } from '../../base/failure.ts';
-import { printableOutput } from '../../base/printable.ts';
+import { describeError, errorCode, Failure, firstError, refused } from '../../base/failure.ts';
+import { printableOutput } from '../../base/text.ts';
 
 /** Exit codes. */
 export const EXIT = { done: 0, failed: 1, usage: 2, refused: 3, partly: 4 } as const;
@@ -75,4 +75,14 @@ function logWarnings(process: NodeJS.Process, isDebug: boolean): void {
     const fields = { level: 'warn', time, warning: name, problem: message, ...(isDebug ? { stack } : {}) };
     process.stderr.write(`${JSON.stringify({ ...fields, msg: 'Node warns' })}\n`);
   });
+}
+
+/** Turns a Failure with one of the reasons into exit code 3. Returns other errors unchanged. */
+export function asRefusal(error: unknown, reasons: ReadonlySet<string>): unknown {
+  return error instanceof Failure && reasons.has(error.reason) ? refused(describeError(error), error) : error;
+}
+
+/** For a command that a signal ended before anything was `done` ("written"). */
+export function interrupted(stop: AbortSignal, done: string): Failure {
+  return new Failure('Interrupted', `interrupted (${String(stop.reason)}): nothing was ${done}`);
 }

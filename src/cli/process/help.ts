@@ -1,6 +1,6 @@
 import { Argument, Command } from 'commander';
 import { didYouMean, nearNames } from '../../base/near-names.ts';
-import { shellWordsOf } from '../../base/shell.ts';
+import { shellWordsOf } from '../../base/text.ts';
 import { wrapWords } from '../../terminal/line.ts';
 import { badUsage } from '../../base/failure.ts';
 

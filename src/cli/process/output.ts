@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { printableOutput } from '../../base/printable.ts';
+import { printableOutput } from '../../base/text.ts';
 
 /** Writes text without colours, which may quote a server or a file. */
 export function print(stream: NodeJS.WritableStream, text: string): void {

@@ -5,13 +5,15 @@ import { parseSafekeeperId, type SafekeeperId, type TenantTimelineId } from '../
 import type { RecoveryPolicy } from '../../domain/recovery/recovery-policy.ts';
 import type { RemoteStorageLocation } from '../../remote-storage/location.ts';
 import { addOutgoingOptions, type OutgoingFlags } from '../options/agent-credentials.ts';
-import { byteSizeOption } from '../options/byte-size-option.ts';
-import { durationOption } from '../options/duration-option.ts';
-import { fencingOption } from '../options/fencing-option.ts';
-import { remoteStorageOption } from '../options/remote-storage.ts';
-import { parseSafekeeperIdArgument } from '../options/safekeeper-id-argument.ts';
-import { parseTimelineArgument } from '../options/timeline-argument.ts';
-import { parseUrlArgument } from '../options/url-argument.ts';
+import {
+  byteSizeOption,
+  durationOption,
+  fencingOption,
+  parseSafekeeperIdArgument,
+  parseTimelineArgument,
+  parseUrlArgument,
+  remoteStorageOption,
+} from '../options/values.ts';
 import { badUsage } from '../../base/failure.ts';
 import type { OnPartial } from '../../domain/start/start-rule.ts';
 import { type Example, withExamples } from '../process/help.ts';

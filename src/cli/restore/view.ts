@@ -4,7 +4,7 @@ import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
 import { type RestoreListener, Tally } from '../../restore/tally.ts';
 import type { TransferRegistry } from '../../transfer/transfer-progress.ts';
-import { createLiveFrame } from '../../terminal/live-frame.ts';
+import { createLiveFrame } from '../../terminal/screen.ts';
 import { canRedraw, type Environment, type Output } from '../../terminal/output.ts';
 import { composeRestoreFrame } from './frame.ts';
 

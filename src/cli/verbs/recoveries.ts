@@ -5,7 +5,7 @@ import { pause, resume } from '../../admin/pause.ts';
 import { labels } from '../../api/names.ts';
 import { parseOne } from '../../status/objects/targets.ts';
 import { NameArgument } from '../completion/name-argument.ts';
-import { durationOption } from '../options/duration-option.ts';
+import { durationOption } from '../options/values.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
 import { withExamples } from '../process/help.ts';
 import { openNamedSession } from './session.ts';

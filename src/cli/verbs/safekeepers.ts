@@ -7,7 +7,7 @@ import { idOfSafekeeper, type NamedSafekeeper } from '../../admin/safekeeper-pod
 import { badUsage } from '../../base/failure.ts';
 import { parseTimelineId, type SafekeeperId } from '../../domain/ids.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { idArgument, parseSafekeeperIdArgument, parseSafekeeperOrPod } from '../options/safekeeper-id-argument.ts';
+import { idArgument, parseSafekeeperIdArgument, parseSafekeeperOrPod } from '../options/values.ts';
 import { withExamples } from '../process/help.ts';
 import { openNamedSession, openSession } from './session.ts';
 

@@ -3,7 +3,7 @@ import type { Readable, Writable } from 'node:stream';
 import type { Console, Session } from '../../admin/session.ts';
 import { systemClock } from '../../base/clock.ts';
 import { NEVER_ABORTED } from '../../base/deadline.ts';
-import { printableOutput } from '../../base/printable.ts';
+import { printableOutput } from '../../base/text.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
 import { accessOf, interactiveRuntime, type NamespaceFlags, namespaceOf } from '../options/kube-options.ts';
 

@@ -1,5 +1,5 @@
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { podNameOf } from '../access/connection/named-pods.ts';
+import { podNameOf } from '../access/connection/pod-addresses.ts';
 
 /** An address of a safekeeper, and its pod if that is known: a pod may have several addresses. */
 export interface SafekeeperLocation {

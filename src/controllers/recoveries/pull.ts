@@ -4,9 +4,9 @@ import type { Logger } from '../../base/log.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
 import { isUnwritten, membershipToSend, type RecoveryIntent } from '../../domain/recovery/recovery-intent.ts';
 import type { Term } from '../../domain/term.ts';
+import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { PullResult } from '../../safekeeper/http-api/pull-result.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
-import { watchPull } from './pull-progress.ts';
 import type { Observer } from './replica-reads.ts';
 
 export interface PullOrder extends Observer {
@@ -89,6 +89,50 @@ async function clearInheritedUploads(
       signal.throwIfAborted();
       const message = "Cannot clear an inherited upload record: the new replica may delete its donor's partial segment";
       if (tries === DISOWN_TRIES) log.warn({ ...fields, error: describeError(error) }, message);
+    }
+  }
+}
+
+/** Receives calls from {@link watchPull}. */
+export interface PullWatcher {
+  /** Called when the pull seems to make progress. */
+  onAlive(): void;
+  onBytes(bytes: number): void;
+}
+
+const INTERVAL_MS = 5_000;
+
+/**
+ * Checks from time to time whether a pull makes progress, until the signal is aborted. Agents report the bytes that
+ * have arrived. For safekeepers the only sign is the used space of their file system; without that only the pull's own
+ * deadline is left. A missing response means nothing. Never throws.
+ */
+async function watchPull(
+  { clock, stallTimeoutMs, timeline }: Pick<Observer, 'clock' | 'timeline'> & { readonly stallTimeoutMs: number },
+  recipient: SafekeeperClient,
+  watcher: PullWatcher,
+  signal: AbortSignal,
+): Promise<void> {
+  let usedBytes: number | undefined;
+  let arrivedBytes: number | undefined;
+  while (!signal.aborted) {
+    try {
+      await clock.sleep(Math.min(stallTimeoutMs / 4, INTERVAL_MS), signal);
+      const transfers = await recipient.runningTransfers(signal);
+      if (transfers === undefined) {
+        const usage = await recipient.filesystemUsage(signal);
+        if (usage === undefined || usage.usageBytes !== usedBytes) watcher.onAlive();
+        usedBytes = usage?.usageBytes;
+        continue;
+      }
+      const pull = transfers.find(
+        (transfer) => transfer.kind === 'Pull' && formatTenantTimelineId(transfer) === formatTenantTimelineId(timeline),
+      );
+      if (pull === undefined || pull.bytes !== arrivedBytes) watcher.onAlive();
+      if (pull !== undefined) watcher.onBytes(pull.bytes);
+      arrivedBytes = pull?.bytes;
+    } catch {
+      // A missing response means nothing.
     }
   }
 }

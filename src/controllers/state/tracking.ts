@@ -1,19 +1,19 @@
 import { bounds } from '../../api/bounds.ts';
-import type { HistoryEntry, RecoveryEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
+import type { FenceEntry, HistoryEntry, RecoveryEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
 import { Failure } from '../../base/failure.ts';
+import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
+import type { Observation, ProcessStart, Reading } from '../../domain/observation.ts';
 import type { Fence } from '../../domain/recovery/fence.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
-import type { Observation, Reading } from '../../domain/observation.ts';
 import type { FailedAttempts } from '../../domain/recovery/plan.ts';
 import { answeredSince, EMPTY_MEMORY, remember } from '../../domain/recovery/recovery-memory.ts';
 import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
 import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
+import { parseTerm } from '../../domain/term.ts';
 import { KnownDisks } from '../../recovery/known-disks.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
-import type { TimelineRecord } from './record.ts';
-import { rememberedFence } from './fence-entry.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
+import type { TimelineRecord } from './record.ts';
 
 /** Failed attempts, and the last one as the status shows it. */
 export interface FailedRecovery extends FailedAttempts {
@@ -188,4 +188,29 @@ function failedBefore(status: SafekeeperTimelineStatus, clock: Clock): FailedRec
     message: last?.message ?? 'the last attempt failed',
     entry: { ...recovery, attempt: count, nextAttemptAt: recovery.nextAttemptAt ?? recovery.startedAt },
   };
+}
+
+/** The fence in the form of the status. */
+export function fenceEntry({ term, decidedAtMs, lost }: Fence): FenceEntry {
+  return {
+    term: String(term),
+    decidedAt: new Date(decidedAtMs).toISOString(),
+    lost: [...lost].map(([id, process]) => ({
+      safekeeperId: Number(id),
+      processStartedAt: new Date(process).toISOString(),
+    })),
+  };
+}
+
+/** Undefined without one. The next recovery then decides on a new fence, which costs an interruption but no commit. */
+function rememberedFence({ fence }: SafekeeperTimelineStatus): Fence | undefined {
+  const term = parseTerm(fence?.term ?? '');
+  const decidedAtMs = Date.parse(fence?.decidedAt ?? '');
+  if (fence === undefined || term === undefined || Number.isNaN(decidedAtMs)) return undefined;
+  const lost = fence.lost.flatMap(({ safekeeperId, processStartedAt }) => {
+    const id = parseSafekeeperId(safekeeperId);
+    const process = Date.parse(processStartedAt);
+    return id === undefined || Number.isNaN(process) ? [] : [[id, process as ProcessStart] as const];
+  });
+  return { term, decidedAtMs, lost: new Map(lost) };
 }

@@ -27,11 +27,10 @@ import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
 import { factEntries, replicaEntry } from '../state/stored-facts.ts';
 import { handledDecisions } from './decisions.ts';
-import { fenceEntry } from '../state/fence-entry.ts';
+import { type FailedRecovery, fenceEntry } from '../state/tracking.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { replacementEntry } from './replacement.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
-import type { FailedRecovery } from '../state/tracking.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
 export function buildStatus(

@@ -110,7 +110,7 @@ async function loadKubeConfig(location: KubeConfigLocation, clock: Clock, terms:
   const [{ FileKubeConfig }, { OidcLogin }, { TokenFile }] = await Promise.all([
     import('./kube-config.ts'),
     import('./oidc-login.ts'),
-    import('./token-file.ts'),
+    import('./kubeconfig-user.ts'),
   ]);
   const config = new FileKubeConfig();
   const plugin = new CredentialPlugin(clock, terms);

@@ -1,11 +1,11 @@
 import { accessSync, constants } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { User } from '@kubernetes/client-node';
-import { isSet } from '../../base/text.ts';
-import { type PluginConfig, withPlugin } from './credential-plugin.ts';
+import type { KubeConfig, User } from '@kubernetes/client-node';
 import { isRecord } from '../../base/json.ts';
+import { decodeText, isSet } from '../../base/text.ts';
+import { type PluginConfig, withPlugin } from './credential-plugin.ts';
 import { withOidcLogin } from './oidc-login.ts';
-import { withTokenFile } from './token-file.ts';
 
 /** Headers by which a user impersonates another one. */
 export type Impersonation = Readonly<Record<string, string | string[]>>;
@@ -72,4 +72,29 @@ function toHeader(value: unknown): string {
 /** Percent-encodes characters that the name of a header must not have. */
 function escapeName(name: string): string {
   return encodeURIComponent(name).replaceAll(/[()]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
+}
+
+type Authenticator = Parameters<KubeConfig['addAuthenticator']>[0];
+
+const PROVIDER = 'token-file';
+
+/** Lets {@link TokenFile} read the user's token. */
+function withTokenFile(user: User, path: string): User {
+  return { ...user, authProvider: { name: PROVIDER, config: { path } } };
+}
+
+/** Reads the `tokenFile` of a kubeconfig. The library would not decode UTF-16 or trim the text. */
+export class TokenFile implements Authenticator {
+  isAuthProvider({ authProvider }: User): boolean {
+    return authProvider?.name === PROVIDER;
+  }
+
+  async applyAuthentication(
+    { authProvider }: User,
+    options: Parameters<Authenticator['applyAuthentication']>[1],
+  ): Promise<void> {
+    const config = authProvider?.config as { readonly path: string };
+    const token = decodeText(await readFile(config.path)).trim();
+    options.headers = { ...options.headers, Authorization: `Bearer ${token}` };
+  }
 }

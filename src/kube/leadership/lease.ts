@@ -1,12 +1,13 @@
 import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../base/clock.ts';
+import { aborted, NEVER_ABORTED } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
 import { isApiError } from '../api-error.ts';
 import type { KubeClient } from '../kube-client.ts';
-import { HeldLease, type Leadership } from './leadership.ts';
-import { LeaseObserver } from './lease-observer.ts';
-import { DEFAULT_LEASE_TIMES, type Lease, LEASES, type LeaseTimes } from './lease-record.ts';
 import type { ObjectMeta } from '../object.ts';
 import type { Runtime } from '../runtime.ts';
+import { HeldLease, type Leadership } from './leadership.ts';
+import { DEFAULT_LEASE_TIMES, type Lease, LEASES, type LeaseTimes } from './lease-record.ts';
 
 export interface LeaderElectorOptions {
   readonly client: KubeClient;
@@ -149,4 +150,65 @@ export class LeaderElector {
   private now(): string {
     return new Date(this.runtime.clock.wallTimeMs()).toISOString().replace('Z', '000Z');
   }
+}
+
+/**
+ * Finds the holder of a lease by reading it repeatedly. The lease is free when its record has not changed for its
+ * duration by our own clock, whatever times it contains.
+ */
+class LeaseObserver {
+  private readonly clock: Pick<Clock, 'monotonicMs'>;
+  private readonly durationMs: number;
+  /** The last record, and when it was first seen. */
+  private observed: { readonly version: string | undefined; readonly atMs: number } | undefined;
+
+  /** `durationMs` is for leases without a duration. */
+  constructor(clock: Pick<Clock, 'monotonicMs'>, durationMs: number) {
+    this.clock = clock;
+    this.durationMs = durationMs;
+  }
+
+  /** Undefined when the lease is free. */
+  holderOf({ metadata, spec }: Lease): string | undefined {
+    const nowMs = this.clock.monotonicMs();
+    const version = metadata.resourceVersion;
+    if (this.observed === undefined || this.observed.version !== version) this.observed = { version, atMs: nowMs };
+    const { holderIdentity, leaseDurationSeconds } = spec ?? {};
+    if (holderIdentity === undefined || holderIdentity === '') return undefined;
+    const durationMs = leaseDurationSeconds === undefined ? this.durationMs : leaseDurationSeconds * 1_000;
+    return nowMs - this.observed.atMs < durationMs ? holderIdentity : undefined;
+  }
+}
+
+/**
+ * The leader's work. Its signal is aborted when the lease is lost. In a process that was frozen `isLeading` shows the
+ * loss first.
+ */
+export type Work = (signal: AbortSignal, isLeading: () => boolean) => Promise<void>;
+
+/** Time for an orderly end of the work before the lease is released anyway. */
+const ORDERLY_END_MS = 500;
+
+/**
+ * Runs `work` while this process holds the lease, or at once without an elector. A lost lease aborts the work and
+ * throws, so that the process ends. After `stop` the lease is free within a second for the next process.
+ */
+export async function lead(elector: LeaderElector | undefined, stop: AbortSignal, work: Work): Promise<void> {
+  if (elector === undefined) {
+    await work(NEVER_ABORTED, () => true);
+    return;
+  }
+  const leadership = await elector.acquire(stop);
+  const lost = aborted(leadership.signal).then(() => {
+    if (!stop.aborted) throw leadership.signal.reason as Error;
+  });
+  const working = work(leadership.signal, () => leadership.isHeld());
+  const overdue = aborted(stop).then(() => new Promise((resolve) => setTimeout(resolve, ORDERLY_END_MS)));
+  for (const promise of [lost, working]) promise.catch(() => undefined);
+  try {
+    await Promise.race([working, lost, overdue]);
+  } finally {
+    await leadership[Symbol.asyncDispose]();
+  }
+  await working;
 }

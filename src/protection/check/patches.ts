@@ -1,5 +1,5 @@
 import { Failure } from '../../base/failure.ts';
-import { shellWord } from '../../base/shell.ts';
+import { shellWord } from '../../base/text.ts';
 import { workloadType } from '../disruptions/workloads.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';

@@ -1,12 +1,13 @@
 import type { Clock } from '../../base/clock.ts';
 import { SharedReading } from '../../base/shared-reading.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
-import type { Answer } from '../../domain/observation.ts';
+import { minLsn } from '../../domain/lsn.ts';
+import type { Answer, ReplicaStatus } from '../../domain/observation.ts';
 import type { NodeStatus, TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import { WalClient } from '../../safekeeper/http-api/wal-client.ts';
+import { segmentCount, snapshotSegmentRange } from '../../safekeeper/wal/wal-segment.ts';
 import { DiskProbes } from './disk-probes.ts';
 import type { Identified } from './read-replicas.ts';
-import { toReplicaStatus } from './replica-status.ts';
 
 /** One safekeeper at one address, for the operator and for commands alike. */
 export interface SafekeeperAccess<Client extends WalClient = WalClient> {
@@ -49,4 +50,32 @@ export async function askReplica(
   if (answer.kind !== 'Status') return answer;
   onStatus?.(answer.status);
   return { kind: 'Status', status: toReplicaStatus(answer.status) };
+}
+
+/** The part of a status that recovery decisions need. */
+export function toReplicaStatus(status: TimelineStatus): ReplicaStatus {
+  const { walSegmentSize } = status.server;
+  const range = snapshotSegmentRange({ ...status, walSegmentSize });
+  const snapshotSizeBytes = range === undefined ? 0n : segmentCount(range) * BigInt(walSegmentSize);
+  // An entry without a connection is the safekeeper's own recovery from a peer.
+  const computes = status.walreceivers.filter(({ connId }) => connId !== null);
+  const streaming = computes.some((compute) => compute.status === 'Streaming');
+  return {
+    lastLogTerm: status.lastLogTerm,
+    flushLsn: status.flushLsn,
+    term: status.term,
+    commitLsn: status.commitLsn,
+    membership: status.membership,
+    peerHorizonLsn: status.peerHorizonLsn,
+    compute: streaming ? 'Streaming' : computes.length > 0 ? 'Connected' : 'None',
+    computes: computes.length,
+    peers: status.peers.map(({ id }) => id),
+    pgAddresses: new Map(status.peers.map(({ id, pgConnstr }) => [id, pgConnstr])),
+    walSegmentSize,
+    horizonLsn: minLsn(status.remoteConsistentLsn, status.backupLsn),
+    // Unchecked: a remote safekeeper may send any position.
+    timelineStartLsn: status.timelineStartLsn,
+    backupLsn: status.backupLsn,
+    snapshotSizeBytes: Math.min(Number(snapshotSizeBytes), Number.MAX_SAFE_INTEGER),
+  };
 }

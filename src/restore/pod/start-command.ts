@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { shellWord } from '../../base/shell.ts';
+import { shellWord } from '../../base/text.ts';
 import { START_NOW_FILE_NAME } from '../../disk/data-directory.ts';
 
 /** Name of the init container in deploy/restore. */

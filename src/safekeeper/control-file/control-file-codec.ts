@@ -13,8 +13,7 @@ import {
   readVersion7,
   readVersion8,
 } from './control-file-earlier.ts';
-import { readVersion10, writeVersion10 } from './control-file-v10.ts';
-import { readVersion9, writeVersion9 } from './control-file-v9.ts';
+import { readVersion10, readVersion9, writeVersion10, writeVersion9 } from './control-file-current.ts';
 
 export const CONTROL_FILE_NAME = 'safekeeper.control';
 /** A control file that is being written, or was left by a crash. Nothing loads it. */

@@ -1,6 +1,7 @@
 import { formatLsn } from '../../domain/lsn.ts';
-import type { ControlFile, EvictionState, PartialSegment } from './control-file.ts';
-import { membershipToJson, serverInfoToJson, termHistoryToJson } from './shared-json.ts';
+import type { Member, Membership } from '../../domain/membership.ts';
+import type { TermHistory } from '../../domain/term.ts';
+import type { ControlFile, EvictionState, PartialSegment, ServerInfo } from './control-file.ts';
 
 /**
  * The control file as JSON of `debug_dump`, with the same names and key order. Terms and ids are bigints, so write it
@@ -38,4 +39,26 @@ function partialSegmentToJson(segment: PartialSegment) {
 
 function evictionToJson(eviction: EvictionState) {
   return eviction.kind === 'Present' ? 'Present' : { Offloaded: formatLsn(eviction.flushLsn) };
+}
+
+/** JSON forms shared by the status and the debug dump, with the keys in the order of safekeepers. */
+
+export function membershipToJson(membership: Membership) {
+  return {
+    generation: membership.generation,
+    members: membership.members.map(memberToJson),
+    new_members: membership.newMembers?.map(memberToJson) ?? null,
+  };
+}
+
+function memberToJson(member: Member) {
+  return { id: member.id, host: member.host, pg_port: member.pgPort };
+}
+
+export function termHistoryToJson(history: TermHistory) {
+  return history.map((entry) => ({ term: entry.term, lsn: formatLsn(entry.lsn) }));
+}
+
+export function serverInfoToJson(server: ServerInfo) {
+  return { pg_version: server.pgVersion, system_id: server.systemId, wal_seg_size: server.walSegmentSize };
 }

@@ -3,7 +3,7 @@ import type { Membership } from '../../domain/membership.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { PeerInfo, TimelineStatus } from './api.ts';
 import type { ServerInfo } from '../control-file/control-file.ts';
-import { membershipToJson, serverInfoToJson, termHistoryToJson } from '../control-file/shared-json.ts';
+import { membershipToJson, serverInfoToJson, termHistoryToJson } from '../control-file/control-file-json.ts';
 
 /** Bodies of the safekeeper API with the same key order. Write them with `stringifyLosslessJson`. */
 

@@ -1,14 +1,14 @@
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
-import { printable } from '../../base/printable.ts';
+import { printable } from '../../base/text.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
 import type { Membership } from '../../domain/membership.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
 import type { Term } from '../../domain/term.ts';
 import type { HttpRequest, HttpResponse, HttpSender } from '../../http/client.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
-import { membershipToJson } from '../control-file/shared-json.ts';
+import { membershipToJson } from '../control-file/control-file-json.ts';
 import { activityQuery, readActivity, type TimelineActivity } from './activity.ts';
 import {
   BEING_RESTORED,
@@ -28,12 +28,11 @@ import { type CreateTimelineRequest, createTimelineRequestToJson } from './api-j
 import { parseDataDirectory, parseWalPlacement, type WalPlacement, walPlacementQuery } from './debug-dump.ts';
 import { readErrorBody } from './error-body.ts';
 import { inheritedUploadsQuery, parseInheritedUploads } from './inherited-uploads.ts';
-import { readProcessStart } from './process-start.ts';
+import { readProcessStart, readWrittenWal, type WrittenWal } from './metrics-page.ts';
 import { type PullRequest, type PullResult, parsePullResult, pullRequestToJson } from './pull-result.ts';
 import { readTimelineList } from './timeline-list.ts';
 import { parseRunningTransfers, type RunningTransfer } from './transfers.ts';
 import { parseWalDigest, type WalDigest, walDigestQuery, type WalRange } from './wal-digest.ts';
-import { readWrittenWal, type WrittenWal } from './written-wal.ts';
 
 /** Without the parameter a safekeeper may return metrics that are half a minute old, and none right after its start. */
 const METRICS_PATH = '/metrics?use_latest=true';

@@ -3,7 +3,7 @@ import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { Membership } from '../../domain/membership.ts';
 import type { HttpResponse } from '../../http/client.ts';
 import { parseErrorMessage } from './api.ts';
-import { membershipToJson } from '../control-file/shared-json.ts';
+import { membershipToJson } from '../control-file/control-file-json.ts';
 import { parseResponse } from './wire.ts';
 
 /** `POST /v1/pull_timeline`. */

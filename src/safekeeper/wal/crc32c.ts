@@ -1,4 +1,6 @@
-import { crc32c as nativeCrc32c } from '@node-rs/crc32';
+import { crc32c, crc32c as nativeCrc32c } from '@node-rs/crc32';
+import { WAL_PAGE_BYTES } from './wal-page.ts';
+import { alignRecord, RECORD_CHECKSUM_OFFSET, RECORD_HEADER_BYTES } from './wal-record.ts';
 
 const REFLECTED_POLYNOMIAL = 0x82f63b78;
 /** Below this size a native call costs more than it saves. */
@@ -16,4 +18,43 @@ export function updateCrc32c(seed: number, bytes: Uint8Array, start: number, end
   let crc = ~seed;
   for (let at = start; at < end; at++) crc = (TABLE[(crc ^ (bytes[at] as number)) & 0xff] as number) ^ (crc >>> 8);
   return ~crc >>> 0;
+}
+
+/** A CRC register of zero, as the native routine takes and returns it. */
+const ZERO_REGISTER = 0xffff_ffff;
+
+/**
+ * Checks all records of a page with one native call, which is several times as fast as one checksum for each.
+ *
+ * A message that is followed by its own CRC register leaves the register at zero, and zeros keep it there. So a copy of
+ * the page has a CRC of zero once each header is behind its body, where the checksum covers it, and the two inversions
+ * of CRC-32C are applied to the data.
+ */
+export class PageChecksum {
+  private readonly copy = new Uint8Array(WAL_PAGE_BYTES);
+  private readonly view = new DataView(this.copy.buffer);
+
+  /** End of the whole records in `bytes[from, to)`, a part of one page; `from` if one of them is damaged. */
+  validUntil(bytes: Uint8Array, source: DataView, from: number, to: number): number {
+    const { copy, view } = this;
+    copy.set(bytes.subarray(from + RECORD_HEADER_BYTES, to));
+    let at = from;
+    while (at + RECORD_HEADER_BYTES <= to) {
+      const size = source.getInt32(at, true);
+      if (size < RECORD_HEADER_BYTES || size > to - at) break;
+      const next = alignRecord(at + size);
+      const body = at - from;
+      const header = body + size - RECORD_HEADER_BYTES;
+      // The padding.
+      view.setInt32(next - from - 8, 0, true);
+      view.setInt32(next - from - 4, 0, true);
+      for (let word = 0; word < RECORD_CHECKSUM_OFFSET; word += 4) {
+        view.setInt32(header + word, source.getInt32(at + word, true), true);
+      }
+      view.setInt32(header + RECORD_CHECKSUM_OFFSET, ~source.getInt32(at + RECORD_CHECKSUM_OFFSET, true), true);
+      view.setInt32(body, ~view.getInt32(body, true), true);
+      at = next;
+    }
+    return crc32c(copy.subarray(0, at - from), ZERO_REGISTER) === ZERO_REGISTER ? at : from;
+  }
 }

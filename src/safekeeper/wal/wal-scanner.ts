@@ -1,6 +1,5 @@
 import { type Lsn, lsn } from '../../domain/lsn.ts';
-import { updateCrc32c } from './crc32c.ts';
-import { PageChecksum } from './page-checksum.ts';
+import { PageChecksum, updateCrc32c } from './crc32c.ts';
 import type { WalAudit } from './wal-audit.ts';
 import { hasPageMagic, readWalPageHeader, SHORT_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from './wal-page.ts';
 import {

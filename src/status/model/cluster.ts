@@ -14,14 +14,13 @@ import {
   type SeverityCounts,
   severityOf,
 } from './severity.ts';
-import { unseenMessage } from './unseen.ts';
+import { countOf, unseenMessage } from './words.ts';
 import type { ViewContext } from './view-context.ts';
 import { totalOf } from './worst.ts';
 import { type Answer, answer, type ClusterFacts } from './answer.ts';
 import { answerCommits, answerMaintenance } from './availability.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
 import { answerTodo } from './todo.ts';
-import { countOf } from './words.ts';
 import { answerWork } from './work.ts';
 
 export const QUESTIONS = ['commits', 'maintenance', 'work', 'todo'] as const;

@@ -6,7 +6,7 @@ import type { Style } from '../../terminal/line.ts';
 import { ageOf, formatBytes } from '../../terminal/quantities.ts';
 import { isPausedItself } from './advice.ts';
 import { doCommitsWait, reasonOf, severityOf } from './severity.ts';
-import { unseenMessage } from './unseen.ts';
+import { unseenMessage } from './words.ts';
 import type { ViewContext } from './view-context.ts';
 import type { ReplicaPosition } from './wal-bars.ts';
 

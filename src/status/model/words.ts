@@ -1,4 +1,6 @@
-import { nameAll } from '../../base/text.ts';
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { nameAll, printable } from '../../base/text.ts';
 import { formatCount } from './severity.ts';
 
 /** `1 timeline`, `1,000 timelines` */
@@ -9,4 +11,31 @@ export function countOf(count: number, one: string, many = `${one}s`): string {
 /** `safekeeper 1`, `safekeepers 1, 2 and 3` */
 export function nameSafekeepers(ids: readonly number[]): string {
   return nameAll('safekeeper', ids);
+}
+
+/** A running operator reads a new object within seconds. */
+const FIRST_STATUS_TIMEOUT_MS = 60_000;
+
+/** Message for an object without a status. */
+export function unseenMessage({ metadata }: SafekeeperTimeline | SafekeeperCluster, nowMs: number): string {
+  const isOld = nowMs - Date.parse(metadata.creationTimestamp ?? '') > FIRST_STATUS_TIMEOUT_MS;
+  return isOld ? 'Not read yet: is the operator running?' : 'Not read yet.';
+}
+
+export type ReplacementProgress = NonNullable<SafekeeperClusterStatus['replacements']>[number];
+
+/** `812 of 1,000 timelines copied, 12 computes need their new list; held up: safekeeper 4 does not answer`. */
+export function describeReplacement(replacement: ReplacementProgress): string {
+  const { problem } = replacement;
+  return describeProgress(replacement) + (problem === undefined ? '' : `; held up: ${printable(problem)}`);
+}
+
+function describeProgress({ timelines, copied, waiting }: ReplacementProgress): string {
+  if (timelines === 0) return 'no timeline has begun to move';
+  const moved =
+    copied < timelines
+      ? `${formatCount(copied)} of ${formatCount(timelines)} timelines copied`
+      : `all ${formatCount(timelines)} timelines copied`;
+  if (waiting === 0) return moved;
+  return `${moved}, ${waiting === 1 ? '1 compute needs its' : `${formatCount(waiting)} computes need their`} new list`;
 }

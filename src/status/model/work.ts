@@ -1,15 +1,14 @@
 import { formatTimestamp } from '../../base/clock.ts';
-import { durationMsOf } from '../../base/duration.ts';
+import { durationMsOf } from '../../base/units.ts';
 import type { WaitReason } from '../../domain/recovery/plan.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
 import { progressOf } from './rates.ts';
-import { describeReplacement } from './replacement-line.ts';
+import { countOf, describeReplacement } from './words.ts';
 import { formatCount } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
 import { type Answer, answer, type ClusterFacts } from './answer.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
-import { countOf } from './words.ts';
 
 /** The pace of a queue is that of the recoveries of this time, if there are enough. */
 const PACE_WINDOW_MS = 600_000;

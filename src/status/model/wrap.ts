@@ -1,5 +1,4 @@
-import { printable } from '../../base/printable.ts';
-import { shellWordsOf } from '../../base/shell.ts';
+import { printable, shellWordsOf } from '../../base/text.ts';
 import { type Line, lineWidth, plain, type Style, span, wrapWords } from '../../terminal/line.ts';
 import type { Advice } from './advice.ts';
 import type { ViewContext } from './view-context.ts';

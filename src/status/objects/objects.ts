@@ -6,7 +6,7 @@ import { didYouMean, nearNames } from '../../base/near-names.ts';
 import { isApiError, KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient, Selection } from '../../kube/kube-client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
-import { ownCommand } from '../../terminal/own-command.ts';
+import { ownCommand } from '../../terminal/output.ts';
 import type { Target, TargetKind } from './targets.ts';
 
 export type FoundObject =

@@ -1,4 +1,4 @@
-import { printable } from '../../base/printable.ts';
+import { printable } from '../../base/text.ts';
 
 /** Markup that is safe to send. Only {@link html} creates it. */
 export class Html {

@@ -11,7 +11,7 @@ import {
   stateStyle,
 } from '../model/timeline.ts';
 import type { Overview } from '../model/overview.ts';
-import { describeRecovery } from '../model/recovery-line.ts';
+import { describeRecovery } from '../model/rates.ts';
 import { clusterKeyOf } from '../model/scope.ts';
 import { reasonOf, severityOf, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';

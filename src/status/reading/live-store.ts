@@ -2,17 +2,14 @@ import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { untilAborted } from '../../base/deadline.ts';
 import { describeError, oneOrAll } from '../../base/failure.ts';
-import { isApiError } from '../../kube/api-error.ts';
 import type { AccessSource } from '../../kube/access/kube-access.ts';
-import type { Selection } from '../../kube/kube-client.ts';
-import { Reflector } from '../../kube/watching/reflector.ts';
+import { isApiError } from '../../kube/api-error.ts';
+import { KubeClient, type Selection } from '../../kube/kube-client.ts';
+import type { KubeList, KubeObject, ResourceType } from '../../kube/object.ts';
 import type { Runtime } from '../../kube/runtime.ts';
+import { Reflector } from '../../kube/watching/reflector.ts';
 import type { Change } from '../../kube/watching/store.ts';
-import { explained } from '../objects/objects.ts';
-import type { TargetKind } from '../objects/targets.ts';
-import { ObservedKubeClient } from './observed-client.ts';
 import { type Overview, overviewOf, WorstTimelines } from '../model/overview.ts';
-import { lookUp } from './read-overview.ts';
 import {
   clusterKeyOf,
   clustersFollow,
@@ -24,8 +21,11 @@ import {
   wants,
   watchedTimelines,
 } from '../model/scope.ts';
-import { shownPart, slimCluster } from './slim.ts';
 import { WorstOf } from '../model/worst.ts';
+import { explained } from '../objects/objects.ts';
+import type { TargetKind } from '../objects/targets.ts';
+import { lookUp } from './read-overview.ts';
+import { shownPart, slimCluster } from './slim.ts';
 
 export type LiveChange = Change<SafekeeperTimeline> | Change<SafekeeperCluster>;
 
@@ -148,5 +148,42 @@ export class LiveStore implements AsyncDisposable {
     if (target === undefined || another !== undefined) return selection;
     const isItself = kind === 'cluster' || target.kind === 'timeline';
     return isItself ? { ...selection, fieldSelector: `metadata.name=${target.name}` } : selection;
+  }
+}
+
+/** Called with the result of each list and each start of a watch; undefined for success. */
+export type AnswerObserver = (error: unknown) => void;
+
+/** A client that reports whether the API server responds. */
+class ObservedKubeClient extends KubeClient {
+  private readonly onAnswer: AnswerObserver;
+
+  constructor(access: AccessSource, runtime: Runtime, onAnswer: AnswerObserver) {
+    super(access, runtime);
+    this.onAnswer = onAnswer;
+  }
+
+  override list<T extends KubeObject>(
+    type: ResourceType<T>,
+    selection: Selection,
+    continueToken: string | undefined,
+    signal: AbortSignal,
+  ): Promise<KubeList<T>> {
+    return this.observed(super.list(type, selection, continueToken, signal));
+  }
+
+  override watch(...options: Parameters<KubeClient['watch']>): ReturnType<KubeClient['watch']> {
+    return this.observed(super.watch(...options));
+  }
+
+  private async observed<T>(answer: Promise<T>): Promise<T> {
+    try {
+      const value = await answer;
+      this.onAnswer(undefined);
+      return value;
+    } catch (error) {
+      this.onAnswer(error);
+      throw error;
+    }
   }
 }

@@ -1,4 +1,4 @@
-import { printableOutput } from '../../base/printable.ts';
+import { printableOutput } from '../../base/text.ts';
 
 /** A part of a report. */
 export interface Section {

@@ -1,4 +1,4 @@
-import { printable } from '../../base/printable.ts';
+import { printable } from '../../base/text.ts';
 import { type Line, padEnd, padStart, plain, shortenName, span } from '../../terminal/line.ts';
 import type { Answer } from '../model/answer.ts';
 import { type ClusterView, type Question, QUESTIONS, type SafekeeperView } from '../model/cluster.ts';

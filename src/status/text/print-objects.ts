@@ -1,7 +1,7 @@
 import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { Failure, oneOrAll } from '../../base/failure.ts';
-import { escapeControls } from '../../base/printable.ts';
+import { escapeControls } from '../../base/text.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type FoundObject, listObjects } from '../objects/objects.ts';
 import { listTimelines } from '../objects/selector.ts';

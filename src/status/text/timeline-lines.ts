@@ -1,7 +1,7 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { HistoryEntry, RecoveryEntry, ReplicaEntry } from '../../api/timeline-status.ts';
 import { keyOf } from '../../kube/object.ts';
-import { printable } from '../../base/printable.ts';
+import { printable } from '../../base/text.ts';
 import {
   type Line,
   lineWidth,
@@ -25,7 +25,7 @@ import {
   stateStyle,
 } from '../model/timeline.ts';
 import { countOf } from '../model/words.ts';
-import { describeRecovery, recoveryBar, summarizeProgress } from '../model/recovery-line.ts';
+import { describeRecovery, recoveryBar, summarizeProgress } from '../model/rates.ts';
 import { type Severity, severityMark, severityOf, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { fullCells, type ReplicaPosition, replicaPositions } from '../model/wal-bars.ts';

@@ -1,19 +1,22 @@
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { type Clock, formatTimestamp } from '../../base/clock.ts';
+import { printable } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
-import { printable } from '../../base/printable.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
 import { clipLine, type Line, plain, span } from '../../terminal/line.ts';
 import { canRedraw, type Environment, type Output } from '../../terminal/output.ts';
 import { createPainter } from '../../terminal/paint.ts';
+import { formatAge, formatBytes } from '../../terminal/quantities.ts';
 import { Screen } from '../../terminal/screen.ts';
-import { changeLine } from './change-line.ts';
-import type { LiveStore } from '../reading/live-store.ts';
 import { isAbsent, isSameNotice, noticeLines } from '../model/operator-notice.ts';
-import type { OperatorWatch } from '../reading/operator-watch.ts';
 import type { Overview } from '../model/overview.ts';
-import { formatAge } from '../../terminal/quantities.ts';
 import { averageRate, RateTracker } from '../model/rates.ts';
-import { nothingFound, reportLines } from './report.ts';
+import { reasonOf, severityMark, severityOf, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
+import { unseenMessage } from '../model/words.ts';
+import type { LiveChange, LiveStore } from '../reading/live-store.ts';
+import type { OperatorWatch } from '../reading/operator-watch.ts';
+import { nothingFound, reportLines } from './report.ts';
 
 export interface WatchOptions {
   readonly store: LiveStore;
@@ -115,4 +118,42 @@ async function append({ store, limit, contextOf, output, environment, ...rest }:
     wasBroken = outage !== undefined;
     await clock.sleep(OUTAGE_CHECK_MS, signal).catch(() => undefined);
   }
+}
+
+/** One line for a relevant change; undefined for others, such as arrived bytes. */
+function changeLine(change: LiveChange, context: Pick<ViewContext, 'glyphs' | 'nowMs'>): Line | undefined {
+  const { object } = change;
+  if (change.kind === 'Deleted') {
+    return [plain(`${context.glyphs.unseen} `), span(keyOf(object), 'bold'), plain('  deleted')];
+  }
+  if (change.kind === 'Updated' && significantFields(change.previous) === significantFields(object)) return undefined;
+  const severity = severityOf(object);
+  const style = severityStyle(severity);
+  const redundancy = isTimeline(object) ? `${object.status?.redundancy ?? '?/?'}  ` : '';
+  const message = printable(object.status?.message ?? unseenMessage(object, context.nowMs));
+  return [
+    span(`${severityMark(severity, context.glyphs)} ${redundancy}`, style),
+    span(keyOf(object), 'bold'),
+    plain('  '),
+    span(reasonOf(object), style),
+    plain(`  ${severity === 'Redundant' ? '' : message}${copied(object)}`.trimEnd()),
+  ];
+}
+
+/** The part of an object that makes a change relevant. */
+function significantFields(object: SafekeeperTimeline | SafekeeperCluster): string {
+  const paused = findCondition(object.status?.conditions, 'Paused')?.status;
+  const own = isTimeline(object)
+    ? [object.status?.redundancy, object.status?.proposal?.id, object.status?.recovery?.attempt]
+    : (object.status?.safekeepers ?? []).map(({ id, reachable, lost }) => [id, reachable, lost]);
+  return JSON.stringify([severityOf(object), reasonOf(object), paused, own]);
+}
+
+function copied(object: SafekeeperTimeline | SafekeeperCluster): string {
+  const bytes = isTimeline(object) ? object.status?.recovery?.bytesExpected : undefined;
+  return bytes === undefined ? '' : ` (${formatBytes(bytes)})`;
+}
+
+function isTimeline(object: SafekeeperTimeline | SafekeeperCluster): object is SafekeeperTimeline {
+  return object.kind === 'SafekeeperTimeline';
 }

@@ -12,13 +12,12 @@ import { isWalSegmentSize } from '../../safekeeper/wal/wal-segment.ts';
 import { SyncQueue } from '../stream/file-writer.ts';
 import { install } from '../timelines/install.ts';
 import { type OpenedArchive, type ReceivedSnapshot, receiveSegments, type RecordCheck } from '../recipient/receive.ts';
-import type { Timeline } from '../timelines/timeline.ts';
+import { findWalEndOnDisk, type Timeline } from '../timelines/timeline.ts';
 import type { TimelineMap } from '../timelines/timeline-map.ts';
 import { invalidSnapshot, timelineDeleted, timelineNotLoaded } from '../transfer-failure.ts';
 import type { TransferMeter } from '../transfer-progress.ts';
 import { checkContent, type SnapshotPromise, validateContent } from '../recipient/validate.ts';
 import type { BodyWatch } from '../stream/watched-body.ts';
-import { findWalEndOnDisk } from '../timelines/wal-on-disk.ts';
 
 export interface StageOptions extends BodyWatch {
   readonly meter: TransferMeter;

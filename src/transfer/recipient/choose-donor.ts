@@ -2,8 +2,7 @@ import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { compareLogEnds, mostAdvanced } from '../../domain/log-position.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../../domain/term.ts';
-import type { PeerIds } from '../peer-ids.ts';
-import type { PeerStatus } from '../peer-statuses.ts';
+import type { PeerIds, PeerStatus } from '../peer-statuses.ts';
 
 export interface IdentifiedPeer extends PeerStatus {
   readonly id: SafekeeperId;

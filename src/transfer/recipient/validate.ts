@@ -11,7 +11,7 @@ import { type SegmentRange, segmentStart } from '../../safekeeper/wal/wal-segmen
 import type { ReceivedSnapshot } from './receive.ts';
 import { donorGenerationConflict, invalidSnapshot } from '../transfer-failure.ts';
 import { takeOver } from '../uploaded-segment.ts';
-import { findWalEndOnDisk } from '../timelines/wal-on-disk.ts';
+import { findWalEndOnDisk } from '../timelines/timeline.ts';
 
 /** What a donor says about its timeline. Its snapshot must hold at least this. */
 export interface SnapshotClaims {

@@ -1,6 +1,5 @@
 import { limits } from '../../base/limits.ts';
 import { invalidSnapshot } from '../transfer-failure.ts';
-import { explainCompression } from './compression.ts';
 import { BLOCK_BYTES, checksum, DIRECTORY, FIELDS, MAGIC, paddingOf, REGULAR_FILE } from './tar-header.ts';
 
 const ZERO_BLOCK = Buffer.alloc(BLOCK_BYTES);
@@ -156,4 +155,29 @@ function isZero(bytes: Uint8Array): boolean {
     if (ZERO_BLOCK.compare(bytes, at, end, 0, end - at) !== 0) return false;
   }
   return true;
+}
+
+interface Compression {
+  readonly name: string;
+  /** The first bytes of such files. */
+  readonly magic: string;
+  /** Command that unpacks a file to standard output. */
+  readonly unpack: string;
+}
+
+const COMPRESSIONS: readonly Compression[] = [
+  { name: 'gzip', magic: '\x1f\x8b', unpack: 'gunzip -c' },
+  { name: 'zstd', magic: '\x28\xb5\x2f\xfd', unpack: 'zstd -dc' },
+  { name: 'xz', magic: '\xfd7zXZ', unpack: 'xz -dc' },
+  { name: 'bzip2', magic: 'BZh', unpack: 'bunzip2 -c' },
+  { name: 'lz4', magic: '\x04\x22\x4d\x18', unpack: 'lz4 -dc' },
+  { name: 'zip', magic: 'PK\x03\x04', unpack: 'unzip -p' },
+];
+
+/** Says how to unpack a compressed file; undefined when its first bytes show no compression. */
+function explainCompression(start: Buffer): string | undefined {
+  const text = start.toString('latin1', 0, 8);
+  const found = COMPRESSIONS.find(({ magic }) => text.startsWith(magic));
+  if (found === undefined) return undefined;
+  return `it is compressed with ${found.name}: unpack it first, for example with ${found.unpack}`;
 }

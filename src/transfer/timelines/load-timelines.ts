@@ -16,8 +16,7 @@ import {
 } from '../../domain/ids.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';
-import { Timeline } from './timeline.ts';
-import { findWalEndOnDisk } from './wal-on-disk.ts';
+import { findWalEndOnDisk, Timeline } from './timeline.ts';
 
 /** A timeline directory that could not be loaded, and why. */
 export interface UnloadedTimeline {

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { NEVER_ABORTED } from '../../base/deadline.ts';
-import { describeError } from '../../base/failure.ts';
+import { describeError, errorCode } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import { explainDiskFailures } from '../../disk/disk-failure.ts';
+import { ensureDirectory } from '../../disk/durable.ts';
 import type { FileSystem } from '../../disk/file-system.ts';
 import { shareDirectorySyncs } from '../../disk/shared-directory-syncs.ts';
 import { createTempDirectory, sweepTempDirectories, type TempDirectory } from '../../disk/temp-directory.ts';
@@ -15,13 +16,7 @@ import {
   type TimelineId,
 } from '../../domain/ids.ts';
 import type { Generation } from '../../domain/membership.ts';
-import { loadTimelines, syncNames, type UnloadedTimeline } from './load-timelines.ts';
-import { PeerIds } from '../peer-ids.ts';
-import { WalServices } from '../wal-services.ts';
-import { TenantDirectories } from './tenant-directories.ts';
-import type { Timeline } from './timeline.ts';
-import { Tombstones } from './tombstones.ts';
-import { TransferMemory } from '../transfer-memory.ts';
+import { PeerIds } from '../peer-statuses.ts';
 import {
   creationInProgress,
   deletionInProgress,
@@ -29,6 +24,11 @@ import {
   timelineNotFound,
   timelineNotFoundDeleted,
 } from '../transfer-failure.ts';
+import { TransferMemory } from '../transfer-memory.ts';
+import { WalServices } from '../wal-services.ts';
+import { loadTimelines, syncNames, type UnloadedTimeline } from './load-timelines.ts';
+import type { Timeline } from './timeline.ts';
+import { Tombstones } from './tombstones.ts';
 
 export interface TimelineMapOptions {
   readonly files: FileSystem;
@@ -244,5 +244,42 @@ export class TimelineMap {
     if (running === 'Deletion') throw deletionInProgress(id);
     this.marks.set(key, { id, purpose });
     return () => void this.marks.delete(key);
+  }
+}
+
+/**
+ * Creates the tenants' directories, each only once, and makes them durable. It remembers at most as many as there are
+ * on the disk, because nothing here removes one.
+ */
+export class TenantDirectories {
+  private readonly files: FileSystem;
+  private readonly made = new Map<string, Promise<void>>();
+
+  constructor(files: FileSystem) {
+    this.files = files;
+  }
+
+  /** Does the work when the directory exists, and again if somebody has removed it meanwhile. */
+  async within(path: string, work: () => Promise<void>): Promise<void> {
+    await this.ensure(path);
+    try {
+      await work();
+    } catch (error) {
+      if (errorCode(error) !== 'ENOENT') throw error;
+      this.made.delete(path);
+      await this.ensure(path);
+      await work();
+    }
+  }
+
+  private async ensure(path: string): Promise<void> {
+    const making = this.made.get(path) ?? ensureDirectory(this.files, path);
+    this.made.set(path, making);
+    try {
+      await making;
+    } catch (error) {
+      this.made.delete(path);
+      throw error;
+    }
   }
 }

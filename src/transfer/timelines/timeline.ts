@@ -4,12 +4,14 @@ import { Failure } from '../../base/failure.ts';
 import { explainDiskFailures } from '../../disk/disk-failure.ts';
 import { writeFileDurably } from '../../disk/durable.ts';
 import type { FileSystem } from '../../disk/file-system.ts';
+import { openInDirectory } from '../../disk/open-in-directory.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { Lsn } from '../../domain/lsn.ts';
 import type { Membership } from '../../domain/membership.ts';
 import { lastLogTerm, term, type Term } from '../../domain/term.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';
+import { findTimelineEnd } from '../../safekeeper/control-file/timeline-wal.ts';
 import { generationConflict } from '../transfer-failure.ts';
 
 const TERM_MAX = 2n ** 64n - 1n;
@@ -144,4 +146,14 @@ export class Timeline {
     this.state = next;
     this.isDurable = true;
   }
+}
+
+/** End of the WAL in a timeline directory. For an offloaded timeline, its end when it was offloaded. */
+export async function findWalEndOnDisk(
+  files: FileSystem,
+  directory: string,
+  controlFile: ControlFile,
+  signal: AbortSignal,
+): Promise<Lsn> {
+  return await findTimelineEnd(openInDirectory(files, directory), controlFile, signal);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseListenAddress } from '../../../src/cli/options/listen-address.ts';
+import { parseListenAddress } from '../../../src/cli/options/values.ts';
 import { HttpClient } from '../../../src/http/client.ts';
 import { listen } from '../../../src/http/server.ts';
 

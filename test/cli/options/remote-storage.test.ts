@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { agentCommand } from '../../../src/cli/agent.ts';
-import { remoteStorageOption } from '../../../src/cli/options/remote-storage.ts';
+import { remoteStorageOption } from '../../../src/cli/options/values.ts';
 
 function parse(...args: readonly string[]): unknown {
   const command = new Command().addOption(remoteStorageOption()).exitOverride();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
-import { readPresence } from '../../../src/controllers/access/connection/presence.ts';
+import { readPresence } from '../../../src/controllers/access/connection/safekeeper-handle.ts';
 import { HttpClient } from '../../../src/http/client.ts';
 import { SafekeeperClient } from '../../../src/safekeeper/http-api/client.ts';
 import { startHttpStub } from '../../support/http-stub.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { recheckMs } from '../../../src/controllers/access/inventory/recheck.ts';
+import { recheckMs } from '../../../src/controllers/access/inventory/inventory.ts';
 
 const NOW_MS = 1_767_225_600_000;
 const MINUTE_MS = 60_000;

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { findRecreated } from '../../../src/controllers/cluster/recreated.ts';
-import { readWrittenWal } from '../../../src/safekeeper/http-api/written-wal.ts';
+import { readWrittenWal } from '../../../src/safekeeper/http-api/metrics-page.ts';
 
 const TENANT = '1'.repeat(32);
 const [REFILLED, KEPT, NEW] = ['a', 'b', 'c'].map((digit) => digit.repeat(32)) as [string, string, string];

@@ -5,7 +5,7 @@ import { CONFIG_MAPS, SECRETS } from '../../../src/kube/core-objects.ts';
 import { HttpClient } from '../../../src/http/client.ts';
 import type { CredentialSource } from '../../../src/http/reloaded.ts';
 import { openServerTls } from '../../../src/http/tls.ts';
-import { fixedToken } from '../../../src/http/token-file.ts';
+import { fixedToken } from '../../../src/http/tokens.ts';
 import { openPublicKeys, TokenVerifier } from '../../../src/http/token-verifier.ts';
 import { TENANT } from '../../support/agent/test-agent.ts';
 import { readFixture } from '../../support/fixtures.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { listNamedPods } from '../../../src/controllers/access/connection/named-pods.ts';
+import { listNamedPods } from '../../../src/controllers/access/connection/pod-addresses.ts';
 import { DISRUPTION_BUDGETS, type PodDisruptionBudget } from '../../../src/protection/disruptions/budget.ts';
 import { eventually } from '../../support/eventually.ts';
 import { isReady, stateOf } from '../../support/controllers/conditions.ts';

@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { lead } from '../../../src/kube/leadership/lead.ts';
-import { LeaderElector } from '../../../src/kube/leadership/lease.ts';
+import { lead, LeaderElector } from '../../../src/kube/leadership/lease.ts';
 import type { Lease } from '../../../src/kube/leadership/lease-record.ts';
 import { eventually } from '../../support/eventually.ts';
 import { FakeClock } from '../../support/fake-clock.ts';

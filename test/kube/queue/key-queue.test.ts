@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { KeyQueue } from '../../../src/kube/queue/key-queue.ts';
+import { KeyQueue } from '../../../src/kube/queue/queue.ts';
 
 test('returns keys in order, whatever is removed in between', () => {
   const operation = fc.record({ key: fc.nat(6), leaves: fc.boolean(), looks: fc.boolean() });

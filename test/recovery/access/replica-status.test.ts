@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { toReplicaStatus } from '../../../src/recovery/access/replica-status.ts';
+import { toReplicaStatus } from '../../../src/recovery/access/safekeeper-access.ts';
 import { parseTimelineStatus, type WalReceiver } from '../../../src/safekeeper/http-api/api.ts';
 import { bodyOf, readExchange } from '../../support/safekeeper/http-fixtures.ts';
 

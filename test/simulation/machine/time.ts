@@ -1,5 +1,5 @@
 import type { Clock } from '../../../src/base/clock.ts';
-import { type Timer, useTimers } from '../../../src/base/timers.ts';
+import { type Timer, useTimers } from '../../../src/base/deadline.ts';
 
 const EPOCH_MS = Date.UTC(2030, 0, 1);
 /** More timers than this in one run are a busy loop. */

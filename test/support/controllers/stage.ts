@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 import { API_VERSION, CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../../src/api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../../src/api/resources.ts';
-import { useTimers } from '../../../src/base/timers.ts';
+import { useTimers } from '../../../src/base/deadline.ts';
 import type { KubeEvent } from '../../../src/kube/reporting/events.ts';
 import { Referee } from '../../simulation/checks/referee.ts';
 import { Proxy } from '../../simulation/machine/proxy.ts';

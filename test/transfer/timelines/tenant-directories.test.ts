@@ -2,7 +2,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { nodeFileSystem } from '../../../src/disk/node-file-system.ts';
-import { TenantDirectories } from '../../../src/transfer/timelines/tenant-directories.ts';
+import { TenantDirectories } from '../../../src/transfer/timelines/timeline-map.ts';
 import { faultyFileSystem, type Operation, systemError } from '../../support/transfer/faulty-file-system.ts';
 import { temporaryDirectory } from '../../support/transfer/harness.ts';
 

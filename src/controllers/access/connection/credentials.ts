@@ -2,7 +2,7 @@ import type { ClusterSpec } from '../../../api/cluster-spec.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import { decodeText } from '../../../base/text.ts';
 import { parseCaBundle, parseKeyPair, type ClientTls } from '../../../http/tls.ts';
-import { parseBearerToken } from '../../../http/token-file.ts';
+import { parseBearerToken } from '../../../http/tokens.ts';
 import { isApiError } from '../../../kube/api-error.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import { CONFIG_MAPS, SECRETS } from '../../../kube/core-objects.ts';

@@ -1,15 +1,15 @@
 import type { SafekeeperAddress } from '../../../api/cluster-spec.ts';
 import type { Clock } from '../../../base/clock.ts';
-import { Failure } from '../../../base/failure.ts';
+import { startDeadline } from '../../../base/deadline.ts';
+import { describeError, Failure } from '../../../base/failure.ts';
 import { SharedReading } from '../../../base/shared-reading.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
-import type { ProcessStart } from '../../../domain/observation.ts';
+import type { ProcessStart, Reading } from '../../../domain/observation.ts';
 import type { HttpSender } from '../../../http/client.ts';
 import { DiskSpace } from '../../../recovery/access/disk-space.ts';
 import { accessTo, type SafekeeperAccess } from '../../../recovery/access/safekeeper-access.ts';
 import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 import { WalClient } from '../../../safekeeper/http-api/wal-client.ts';
-import { type Presence, readPresence } from './presence.ts';
 
 /** The operator's access to one safekeeper. */
 export interface SafekeeperHandle extends SafekeeperAccess {
@@ -64,4 +64,28 @@ export async function readProcess(
 ): Promise<ProcessStart | undefined> {
   const process = await safekeeper?.process.get(signal).catch(() => undefined);
   return process === 'NotOffered' ? undefined : process;
+}
+
+/** How long a replaced safekeeper may take to respond. Each copy waits for it, and it is normally unreachable. */
+const PRESENCE_TIMEOUT_MS = 1_000;
+
+/** Whether a safekeeper responds at all, and when it was asked. */
+export type Presence = Omit<Reading, 'id'>;
+
+/** Asks for its id, which needs no token. Any response, even a refusal, shows that a process runs there. */
+export async function readPresence(
+  client: Pick<SafekeeperClient, 'nodeStatus' | 'url'>,
+  clock: Pick<Clock, 'monotonicMs'>,
+  signal: AbortSignal,
+): Promise<Presence> {
+  const startedMs = clock.monotonicMs();
+  using deadline = startDeadline(PRESENCE_TIMEOUT_MS, `GET ${client.url}/v1/status`, signal);
+  const answer = await client.nodeStatus(deadline.signal).then(
+    ({ id }) => ({ kind: 'Unknown', problem: `${client.url} responds with id ${id}` }) as const,
+    (error: unknown) => {
+      const isUnreachable = error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
+      return { kind: isUnreachable ? 'Unreachable' : 'Unknown', problem: describeError(error) } as const;
+    },
+  );
+  return { startedMs, finishedMs: clock.monotonicMs(), answer };
 }

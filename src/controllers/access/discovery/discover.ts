@@ -1,3 +1,5 @@
+import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import type { SafekeeperClusterStatus } from '../../../api/cluster-status.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
 import type { SafekeeperCluster } from '../../../api/resources.ts';
@@ -7,11 +9,11 @@ import type { Logger } from '../../../base/log.ts';
 import { parseSafekeeperId, type SafekeeperId } from '../../../domain/ids.ts';
 import type { HttpSender } from '../../../http/client.ts';
 import { isApiError } from '../../../kube/api-error.ts';
+import { type Pod, PODS } from '../../../kube/core-objects.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 import type { PodAddresses } from '../connection/pod-addresses.ts';
 import { type Discovery, type Place, PodDirectory, type PodProbes } from './pod-directory.ts';
-import { podsAt } from './pods-at.ts';
 import { listPods, type SafekeeperPod } from './pods.ts';
 
 export interface PodSearchOptions {
@@ -115,4 +117,67 @@ function valuesInStatus<Value>({ status }: SafekeeperCluster, valueOf: (entry: S
     if (id !== undefined && value !== undefined) values.set(id, value);
   }
   return values;
+}
+
+interface NetworkedPod extends Pod {
+  readonly spec?: { readonly hostNetwork?: boolean };
+}
+
+/**
+ * UIDs of the running pods that have the IP address of `url`, in all namespaces, or in `namespace` if the operator may
+ * see only that one. Empty when `url` has a host name.
+ */
+async function podsAt(
+  client: Pick<KubeClient, 'list'>,
+  namespace: string,
+  url: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const host = new URL(url).hostname.replaceAll(/[[\]]/g, '');
+  if (isIP(host) === 0) return [];
+  const fieldSelector = `status.podIP=${host}`;
+  const { items } = await client.list(PODS, { fieldSelector }, undefined, signal).catch((error: unknown) => {
+    if (!isApiError(error, 'Forbidden')) throw error;
+    return client.list(PODS, { namespace, fieldSelector }, undefined, signal);
+  });
+  return items.filter(hasAddress).map(({ metadata }) => metadata.uid ?? '');
+}
+
+/**
+ * A pod that has ended, or whose node is lost, no longer has its address. Pods in the network of their node share its
+ * address with other processes.
+ */
+function hasAddress({ metadata, spec, status }: NetworkedPod): boolean {
+  const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');
+  return isReady === true && metadata.deletionTimestamp === undefined && spec?.hostNetwork !== true;
+}
+
+const NONE: ReadonlySet<SafekeeperId> = new Set();
+
+/**
+ * Safekeepers that a person has taken out of the cluster by another selector: their pods are still there, but do not match
+ * any more. A safekeeper whose pod is gone may return, and stays. Throws when the API server is unreachable.
+ */
+export async function findExcluded(
+  client: Pick<KubeClient, 'list'>,
+  namespace: string,
+  selectors: { readonly before: PodDiscovery; readonly now: PodDiscovery },
+  { safekeepers }: Pick<Discovery, 'safekeepers'>,
+  signal: AbortSignal,
+): Promise<ReadonlySet<SafekeeperId>> {
+  const { before, now } = selectors;
+  if (isDeepStrictEqual(before.selector, now.selector)) return NONE;
+  try {
+    const lists = await Promise.all([before, now].map((settings) => listPods(client, namespace, settings, signal)));
+    const [existing, selected] = lists.map((list) =>
+      list.kind === 'Pods' ? new Set(list.pods.map(({ uid }) => uid)) : undefined,
+    );
+    if (existing === undefined || selected === undefined) return NONE;
+    const isExcluded = (uid = '') => existing.has(uid) && !selected.has(uid);
+    return new Set(safekeepers.filter(({ podUid }) => isExcluded(podUid)).map(({ id }) => id));
+  } catch (error) {
+    // The search itself says what a person has to change.
+    if (isApiError(error, 'Forbidden') || isApiError(error, 'BadRequest')) return NONE;
+    throw error;
+  }
 }

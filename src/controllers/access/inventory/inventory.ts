@@ -2,8 +2,8 @@ import type { Clock } from '../../../base/clock.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../../domain/ids.ts';
 import type { ProcessStart } from '../../../domain/observation.ts';
-import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
 import type { TimelineName, TimelineNames } from '../../../recovery/access/timeline-names.ts';
+import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
 
 /** Result of the last scan of a safekeeper, or of the last one that it responded to. */
 export interface SafekeeperView {
@@ -156,4 +156,20 @@ export function compareScans(
     if (earlier?.process !== undefined && earlier.process !== process) restarted.push(id);
   }
   return { changed, restarted };
+}
+
+/** A safekeeper that just became unreachable is probably restarting, so it is asked again soon. */
+const RETURN_RECHECK_MS = 2_000;
+const RETURN_EXPECTED_MS = 2 * 60_000;
+/** Only scans read unreachable safekeepers, and timelines may be waiting for their return. */
+const UNREACHABLE_RECHECK_MS = 10_000;
+
+/** Milliseconds until the next scan for safekeepers that are unreachable; infinite when all respond. */
+export function recheckMs(views: Iterable<Pick<SafekeeperView, 'state' | 'lastSeenMs'>>, wallTimeMs: number): number {
+  const delays = [...views].map(({ state, lastSeenMs = 0 }) => {
+    if (state.kind !== 'Unreachable') return Number.POSITIVE_INFINITY;
+    if (wallTimeMs - lastSeenMs < RETURN_EXPECTED_MS) return RETURN_RECHECK_MS;
+    return state.hasTimedOut ? UNREACHABLE_RECHECK_MS : Number.POSITIVE_INFINITY;
+  });
+  return Math.min(...delays);
 }

@@ -29,3 +29,26 @@ export function durationMsOf(text: string): number {
   }
   return Math.round(totalMs);
 }
+
+/**
+ * The pattern that {@link parseByteSize} accepts, for schemas. A small m is a thousandth for Kubernetes, and a small b
+ * may be a bit, so both are refused.
+ */
+export const BYTE_SIZE_PATTERN =
+  '^([1-9][0-9]{0,14}|([1-9][0-9]{0,14}([.][0-9]+)?|0?[.]0*[1-9][0-9]*)( ?[kKMGT]i?|[eE][+]?[0-9]{1,2}))( ?B)?(/s)?$';
+
+/** Parses a Kubernetes quantity (`1.5Gi`, `50M`) or `100 MiB` to bytes. Throws a Failure that names the accepted form. */
+export function parseByteSize(text: string): number {
+  const bytes = bytesOf(text);
+  if (Number.isSafeInteger(bytes)) return bytes;
+  throw new Failure('InvalidByteSize', `"${text}" is not a number of bytes: write it like 100Mi, 50M or 1Gi`, {
+    retry: 'never',
+  });
+}
+
+/** The same, but NaN for any other text. */
+export function bytesOf(text: string): number {
+  if (!new RegExp(BYTE_SIZE_PATTERN).test(text.trim())) return Number.NaN;
+  const power = ['K', 'M', 'G', 'T'].findIndex((prefix) => text.toUpperCase().includes(prefix)) + 1;
+  return Math.max(1, Math.round(Number.parseFloat(text) * (text.includes('i') ? 1024 : 1000) ** power));
+}

@@ -1,5 +1,5 @@
 import { lookup as systemLookup } from 'node:dns';
-import type { LookupFunction } from 'node:net';
+import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { Failure } from '../base/failure.ts';
 
 /**
@@ -25,4 +25,18 @@ export function refuse(address: string, refuses: RefusesAddress | undefined, hos
   if (why === undefined) return undefined;
   const which = hostname === address ? address : `${hostname} (${address})`;
   return new Failure('AddressRefused', `${which} ${why}`, { retry: 'after-change' });
+}
+
+const networks = new BlockList();
+networks.addSubnet('169.254.0.0', 16, 'ipv4');
+networks.addSubnet('fe80::', 10, 'ipv6');
+
+/**
+ * Whether an IP address is link-local, in any notation. At such an address clouds give the credentials of a machine to
+ * every program on it.
+ */
+export function isLinkLocal(address: string): boolean {
+  const [plain = ''] = address.split('%');
+  const version = isIP(plain);
+  return version !== 0 && networks.check(plain, version === 4 ? 'ipv4' : 'ipv6');
 }
