@@ -18,7 +18,8 @@ imagePullSecrets: []
 replicas: 2
 # Limits the operator to this namespace. When empty, it manages all.
 watchNamespace: ""
-# Shows all clusters and timelines as a web page at port 8080, to everybody who can reach it.
+# A web page at port 8080 shows all clusters and timelines. False serves it only through kubectl port-forward, true to everybody
+# who can reach the port.
 statusPage: false
 logLevel: info
 extraArgs: []

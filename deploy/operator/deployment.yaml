@@ -37,7 +37,7 @@ spec:
       containers:
         - name: operator
           image: safekeeper-operator
-          args: [operator, --health-listen, ":8080", --webhook=safekeeper-operator-webhook]
+          args: [operator, --health-listen, ":8080", --webhook=safekeeper-operator-webhook, --status-page=local]
           ports:
             - name: metrics
               containerPort: 8080

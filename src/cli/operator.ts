@@ -35,7 +35,7 @@ interface OperatorFlags extends NamespaceFlags {
   readonly healthListen: ListenAddress;
   readonly webhook?: string;
   readonly webhookListen: ListenAddress;
-  readonly statusPage?: boolean;
+  readonly statusPage?: 'all' | 'local';
   readonly allowLinkLocal?: boolean;
   readonly logLevel: LogLevel;
   readonly debug?: boolean;
@@ -81,9 +81,13 @@ export function operatorCommand(): Command {
       ),
     )
     .addOption(listenOption('--health-listen', 'where to serve /metrics, /healthz and /readyz', '127.0.0.1:8080'))
-    .option(
-      '--status-page',
-      'also serve the state of all clusters and timelines there, at /, for everybody who reaches the address',
+    .addOption(
+      new Option(
+        '--status-page [clients]',
+        'also serve the state of all clusters and timelines there, at /, without a login; local serves only this machine or pod, where kubectl port-forward arrives',
+      )
+        .choices(['all', 'local'])
+        .preset('all'),
     )
     .option(
       '--webhook <name>',
@@ -127,7 +131,8 @@ async function operate(flags: OperatorFlags): Promise<number> {
     await using client = new KubeClient(access, runtime);
     const health = createHealthHandler({
       registry,
-      pages: flags.statusPage === true ? { '/': statusPages(client, systemClock, namespace, stop) } : {},
+      pages: flags.statusPage === undefined ? {} : { '/': statusPages(client, systemClock, namespace, stop) },
+      arePagesLocal: flags.statusPage === 'local',
       liveness: {},
       readiness: {
         ...(flags.leaderElect

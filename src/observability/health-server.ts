@@ -1,4 +1,4 @@
-import type { RequestListener } from 'node:http';
+import type { IncomingMessage, RequestListener } from 'node:http';
 import type { Registry } from 'prom-client';
 
 /** Returns undefined when all is well, otherwise one sentence that says what is wrong. */
@@ -12,6 +12,8 @@ export interface HealthOptions {
   readonly readiness: Readonly<Record<string, HealthCheck>>;
   /** Further pages by path. */
   readonly pages?: Readonly<Record<string, (query: URLSearchParams) => Promise<Page>>>;
+  /** Serves those only to this machine or pod. */
+  readonly arePagesLocal?: boolean;
 }
 
 export interface Page {
@@ -41,12 +43,23 @@ export function createHealthHandler(options: HealthOptions): RequestListener {
     const path = pathOf(request.url ?? '/');
     const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
     if (page === undefined) send(plain(404, 'not found: there are /metrics, /healthz and /readyz\n'));
+    else if (options.arePagesLocal === true && page === options.pages?.[path] && !isLocal(request))
+      send(plain(403, 'this page is served only at localhost: use kubectl port-forward, or --status-page=all\n'));
     else if (request.method !== 'GET' && request.method !== 'HEAD') send(plain(405, 'only GET and HEAD\n'));
     else
       Promise.resolve(page(queryOf(request.url ?? ''))).then(send, () =>
         send(plain(500, 'the metrics could not be collected\n')),
       );
   };
+}
+
+/**
+ * Not all of 127.0.0.0/8: Istio's sidecar passes others' requests on from 127.0.0.6. The host keeps out what other proxies
+ * in the pod pass on, and web sites whose name points to a forwarded port.
+ */
+function isLocal({ socket, headers }: IncomingMessage): boolean {
+  const isFromHere = /^(::1|(::ffff:)?127\.0\.0\.1)$/.test(socket.remoteAddress ?? '');
+  return isFromHere && /^(localhost|127\.0\.0\.1|\[::1\])(:\d+)?$/i.test(headers.host ?? '');
 }
 
 /** Not by `URL`, which throws for `//`: an error here would end the operator. Proxies may send the whole address. */

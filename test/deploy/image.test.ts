@@ -54,7 +54,11 @@ test('the image has native packages', () => {
 test('the Deployment starts the image with its own entry point and user', () => {
   const [deployment] = documents('operator/deployment.yaml');
   const pod = deployment!.spec.template.spec;
-  expect(pod.containers[0]?.args).toEqual([...image.command, '--webhook=safekeeper-operator-webhook']);
+  expect(pod.containers[0]?.args).toEqual([
+    ...image.command,
+    '--webhook=safekeeper-operator-webhook',
+    '--status-page=local',
+  ]);
   // By number, because Kubernetes cannot tell whether a name is root's. OpenShift refuses a fixed user in the
   // Deployment.
   expect(image.user).toMatch(/^[1-9][0-9]*:[1-9][0-9]*$/);

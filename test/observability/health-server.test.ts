@@ -82,3 +82,29 @@ test('two registries share nothing', () => {
   metrics[0]?.leader.set({ name: 'x' }, 1);
   return expect(metrics[1]?.leader.get()).resolves.toMatchObject({ values: [] });
 });
+
+test.for([
+  ['127.0.0.1', 'localhost:8080', 200],
+  ['::ffff:127.0.0.1', '127.0.0.1:9000', 200],
+  ['::1', '[::1]:8080', 200],
+  ['192.0.2.7', 'localhost:8080', 403],
+  ['127.0.0.6', 'localhost:8080', 403],
+  ['127.0.0.1', 'localhost.example.com:8080', 403],
+] as const)('a local page for a client at %s that asks %s: %d', async ([client, host, status]) => {
+  const pages = { '/': async () => ({ status: 200, contentType: 'text/html', text: 'page' }) };
+  const options = { registry: createRegistry(), liveness: {}, readiness: {}, pages, arePagesLocal: true };
+  const handler = createHealthHandler(options);
+  await using server = await listen(
+    (incoming, response) => {
+      Object.defineProperty(incoming.socket, 'remoteAddress', { value: client, configurable: true });
+      handler(incoming, response);
+    },
+    { host: '127.0.0.1', port: 0 },
+  );
+  const statusOf = async (path: string) => {
+    const sent = request(server.url + path, { headers: { host }, agent: false }).end();
+    const [response] = (await once(sent, 'response')) as [IncomingMessage];
+    return response.resume().statusCode;
+  };
+  expect([await statusOf('/'), await statusOf('/metrics'), await statusOf('/readyz')]).toEqual([status, 200, 200]);
+});

@@ -63,9 +63,7 @@ spec:
             {{- with .Values.watchNamespace }}
             - --namespace={{ . }}
             {{- end }}
-            {{- if .Values.statusPage }}
-            - --status-page
-            {{- end }}
+            - --status-page{{ if not .Values.statusPage }}=local{{ end }}
             {{- if ne .Values.logLevel "info" }}
             - --log-level={{ .Values.logLevel }}
             {{- end }}
