@@ -5,49 +5,39 @@ import { systemClock } from '../src/base/clock.ts';
 import { shellWord } from '../src/base/text.ts';
 import { EVENTS, type KubeEvent } from '../src/kube/reporting/events.ts';
 import type { KubeClient } from '../src/kube/kube-client.ts';
+import { ownCommand } from '../src/terminal/output.ts';
 import { formatBytes, formatSeconds } from '../src/terminal/quantities.ts';
-import { CLUSTER_NAME, NAMESPACE } from './manifests.ts';
+import { NAMESPACE } from './manifests.ts';
 import type { Healing } from './scenario.ts';
 import { type Stage, titleOf } from './stage.ts';
-import { DEMO_TIMELINES } from './timelines.ts';
 
 const REASON_WIDTH = 15;
 const TYPE_WIDTH = 9;
 const EVENT_ATTEMPTS = 10;
 const EVENT_PAUSE_MS = 200;
 
-/** Results of the demo in numbers. */
+/** Results of the demo, for somebody who has not read the manual yet. */
 export function summaryLines({ comparison, times, timelines, lost }: Healing): string[] {
   const histories = timelines.flatMap(({ status }) => status?.history?.slice(0, 1) ?? []);
-  const byTerms = histories.filter(({ fencing }) => fencing === 'ByTerms').length;
-  const fencing = [
-    ...(byTerms > 0 ? [`${byTerms} by terms: no compute was connected, so the peers' were raised`] : []),
-    ...(byTerms < histories.length ? [`${histories.length - byTerms} by the grace period alone`] : []),
-  ].join('; ');
-  const { walFileCount, walBytes, peerCopyCount, raisedTermCount } = comparison;
+  const { timelineCount, walFileCount, walBytes, peerCopyCount, raisedTermCount } = comparison;
   const waitedMs = times.sinceReturnMs - times.sinceGraceMs;
   return [
     'Healed.',
-    `  timelines  ${comparison.timelineCount}, all back on ${titleOf(lost)}`,
-    `  donors     ${donorsLine(histories)}`,
-    `  WAL        ${walFileCount} files, ${formatBytes(walBytes)}: SHA-256 as before, and as ${peerCopyCount} ` +
-      'copies on the peers',
-    `  state      ids, members, term history, LSNs as before; terms only up (${raisedTermCount} raised)`,
-    `  time       ${formatSeconds(times.sinceReturnMs)} since the empty disk came up: ${formatSeconds(waitedMs)} ` +
-      `waiting, ${formatSeconds(times.sinceGraceMs)} copying`,
-    `  fencing    ${fencing}`,
+    `  timelines  ${timelineCount}, all back on ${titleOf(lost)}`,
+    `  copied     ${donorsLine(histories)}, never from a peer that lags`,
+    `  WAL        ${walFileCount} files, ${formatBytes(walBytes)}, identical to the lost ones and to ${peerCopyCount} copies on the peers`,
+    `  safety     before the copies, the peers of ${raisedTermCount} timelines cancelled the lost disk's old votes`,
+    `  time       ${formatSeconds(waitedMs)} waiting in case the old disk returns, then ${formatSeconds(times.sinceGraceMs)} copying`,
   ];
 }
 
-/** Counts donors. A member that lacks the last WAL is not one. */
 function donorsLine(histories: readonly HistoryEntry[]): string {
   const counts = new Map<number, number>();
   for (const { donor } of histories) counts.set(donor, (counts.get(donor) ?? 0) + 1);
-  const donors = [...counts].sort(([a], [b]) => a - b).map(([donor, count]) => `safekeeper ${donor}: ${count}`);
-  const lagging = DEMO_TIMELINES.flatMap(({ objectName, laggard }) =>
-    laggard === undefined ? [] : `safekeeper ${laggard.safekeeperId} lags on ${objectName}`,
-  );
-  return `${donors.join(', ')} (${lagging.join(', ')})`;
+  return [...counts]
+    .sort(([a], [b]) => a - b)
+    .map(([donor, count]) => `${count} from safekeeper ${donor}`)
+    .join(' and ');
 }
 
 /** Conditions and events of one timeline. */
@@ -56,7 +46,7 @@ export async function apiLines({ client, timelines }: Healing, signal: AbortSign
   if (shown === undefined) return [];
   const events = await eventsOf(shown, client, signal);
   return [
-    `One of them, as kubectl describe skt ${shown.metadata.name} would show it:`,
+    `What the operator has recorded about one of them (kubectl describe skt ${shown.metadata.name}):`,
     ...conditionLines(shown),
     ...events.map(eventLine),
   ];
@@ -78,24 +68,22 @@ export function keepLines({ kubeconfigPath, operatorAddress }: Stage, { lost, ti
   const name = timelines.at(-1)?.metadata.name ?? '';
   const disk = shellWord(lost.path);
   return [
-    'Everything keeps running until Ctrl-C. In another terminal:',
+    'Everything keeps running until Ctrl-C. In another terminal, see whether all is well:',
     '',
     `  export KUBECONFIG=${shellWord(kubeconfigPath)}`,
-    '  kubectl get skc,skt',
-    `  kubectl describe skc ${CLUSTER_NAME}`,
-    `  kubectl describe skt ${name}`,
-    '  kubectl get events --sort-by=.lastTimestamp',
-    '  kubectl get skt -w',
+    `  ${ownCommand()} status`,
     '',
-    `and, while that watches, lose the disk of ${titleOf(lost)} once more`,
-    '(it is started again after 2 s):',
+    `The same is in your browser at http://${operatorAddress}/, and kubectl works too:`,
+    '',
+    `  kubectl describe skt ${name}`,
+    '  kubectl get skt --watch',
+    '',
+    `While you watch, take the disk of ${titleOf(lost)} away once more. It is started again after 2 s:`,
     '',
     `  kill -9 $(cat ${disk}/safekeeper.pid) && \\`,
     `    rm -rf ${disk}`,
     '',
-    'Without the kill nothing happens: a running safekeeper responds from memory.',
-    '',
-    `The same in a browser: http://${operatorAddress}/`,
+    'The kill is needed because a running safekeeper does not notice that its files are gone.',
   ];
 }
 

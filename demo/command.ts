@@ -57,7 +57,10 @@ async function runDemo({ keep = false, debug = false }: DemoFlags): Promise<numb
       await once(signal, 'abort');
       throw signal.reason;
     }
-    printBlock(['To look around with your own kubectl, add --keep (make demo ARGS=--keep).']);
+    printBlock([
+      'docs/start/recovery.md explains what has happened, and why.',
+      'To look around and lose a disk yourself, add --keep (make demo ARGS=--keep).',
+    ]);
     return 0;
   } catch (error) {
     // An interruption is the reason, whatever failed because of it.

@@ -63,7 +63,7 @@ function table({ rows, diskTitle }: Story, height: number, columns: number, glyp
     'Timeline'.padEnd(nameWidth),
     'Repl'.padEnd(REDUNDANCY_WIDTH),
     'Status'.padEnd(STATUS_WIDTH),
-    'Donor'.padEnd(DONOR_WIDTH),
+    'From'.padEnd(DONOR_WIDTH),
     diskTitle,
   ].join(GAP);
   const shown = rows.length <= height - 1 ? rows : rows.slice(0, height - 2);

@@ -81,7 +81,7 @@ async function layData({ stage, view }: Scene, signal: AbortSignal): Promise<voi
   view.begin('Writing real Postgres WAL for three safekeepers');
   await stage.prepareDirectories();
   await layTimelines(DEMO_TIMELINES, stage.directories, signal);
-  view.done(`${DEMO_TIMELINES.length} timelines of real Postgres WAL lie on three safekeepers`);
+  view.done(`Three safekeepers each have the WAL of ${DEMO_TIMELINES.length} database branches (timelines)`);
 }
 
 async function becomeReady(
@@ -106,7 +106,7 @@ async function becomeReady(
 }
 
 async function record({ view }: Scene, safekeeper: DemoSafekeeper, signal: AbortSignal): Promise<SafekeeperRecord> {
-  view.begin(`Noting the SHA-256 of every WAL file of ${titleOf(safekeeper)}`);
+  view.begin(`Noting the checksum of every WAL file of ${titleOf(safekeeper)}`);
   return await recordSafekeeper(safekeeper, DEMO_TIMELINES.map(timelineOf), signal);
 }
 
@@ -146,14 +146,14 @@ async function heal(
 
   const graceEndsMs = clock.monotonicMs() + GRACE_PERIOD_MS;
   view.begin(
-    `Waiting out the grace period of ${GRACE_PERIOD_MS / 1_000} s, in case the replicas return`,
+    `Waiting ${GRACE_PERIOD_MS / 1_000} s (the grace period), in case the old disk returns`,
     () => `: ${Math.max(0, Math.ceil((graceEndsMs - clock.monotonicMs()) / 1_000))} s left`,
   );
   const someCopied = (timelines: readonly SafekeeperTimeline[]) =>
     timelines.some((timeline) => isCopying(timeline) || isRestored(timeline));
   await watch.until(someCopied, 'the wait for the first recovery', HEALING_TIMEOUT_MS, signal);
   const startedMs = clock.monotonicMs();
-  view.done('The grace period is over: each timeline is pulled from its most advanced peer');
+  view.done('The disk has not returned: each timeline is copied from the peer with the most WAL');
 
   view.begin('Restoring', () => `: ${watch.timelines().filter(isRestored).length} of ${DEMO_TIMELINES.length}`);
   const allRestored = (timelines: readonly SafekeeperTimeline[]) => timelines.every(isRestored);

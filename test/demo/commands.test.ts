@@ -19,6 +19,7 @@ test('the commands of the demo touch only its own disk, whatever the temporary d
     const lines = keepLines(stage, healing as unknown as Parameters<typeof keepLines>[1]);
     const from = (start: string) => lines.findIndex((line) => line.startsWith(start));
 
+    expect(lines[from('  export ') + 1]).toMatch(/ status$/);
     const shown = `${lines[from('  export ')]}; printf %s "$KUBECONFIG"`;
     expect(execFileSync('sh', ['-c', shown], { encoding: 'utf8' })).toBe(kubeconfigPath);
 

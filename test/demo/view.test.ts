@@ -56,7 +56,7 @@ describe('the picture', () => {
     expect(head).toBe('safekeeper-operator demo  12.3 s');
     expect(done).toBe('✔ All is Ready');
     expect(doing).toBe('● Restoring: 0 of 1');
-    expect(title).toMatch(/^Timeline {2,}Repl {2}Status {9}Donor {2}Its disk$/);
+    expect(title).toMatch(/^Timeline {2,}Repl {2}Status {9}From {3}Its disk$/);
     expect(first).toMatch(/^shop-main {2,}2\/3 {3}Pulling {8}1 {6}█{12}░{12} {2}7\.0 MiB \/ 14\.0 MiB$/);
   });
 
