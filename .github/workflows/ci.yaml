@@ -77,6 +77,8 @@ jobs:
     permissions:
       contents: write
       packages: write
+      # cosign signs with the identity of this workflow, so there is no key to keep.
+      id-token: write
     steps:
       - uses: actions/checkout@v5
         with:
@@ -85,6 +87,7 @@ jobs:
         with:
           node-version: 24
       - uses: azure/setup-helm@v4
+      - uses: sigstore/cosign-installer@v4.0.0
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - uses: docker/login-action@v3
@@ -106,9 +109,32 @@ jobs:
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --label "org.opencontainers.image.version=$VERSION" \
             --label "org.opencontainers.image.revision=$GITHUB_SHA" \
-            --file source/deploy/Dockerfile --tag "$IMAGE:$VERSION" --push source
+            --file source/deploy/Dockerfile --tag "$IMAGE:$VERSION" --metadata-file image.json --push source
+          digest=$(jq -er '."containerimage.digest"' image.json)
+          echo "IMAGE_BY_DIGEST=$IMAGE@$digest" >>"$GITHUB_ENV"
       - name: Publish the chart
-        run: helm push "release/safekeeper-operator-chart-$VERSION.tgz" "oci://$IMAGE/charts"
+        run: |
+          helm push "release/safekeeper-operator-chart-$VERSION.tgz" "oci://$IMAGE/charts" 2>&1 | tee pushed.txt
+          digest=$(grep -oP '^Digest: \Ksha256:[0-9a-f]{64}$' pushed.txt)
+          echo "CHART_BY_DIGEST=$IMAGE/charts/safekeeper-operator@$digest" >>"$GITHUB_ENV"
+      - name: Sign both, and attest their SBOM
+        # By digest, because a tag could have moved. The chart has no dependencies, so its SBOM is that of the program it runs.
+        run: |
+          cosign sign --yes --recursive "$IMAGE_BY_DIGEST"
+          cosign sign --yes "$CHART_BY_DIGEST"
+          for subject in "$IMAGE_BY_DIGEST" "$CHART_BY_DIGEST"; do
+            cosign attest --yes --type spdxjson --predicate release/sbom.spdx.json "$subject"
+          done
+          cosign sign-blob --yes --bundle release/SHA256SUMS.sigstore.json release/SHA256SUMS
+      - name: Verify them as SECURITY.md tells users to
+        run: |
+          signer=(--certificate-oidc-issuer https://token.actions.githubusercontent.com
+            --certificate-identity "$GITHUB_SERVER_URL/$GITHUB_WORKFLOW_REF")
+          for subject in "$IMAGE:$VERSION" "$IMAGE/charts/safekeeper-operator:$VERSION"; do
+            cosign verify "${signer[@]}" "$subject" >/dev/null
+            cosign verify-attestation "${signer[@]}" --type spdxjson "$subject" >/dev/null
+          done
+          cosign verify-blob "${signer[@]}" --bundle release/SHA256SUMS.sigstore.json release/SHA256SUMS
       - name: Publish the manifest and the other files
         env:
           GH_TOKEN: ${{ github.token }}
