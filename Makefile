@@ -109,9 +109,10 @@ crds: build
 release:
 	@deploy/release.sh "$(VERSION)" $(if $(IMAGE),"$(IMAGE)")
 
-## docs: generate the pages of docs/ that come from the code
-docs: node_modules/.installed
+## docs: generate the pages of docs/ that come from the code, and the samples of output in all pages
+docs: test-tools build
 	@npx tsx scripts/docs/write.ts
+	@WRITE_SAMPLES=1 npx vitest run samples.test
 
 ## picture: render docs/guides/status-page.webp, the README's picture (needs chromium)
 picture: node_modules/.installed

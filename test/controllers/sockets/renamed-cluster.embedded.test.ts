@@ -47,8 +47,8 @@ describe.skipIf(!hasTools)('settings of timelines', () => {
     const config = join(directory, 'kubeconfig');
     writeFileSync(config, world.api.kubeconfig());
     const env = { ...process.env, KUBECONFIG: config, KUBECACHEDIR: join(directory, 'cache') };
-    const select = `kubectl() { command kubectl -n ${world.api.namespace} "$@"; }\n`;
-    await promisify(execFile)('sh', ['-c', select + commands], { env, timeout: PATIENCE_MS });
+    const script = commands.replaceAll('-n neon', `-n ${world.api.namespace}`);
+    await promisify(execFile)('sh', ['-c', script], { env, timeout: PATIENCE_MS });
   }
 
   /** Loses a disk, and waits until only the second timeline is restored. */

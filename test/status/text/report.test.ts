@@ -1,8 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { SafekeeperCluster, SafekeeperTimeline } from '../../../src/api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../../src/api/timeline-status.ts';
 import { ASCII_GLYPHS } from '../../../src/terminal/glyphs.ts';
 import { isAllRedundant, type Overview } from '../../../src/status/model/overview.ts';
@@ -10,7 +7,6 @@ import { reportLines } from '../../../src/status/text/report.ts';
 import { slimTimeline } from '../../../src/status/reading/slim.ts';
 import type { ViewContext } from '../../../src/status/model/view-context.ts';
 import { type Line, lineWidth } from '../../../src/terminal/line.ts';
-import { readJsonFixture } from '../../support/fixtures.ts';
 import {
   absentNotice,
   clusterObject,
@@ -80,16 +76,6 @@ describe('the report', () => {
       'unseen',
       'safe',
     ]);
-  });
-
-  test('equals the example in docs/guides/status.md, for objects written by an operator', async () => {
-    const docs = await readFile(resolve(import.meta.dirname, '../../../docs/guides/status.md'), 'utf8');
-    const [, picture] = /```\n\$ kubectl safekeepers --limit 4\n([^`]*)\n```/.exec(docs) ?? [];
-    const objects = readJsonFixture('status-demo.json') as Array<SafekeeperCluster | SafekeeperTimeline>;
-    const clusters = objects.filter((object) => object.kind === 'SafekeeperCluster');
-    const timelines = objects.filter((object) => object.kind === 'SafekeeperTimeline');
-    const look = { width: 80, nowMs: Date.parse('2026-12-17T10:13:23Z'), isContextNamespace: true };
-    expect(report(overview(clusters, timelines, 4), look).join('\n')).toBe(picture);
   });
 
   test('has one line for a redundant timeline', () => {

@@ -1,0 +1,98 @@
+// @own-process
+import { expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../src/api/names.ts';
+import type { SafekeeperTimeline } from '../../src/api/resources.ts';
+import type { Stored } from '../simulation/machine/kubernetes.ts';
+import { STORAGE_CONTROLLER_URL } from '../simulation/neon/storage-controller.ts';
+import { ExampleCluster } from '../support/docs/example-cluster.ts';
+import { expectSample, readSample } from '../support/docs/samples.ts';
+import { eventTable, kubectlGet, kubectlWatch, table, type } from '../support/docs/terminal.ts';
+
+const CLUSTERS = CLUSTER_RESOURCE.plural;
+const TIMELINES = TIMELINE_RESOURCE.plural;
+const manifest = (name: string) => parse(readSample(name));
+
+function yamlOf({ metadata: { name, namespace, labels }, apiVersion, kind, spec, status }: Stored): string {
+  return stringify({ apiVersion, kind, metadata: { name, namespace, labels }, spec, status }, { lineWidth: 100 });
+}
+
+/** A column for each version of the object. */
+function conditionTable(versions: readonly SafekeeperTimeline[]): string {
+  const rows = versions[0]!.status!.conditions!.map(({ type }) => [
+    type,
+    ...versions.map(({ status }) => status!.conditions!.find((each) => each.type === type)!.status),
+  ]);
+  return table([['', ...versions.map(({ status }) => status!.state!)], ...rows]);
+}
+
+test('the operator restores a replica while a compute writes', async () => {
+  await using cluster = await ExampleCluster.start(manifest('cluster'), { generations: 'Everywhere', busy: 1 });
+  expectSample('get-cluster', kubectlGet(cluster, 'skc'));
+  expectSample('whole-cluster', yamlOf(cluster.list(CLUSTERS)[0]!));
+  const watched = kubectlWatch(cluster);
+  const versions = cluster.list(TIMELINES);
+  cluster.watch(TIMELINES, (version) => versions.push(version));
+
+  await cluster.loseDisks(2);
+  await cluster.pass(15);
+  expectSample('status-grace-period', await type('kubectl safekeepers -n neon', { cluster }));
+  await cluster.pass(45);
+
+  expect(watched()).toMatch(/3\/3[^]*2\/3.*GracePeriod[^]*2\/3.*Pulling[^]*3\/3/);
+  expectSample('watch', watched());
+  expectSample('conditions', conditionTable(versions as never));
+  expectSample('events', eventTable(cluster, versions[0]!.metadata.name));
+  expectSample('whole-timeline', yamlOf(versions.at(-1)!));
+});
+
+test('a protected pod refills its disk while a compute writes', async () => {
+  await using cluster = await ExampleCluster.start(manifest('protected-cluster'), { busy: 1 });
+  expect(cluster.world.resources.condition('Protected')).toBe('True');
+  const watched = kubectlWatch(cluster);
+  await cluster.change((world) => world.deletePod(world.neon.safekeeper(2)));
+  await cluster.pass(10);
+  await cluster.loseDisks(2);
+  await cluster.pass(60);
+  expect(watched()).toMatch(/3\/3[^]*2\/3[^]*3\/3/);
+  expectSample('watch-protected', watched());
+});
+
+test('one timeline waits for approval', async () => {
+  const setup = { timelines: 3, generations: 'Everywhere' } as const;
+  await using cluster = await ExampleCluster.start(manifest('cluster'), setup, [manifest('timeline')]);
+  expectSample('status-healthy', await type('kubectl safekeepers -n neon', { cluster }));
+  await cluster.loseDisks(2);
+  await cluster.pass(60);
+  expectSample('status-approval', await type('kubectl safekeepers -n neon', { cluster }));
+  expectSample('approve', await type('kubectl safekeepers approve shop-main -n neon', { cluster }));
+  await cluster.until(() => cluster.world.resources.saysSafe);
+});
+
+test('a safekeeper goes away, and is replaced', async () => {
+  await using cluster = await ExampleCluster.start(manifest('protected-cluster'), { timelines: 3 });
+  const pause = await type('kubectl safekeepers pause skc/neon --for 2h -n neon', { cluster });
+  expectSample('pause', pause + (await type('kubectl safekeepers resume skc/neon -n neon', { cluster })));
+
+  await cluster.change((world) => world.deletePod(world.neon.safekeeper(3)));
+  await cluster.pass(60);
+  expectSample('status-unreachable', await type('kubectl safekeepers -n neon --limit 1', { cluster }));
+
+  await cluster.change((world) => world.restart(world.neon.addSafekeeper()));
+  await cluster.pass(60);
+  await cluster.change((world) => world.orderStart(world.neon.safekeeper(4)));
+  await cluster.pass(300);
+  expectSample('replace', await type('kubectl safekeepers replace 3 --by 4 -n neon --yes', { cluster }));
+  expect(cluster.world.moves).toEqual([{ from: 3, to: 4 }]);
+});
+
+test('a safekeeper is drained', async () => {
+  const { spec, ...rest } = manifest('protected-cluster');
+  const managed = { ...rest, spec: { ...spec, storageController: { url: STORAGE_CONTROLLER_URL } } };
+  const setup = { timelines: 3, generations: 'Everywhere', storageController: true } as const;
+  await using cluster = await ExampleCluster.start(managed, setup);
+  await cluster.change((world) => world.restart(world.neon.addSafekeeper()));
+  await cluster.pass(60);
+  expectSample('drain', await type('kubectl safekeepers drain 3 --to 4 -n neon --yes', { cluster }));
+  await cluster.until(() => cluster.world.neon.safekeeper(3).disk.size === 0);
+});
