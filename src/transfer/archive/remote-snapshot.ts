@@ -29,7 +29,7 @@ import {
 } from '../../safekeeper/wal/wal-segment.ts';
 import { allocateWalBuffers, verifyWal } from '../../safekeeper/wal/verify-wal.ts';
 import { requirePageMagic, type WalSource } from '../../safekeeper/wal/wal-end.ts';
-import { TarWriter } from '../stream/tar-writer.ts';
+import { smallFile, type TarEntry, writeArchive } from '../stream/tar-writer.ts';
 import { generatedBody } from '../stream/watched-body.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
 
@@ -124,7 +124,9 @@ export async function openRemoteSnapshot(
     fromLsn,
     claims: { id, donor: storage.description, server, flushLsn: end.flushLsn, lastLogTerm: end.lastLogTerm },
     body: generatedBody((stopped) =>
-      write(controlFile, objects.until(AbortSignal.any([stopped, signal])), { first, last }, end.flushLsn),
+      writeArchive(
+        entriesOf(controlFile, objects.until(AbortSignal.any([stopped, signal])), { first, last }, end.flushLsn),
+      ),
     ),
     sizeBytes: count * walSegmentSize,
     explain: (cause) => cause,
@@ -165,19 +167,14 @@ async function findEnd(
   return undefined;
 }
 
-async function* write(
+function* entriesOf(
   controlFile: ControlFile,
   objects: UploadedObjects,
   range: { readonly first: SegmentNumber; readonly last: SegmentNumber },
   flushLsn: Lsn,
-): AsyncGenerator<Uint8Array, void, undefined> {
+): Generator<TarEntry, void, undefined> {
   const { walSegmentSize } = controlFile.server;
-  const archive = new TarWriter();
-  yield archive.file(CONTROL_FILE_NAME, encodeControlFile(controlFile));
-  for (const segment of segmentsOf(range)) {
-    const isWhole = segmentStart((segment + 1n) as SegmentNumber, walSegmentSize) <= flushLsn;
-    const name = (isWhole ? segmentFileName : partialSegmentFileName)(segment, walSegmentSize);
-    yield archive.begin({ name, sizeBytes: walSegmentSize, modifiedMs: 0 });
+  async function* read(segment: SegmentNumber) {
     for (let position = 0; position < walSegmentSize; position += PIECE_BYTES) {
       const piece = Buffer.alloc(Math.min(PIECE_BYTES, walSegmentSize - position));
       // The rest of a partial segment is zeros, as on a disk.
@@ -185,7 +182,12 @@ async function* write(
       yield piece;
     }
   }
-  yield archive.finish();
+  yield smallFile(CONTROL_FILE_NAME, encodeControlFile(controlFile));
+  for (const segment of segmentsOf(range)) {
+    const isWhole = segmentStart((segment + 1n) as SegmentNumber, walSegmentSize) <= flushLsn;
+    const name = (isWhole ? segmentFileName : partialSegmentFileName)(segment, walSegmentSize);
+    yield { name, sizeBytes: walSegmentSize, modifiedMs: 0, content: read(segment) };
+  }
 }
 
 /** A timeline may begin in the middle of its first segment, so the newest one is asked first. */

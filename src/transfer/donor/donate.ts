@@ -11,6 +11,7 @@ import {
   type SegmentNumber,
   segmentsOf,
 } from '../../safekeeper/wal/wal-segment.ts';
+import { smallFile, type TarEntry, writeArchive } from '../stream/tar-writer.ts';
 import {
   finishSnapshot,
   requireBoundedSegments,
@@ -18,7 +19,6 @@ import {
   type SnapshotParties,
   startSnapshot,
 } from './snapshot-context.ts';
-import { TarWriter } from '../stream/tar-writer.ts';
 import type { Timeline } from '../timelines/timeline.ts';
 import type { TransferMemory } from '../transfer-memory.ts';
 import type { TransferMeter } from '../transfer-progress.ts';
@@ -49,42 +49,48 @@ export async function* donate(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const context = await startSnapshot(timeline, options, signal);
-  const controlFile = encodeControlFile(context.controlFile);
-  options.meter.expect(snapshotSizeBytes(context, controlFile.length));
-  const archive = new TarWriter();
-  yield archive.file(CONTROL_FILE_NAME, controlFile);
-  options.meter.addBytes(controlFile.length);
-
-  // Safekeepers refuse at this point, too: after the control file and before its padding.
-  requireBoundedSegments(context.segments);
-  using _hold = context.controlFile.eviction.kind === 'Offloaded' ? undefined : timeline.holdWalRemoval();
-  await options.afterList?.(context, signal);
   const buffers = new ReadBuffers(options.memory.readBuffers);
-  for (const segment of context.segments === undefined ? [] : segmentsOf(context.segments)) {
-    yield* donateSegment(archive, buffers, context, segment, options, signal);
-    options.meter.addSegment();
-  }
-  finishSnapshot(context);
-  yield archive.finish();
+  yield* writeArchive(entriesOf(context, buffers, options, signal));
   // The pieces of the last segment were sent two pieces ago. On every other way out its last bytes may still be on
   // their way to the client, and must not be overwritten with another tenant's.
   buffers.giveBack();
 }
 
-async function* donateSegment(
-  archive: TarWriter,
+async function* entriesOf(
+  context: SnapshotContext,
+  buffers: ReadBuffers,
+  options: DonateOptions,
+  signal: AbortSignal,
+): AsyncGenerator<TarEntry, void, undefined> {
+  const controlFile = encodeControlFile(context.controlFile);
+  options.meter.expect(snapshotSizeBytes(context, controlFile.length));
+  yield smallFile(CONTROL_FILE_NAME, controlFile);
+  options.meter.addBytes(controlFile.length);
+
+  // Safekeepers refuse at this point, too: after the control file and before its padding.
+  requireBoundedSegments(context.segments);
+  using _hold = context.controlFile.eviction.kind === 'Offloaded' ? undefined : context.timeline.holdWalRemoval();
+  await options.afterList?.(context, signal);
+  const { walSegmentSize } = context.controlFile.server;
+  for (const segment of context.segments === undefined ? [] : segmentsOf(context.segments)) {
+    const { name, file: opened } = await openSegment(options.files, context, segment);
+    await using file = opened;
+    const { sizeBytes, modifiedMs } = await file.status();
+    if (sizeBytes !== walSegmentSize) throw segmentDamaged(name, `has ${sizeBytes} of ${walSegmentSize} bytes`);
+    yield { name, sizeBytes, modifiedMs, content: readSegment({ name, file }, buffers, context, options, signal) };
+    options.meter.addSegment();
+  }
+  finishSnapshot(context);
+}
+
+async function* readSegment(
+  { name, file }: { readonly name: string; readonly file: OpenFile },
   buffers: ReadBuffers,
   context: SnapshotContext,
-  segment: SegmentNumber,
   options: DonateOptions,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  const { walSegmentSize } = context.controlFile.server;
-  const { name, file: opened } = await openSegment(options.files, context, segment);
-  await using file = opened;
-  const { sizeBytes, modifiedMs } = await file.status();
-  if (sizeBytes !== walSegmentSize) throw segmentDamaged(name, `has ${sizeBytes} of ${walSegmentSize} bytes`);
-  yield archive.begin({ name, sizeBytes, modifiedMs });
+  const sizeBytes = context.controlFile.server.walSegmentSize;
   for (let position = 0; position < sizeBytes; ) {
     const { kind, end } = await file.extentAt(position);
     const extentEnd = Math.min(end, sizeBytes);

@@ -1,10 +1,9 @@
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, minLsn } from '../../domain/lsn.ts';
-import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';
 import type { WalServiceView } from '../../safekeeper/http-api/wal-service.ts';
 import type { PeerStatus } from '../peer-statuses.ts';
-import { TarWriter } from '../stream/tar-writer.ts';
+import { smallFile, writeArchive } from '../stream/tar-writer.ts';
 import { generatedBody, type SnapshotBody } from '../stream/watched-body.ts';
 
 /**
@@ -22,7 +21,7 @@ export async function openControlFileCopy(
   try {
     const view = await client.walServiceView(id, signal);
     if (view === undefined || !isAllElsewhere(view, flushLsn)) return undefined;
-    return generatedBody(() => archive(view.controlFile));
+    return generatedBody(() => writeArchive([smallFile(CONTROL_FILE_NAME, encodeControlFile(view.controlFile))]));
   } catch {
     signal.throwIfAborted();
     return undefined;
@@ -34,10 +33,4 @@ function isAllElsewhere({ port, controlFile, flushLsn }: WalServiceView, endLsn:
   const { commitLsn, backupLsn, remoteConsistentLsn, eviction } = controlFile;
   const isIdle = flushLsn === endLsn && commitLsn === endLsn && eviction.kind === 'Present';
   return port !== undefined && isIdle && minLsn(backupLsn, remoteConsistentLsn) === endLsn;
-}
-
-async function* archive(controlFile: ControlFile): AsyncGenerator<Uint8Array, void, undefined> {
-  const writer = new TarWriter();
-  yield writer.file(CONTROL_FILE_NAME, encodeControlFile(controlFile));
-  yield writer.finish();
 }

@@ -24,7 +24,7 @@ import {
 } from '../../safekeeper/wal/wal-segment.ts';
 import { APPLICATION_NAME, type WalStream } from '../../safekeeper/wal/wal-stream.ts';
 import type { PeerStatus } from '../peer-statuses.ts';
-import { TarWriter } from '../stream/tar-writer.ts';
+import { smallFile, type TarEntry, writeArchive } from '../stream/tar-writer.ts';
 import { generatedBody, type SnapshotBody } from '../stream/watched-body.ts';
 import type { WalServices } from '../wal-services.ts';
 
@@ -166,7 +166,7 @@ function isReadBy({ readers }: WalServiceView, { localAddress }: ByteConnection)
 async function* archive(source: Source, options: WalCopyOptions, stopped: AbortSignal) {
   let isAtFault = true;
   try {
-    yield* generate(source, options, stopped);
+    yield* writeArchive(entriesOf(source, options, stopped));
     isAtFault = false;
   } catch (error) {
     isAtFault = !(await hasNewLeader(source, stopped));
@@ -181,22 +181,18 @@ async function hasNewLeader({ id, donor, controlFile }: Source, signal: AbortSig
   return view !== undefined && !isSameHistory(view.controlFile, controlFile);
 }
 
-async function* generate(
+async function* entriesOf(
   source: Source,
   { zeros, rate, isPrefix = false }: WalCopyOptions,
   stopped: AbortSignal,
-): AsyncGenerator<Uint8Array, void, undefined> {
+): AsyncGenerator<TarEntry, void, undefined> {
   const { reader, stream, controlFile, segments, endLsn, isListed } = source;
   using _reader = reader;
-  const archive = new TarWriter();
   const { walSegmentSize } = controlFile.server;
-  yield archive.file(CONTROL_FILE_NAME, encodeControlFile(controlFile));
+  yield smallFile(CONTROL_FILE_NAME, encodeControlFile(controlFile));
   const proof = isListed ? undefined : new WalProof(source);
   let rest: Uint8Array = new Uint8Array(0);
-  for (const segment of segmentsOf(segments)) {
-    const usedBytes = Math.min(walSegmentSize, Number(endLsn - segmentStart(segment, walSegmentSize)));
-    const nameOf = usedBytes < walSegmentSize ? partialSegmentFileName : segmentFileName;
-    yield archive.begin({ name: nameOf(segment, walSegmentSize), sizeBytes: walSegmentSize, modifiedMs: 0 });
+  async function* read(usedBytes: number) {
     for (let at = 0; at < usedBytes; ) {
       if (rest.length === 0) {
         rest = await stream.read();
@@ -214,11 +210,15 @@ async function* generate(
       at += piece.length;
     }
   }
+  for (const segment of segmentsOf(segments)) {
+    const usedBytes = Math.min(walSegmentSize, Number(endLsn - segmentStart(segment, walSegmentSize)));
+    const nameOf = usedBytes < walSegmentSize ? partialSegmentFileName : segmentFileName;
+    yield { name: nameOf(segment, walSegmentSize), sizeBytes: walSegmentSize, modifiedMs: 0, content: read(usedBytes) };
+  }
   await requireSameHistory(source, isPrefix, stopped);
   if (proof !== undefined && !(await proof.isGiven(stopped))) {
     throw new Failure('SnapshotBroken', 'the WAL service at that address has other WAL than the donor');
   }
-  yield archive.finish();
 }
 
 /** A new leader's history replaces the old one as soon as WAL may be replaced. */

@@ -7,14 +7,11 @@ export const DIRECTORY = 0x35;
 
 export const FIELDS = {
   name: { at: 0, bytes: 100 },
-  modeAndOwners: { at: 100, bytes: 24 },
   size: { at: 124, bytes: 12 },
-  modified: { at: 136, bytes: 12 },
   checksum: { at: 148, bytes: 8 },
   type: { at: 156, bytes: 1 },
   /** With the version. */
   magic: { at: 257, bytes: 8 },
-  device: { at: 329, bytes: 16 },
 } as const;
 
 /** Sum of all bytes, with the checksum field counted as spaces. */

@@ -1,52 +1,49 @@
-import { assert } from '../../base/assert.ts';
-import { BLOCK_BYTES, checksum, FIELDS, MAGIC, paddingOf, REGULAR_FILE } from './tar-header.ts';
+import { pack } from 'tar-stream';
+import { BLOCK_BYTES } from './tar-header.ts';
 
 /** A regular file with mode 0644. */
 export interface TarEntry {
   /** Without directories; at most 100 ASCII characters. */
   readonly name: string;
-  /** Less than 8 GiB. */
   readonly sizeBytes: number;
   readonly modifiedMs: number;
+  /** Exactly `sizeBytes`. */
+  readonly content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+}
+
+/** tar-stream takes the seconds for a signed number of 32 bits. */
+const MODIFIED_MS_MAX = (2 ** 31 - 1) * 1_000;
+
+export function smallFile(name: string, content: Uint8Array): TarEntry {
+  return { name, sizeBytes: content.length, modifiedMs: 0, content: [content] };
 }
 
 /**
- * Makes the bytes of a tar archive around the content of its files, which the caller sends as it is. Padding comes with
- * the bytes that follow it, so an archive that stops behind its control file does not look complete.
+ * Writes a tar archive. Nothing is read ahead or copied, so the source may reuse its buffers. A file's padding waits for
+ * the next file, and the end-of-archive marker for the end of `entries`: an archive that breaks off never looks complete.
  */
-export class TarWriter {
-  private paddingBytes = 0;
-
-  /** The header. Exactly `sizeBytes` of content must follow. */
-  begin({ name, sizeBytes, modifiedMs }: TarEntry): Buffer {
-    assert(name.length <= FIELDS.name.bytes && sizeBytes < 8 ** 11, 'an entry fits a ustar header');
-    const bytes = Buffer.alloc(this.paddingBytes + BLOCK_BYTES);
-    const header = bytes.subarray(this.paddingBytes);
-    this.paddingBytes = paddingOf(sizeBytes);
-    header.write(name, FIELDS.name.at, 'latin1');
-    header.write(`${octal(0o644, 6)}\0${octal(0, 6)}\0${octal(0, 6)}\0`, FIELDS.modeAndOwners.at, 'latin1');
-    header.write(octal(sizeBytes, 11), FIELDS.size.at, 'latin1');
-    header.write(octal(modifiedMs / 1000, 11), FIELDS.modified.at, 'latin1');
-    header[FIELDS.type.at] = REGULAR_FILE;
-    header.write(`${MAGIC}\u000000`, FIELDS.magic.at, 'latin1');
-    header.write(`${octal(0, 6)}\0${octal(0, 6)}`, FIELDS.device.at, 'latin1');
-    header.write(octal(checksum(header), 6), FIELDS.checksum.at, 'latin1');
-    return bytes;
+export async function* writeArchive(
+  entries: AsyncIterable<TarEntry> | Iterable<TarEntry>,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const archive = pack();
+  const output = archive[Symbol.asyncIterator]();
+  const next = async () => (await output.next()).value as Uint8Array;
+  let open: { readonly end: () => void; readonly isPadded: boolean } | undefined;
+  for await (const { name, sizeBytes, modifiedMs, content } of entries) {
+    open?.end();
+    if (open?.isPadded === true) yield await next();
+    const mtime = new Date(Math.min(Math.max(0, modifiedMs), MODIFIED_MS_MAX));
+    // A wrong size also destroys the archive, which reports it.
+    const file = archive.entry({ name, size: sizeBytes, mtime }).on('error', () => undefined);
+    yield await next();
+    for await (const piece of content) {
+      if (piece.length === 0) continue;
+      file.write(piece);
+      yield await next();
+    }
+    open = { end: () => void file.end(undefined), isPadded: sizeBytes % BLOCK_BYTES !== 0 };
   }
-
-  /** The header and the content of a small file. */
-  file(name: string, content: Uint8Array): Buffer {
-    return Buffer.concat([this.begin({ name, sizeBytes: content.length, modifiedMs: 0 }), content]);
-  }
-
-  /** The end-of-archive marker. */
-  finish(): Buffer {
-    return Buffer.alloc(this.paddingBytes + 2 * BLOCK_BYTES);
-  }
-}
-
-/** A time that does not fit becomes the nearest one that does. */
-function octal(value: number, digits: number): string {
-  const fitting = Math.min(Math.max(0, Math.floor(value)), 8 ** digits - 1);
-  return `${fitting.toString(8).padStart(digits, '0')} `;
+  open?.end();
+  archive.finalize();
+  for (let step = await output.next(); step.done !== true; step = await output.next()) yield step.value as Uint8Array;
 }

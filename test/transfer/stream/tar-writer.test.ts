@@ -1,34 +1,55 @@
-import { buffer } from 'node:stream/consumers';
-import { pack } from 'tar-stream';
-import { describe, expect, test } from 'vitest';
-import { TarWriter } from '../../../src/transfer/stream/tar-writer.ts';
+import { expect, test } from 'vitest';
+import { smallFile, writeArchive } from '../../../src/transfer/stream/tar-writer.ts';
 
-describe('TarWriter', () => {
-  test('returns padding with the next bytes', () => {
-    const writer = new TarWriter();
-    expect(writer.file('safekeeper.control', Buffer.alloc(10))).toHaveLength(512 + 10);
-    expect(writer.begin({ name: 'segment', sizeBytes: 512, modifiedMs: 0 })).toHaveLength(502 + 512);
-    expect(writer.finish()).toHaveLength(1024);
-  });
+/** Sizes of the pieces, and the error that ended them. */
+async function written(entries) {
+  const sizes = [];
+  try {
+    for await (const piece of writeArchive(entries)) sizes.push(piece.length);
+    return { sizes };
+  } catch (error) {
+    return { sizes, error };
+  }
+}
 
-  test.each([0, 1, 511, 512, 513])('writes the same bytes as tar-stream for files of %i bytes', async (sizeBytes) => {
-    const [content, modifiedMs] = [Buffer.alloc(sizeBytes, 7), 1_795_389_075_400];
-    const name = 'n'.repeat(100);
-    const reference = pack();
-    reference.entry({ name: 'safekeeper.control', mode: 0o644, mtime: new Date(0) }, content);
-    reference.entry({ name, mode: 0o644, mtime: new Date(modifiedMs) }, content);
-    reference.finalize();
-    const writer = new TarWriter();
-    const first = writer.file('safekeeper.control', content);
-    const pieces = [first, writer.begin({ name, sizeBytes, modifiedMs }), content, writer.finish()];
-    expect(Buffer.concat(pieces)).toEqual(await buffer(reference));
-  });
+test.each([
+  [0, [512, 512, 1024]],
+  [1, [512, 1, 511, 512, 1, 511, 1024]],
+  [512, [512, 512, 512, 512, 1024]],
+])('pads files of %i bytes', async (sizeBytes, sizes) => {
+  const files = ['a', 'n'.repeat(100)].map((name) => smallFile(name, Buffer.alloc(sizeBytes)));
+  expect(await written(files)).toEqual({ sizes });
+});
 
-  test.each([
-    [-5_000, '00000000000 '],
-    [1e15, '77777777777 '],
-  ])('the time %d ms stays within its field', (modifiedMs, field) => {
-    const header = new TarWriter().begin({ name: 'segment', sizeBytes: 1, modifiedMs });
-    expect(header.toString('latin1', 136, 148)).toBe(field);
-  });
+test('an archive that breaks off has neither padding nor an end', async () => {
+  function* entries() {
+    yield smallFile('safekeeper.control', Buffer.alloc(10));
+    throw new Error('refused');
+  }
+  expect(await written(entries())).toEqual({ sizes: [512, 10], error: new Error('refused') });
+});
+
+test('a file of the wrong size is an error', async () => {
+  const { sizes, error } = await written([{ ...smallFile('a', Buffer.alloc(10)), sizeBytes: 11 }]);
+  expect(error).toBeInstanceOf(Error);
+  expect(sizes).not.toContain(1024);
+});
+
+test('a piece is passed on before the next one is read', async () => {
+  const buffer = Buffer.alloc(512);
+  function* content() {
+    for (const byte of [1, 2, 3]) yield buffer.fill(byte);
+  }
+  const firsts = [];
+  for await (const piece of writeArchive([{ name: 'a', sizeBytes: 1536, modifiedMs: 0, content: content() }]))
+    if (piece === buffer) firsts.push(piece[0]);
+  expect(firsts).toEqual([1, 2, 3]);
+});
+
+test.each([
+  [-5_000, '00000000000 '],
+  [1e15, '17777777777 '],
+])('the time %d ms stays within its field', async (modifiedMs, field) => {
+  const { value: header } = await writeArchive([{ ...smallFile('a', Buffer.alloc(1)), modifiedMs }]).next();
+  expect(header.toString('latin1', 136, 148)).toBe(field);
 });
