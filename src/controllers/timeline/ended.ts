@@ -3,6 +3,7 @@ import { type Clock, formatTimestamp } from '../../base/clock.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { Observation } from '../../domain/observation.ts';
 import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
+import { readTooEarly } from '../../domain/replicas/replica-state.ts';
 import { UNLOADABLE_RETRY_MS } from '../state/losses.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { recoveryEntry, recoveryRecord } from './status.ts';
@@ -20,6 +21,8 @@ export function lastReads(
 ): Observation | undefined {
   if (ended?.result?.kind !== 'Recovered') return undefined;
   const { reads } = ended.result;
+  // The peers were read before the copy, and the recipient after it: they would seem to lack what it has got since.
+  if (readTooEarly(reads).length > 0) return undefined;
   // Positions that are older than the recorded ones would seem to have gone back.
   const sinceMs = Math.max(judgedAtMs, clock.monotonicMs() - READS_AGE_MAX_MS);
   return ids.every((id) => (reads.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= sinceMs) ? reads : undefined;
