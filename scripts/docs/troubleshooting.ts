@@ -11,9 +11,18 @@ export function troubleshootingPage(): string {
     '',
     '# Troubleshooting',
     '',
-    'Conditions, events, logs and metrics use the same reasons. `kubectl safekeepers` shows what is wrong, worst first;',
-    '`kubectl describe skt NAME` shows the conditions and events of one timeline. The message of an object says what is',
-    'wrong in its case; this page says what is safe to do about each reason.',
+    'Every state has a *reason*, one word such as `ReplicaLost`. You see it in the column `STATUS` of `kubectl get skt`, and in',
+    'conditions, events, logs, metrics and alerts. This page says what each reason means, and what is safe to do about it. The',
+    'reasons of the condition `Protected` are in [protection](../guides/protection.md#findings).',
+    '',
+    'Begin with the status. It shows the worst first, and its messages say what is wrong in your case:',
+    '',
+    '```sh',
+    'kubectl safekeepers -A',
+    '```',
+    '',
+    'The commands below assume the namespace `neon`. Replace `NAME` by the name of the object, `CLUSTER` by that of its',
+    'SafekeeperCluster, `ID` by the id of a safekeeper, and `POD` by the name of its pod.',
     '',
     '## Reasons that need nothing',
     '',
@@ -27,6 +36,11 @@ export function troubleshootingPage(): string {
 
 function reasonSection(reason: Reason): string[] {
   const { todo, commands = [] } = REASON_GUIDES[reason];
-  const block = commands.length === 0 ? [] : ['```sh', ...commands, '```', ''];
+  const block = commands.length === 0 ? [] : ['```sh', ...commands.map(withNamespace), '```', ''];
   return [`## ${reason}`, '', REASONS[reason], '', todo ?? '', '', ...block];
+}
+
+function withNamespace(command: string): string {
+  const needsNone = !command.startsWith('kubectl ') || / (-n|-A|--all-namespaces|explain|apply)( |$)/.test(command);
+  return needsNone ? command : `${command} -n neon`;
 }
