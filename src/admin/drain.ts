@@ -2,13 +2,13 @@ import type { SafekeeperCluster } from '../api/resources.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { MIGRATIONS_MAX } from '../domain/members/migration.ts';
 import { badUsage, refused } from '../base/failure.ts';
-import { formatSeconds } from '../terminal/quantities.ts';
+import { formatAge } from '../terminal/quantities.ts';
 import { findCluster } from './find.ts';
 import { count, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
 import { confirm, type Session } from './session.ts';
 
 export interface DrainOptions {
-  readonly to?: SafekeeperId;
+  readonly to?: SafekeeperId | undefined;
   readonly cluster?: string;
   readonly undo?: boolean;
   readonly yes?: boolean;
@@ -39,7 +39,7 @@ export async function drain(
   const affected = await survey(session, cluster, safekeeper, to);
   refuseUnlessPossible(cluster, safekeeper, to, affected);
   const moving = affected.timelines - affected.shared;
-  const seconds = formatSeconds(Math.max(1_000, (moving * MIGRATION_MS) / MIGRATIONS_MAX));
+  const seconds = formatAge(Math.max(1, Math.ceil(moving / MIGRATIONS_MAX)) * MIGRATION_MS);
   for (const line of [
     `The storage controller moves ${count(moving)} from safekeeper ${safekeeper} to ${to}. That takes about ${seconds}, and longer for large ones.`,
     ...staying(affected, to),

@@ -1,6 +1,7 @@
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
 import { badUsage, Failure, refused } from '../base/failure.ts';
+import { isSet } from '../base/text.ts';
 import { isApiError } from '../kube/api-error.ts';
 import { findObjects, type FoundObject, getOrNothing, listObjects, notFound } from '../status/objects/objects.ts';
 import { listTimelines } from '../status/objects/selector.ts';
@@ -34,9 +35,10 @@ export async function findTimeline(
 /** The named cluster, or the only one of the namespace. */
 export async function findCluster(
   { client, namespace, signal }: Session,
-  name: string | undefined,
+  given: string | undefined,
 ): Promise<SafekeeperCluster> {
-  if (name !== undefined) {
+  if (isSet(given)) {
+    const name = given.replace(/^(skc|safekeeperclusters?(\.safekeeper\.dev)?)\//, '');
     const found = await getOrNothing<SafekeeperCluster>(client, CLUSTER_RESOURCE, { namespace, name }, signal);
     if (found === undefined) throw await notFound(client, namespace, { kind: 'cluster', name }, [], signal);
     return found;

@@ -1,5 +1,6 @@
 import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
+import { countOf } from '../base/text.ts';
 import { parseDuration } from '../base/units.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { KubeApiError } from '../kube/api-error.ts';
@@ -29,6 +30,8 @@ export interface Survey {
   readonly sharedPlain: number;
   /** Whether the successor can take no place at all: each known timeline is one of the latter. */
   readonly isUseless: boolean;
+  /** Whether some of its timelines have no object, so that `exposed` may be too low. */
+  readonly isPartial: boolean;
   /** Average duration of the last recoveries; undefined when there was none. */
   readonly recoveryMs: number | undefined;
 }
@@ -88,7 +91,14 @@ export async function survey(
   const areAllConfigured =
     seen.timelines === 0 ? spec.storageController !== undefined : seen.configured === seen.timelines;
   const isUseless = seen.timelines > 0 && seen.sharedPlain === seen.timelines;
-  return { ...seen, isUseless, timelines: all, configured: areAllConfigured ? all : seen.configured, recoveryMs };
+  return {
+    ...seen,
+    isUseless,
+    isPartial: seen.timelines < all,
+    timelines: all,
+    configured: areAllConfigured ? all : seen.configured,
+    recoveryMs,
+  };
 }
 
 /** Fails when the spec has changed since it was read. The operator may write the status at any time. */
@@ -149,5 +159,5 @@ export function staying({ shared }: Survey, successor: SafekeeperId): string[] {
 }
 
 export function count(timelines: number): string {
-  return timelines === 1 ? '1 timeline' : `${timelines} timelines`;
+  return countOf(timelines, 'timeline');
 }

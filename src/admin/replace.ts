@@ -2,20 +2,18 @@ import type { SafekeeperCluster } from '../api/resources.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { MIGRATIONS_MAX } from '../domain/members/migration.ts';
 import { badUsage, refused } from '../base/failure.ts';
-import { formatSeconds } from '../terminal/quantities.ts';
+import { formatAge } from '../terminal/quantities.ts';
 import { findCluster } from './find.ts';
 import { count, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
 import { confirm, type Session } from './session.ts';
 
 export interface ReplaceOptions {
-  readonly by?: SafekeeperId;
+  readonly by?: SafekeeperId | undefined;
   readonly cluster?: string;
   readonly undo?: boolean;
   readonly yes?: boolean;
 }
 
-/** The default of `spec.recovery.maxConcurrent`. */
-const CONCURRENT_DEFAULT = 8;
 /** Duration of a migration away from a dead safekeeper. */
 const MIGRATION_MS = 8_000;
 
@@ -92,12 +90,13 @@ function consequences(
   affected: Survey,
 ): string[] {
   const { timelines, configured, exposed, shared, sharedPlain, recoveryMs } = affected;
-  const concurrent = spec.recovery?.maxConcurrent ?? CONCURRENT_DEFAULT;
+  // The API server has filled in the defaults. All copies go to one safekeeper.
+  const concurrent = Math.min(spec.recovery?.maxConcurrent ?? 1, spec.recovery?.maxPerRecipient ?? 1);
   const copied = timelines - configured - sharedPlain;
   const duration =
     recoveryMs === undefined
       ? 'How long that takes is not known, because nothing was restored here yet.'
-      : `That takes about ${formatSeconds((copied * Math.max(recoveryMs, 1_000)) / concurrent)}, by the last recoveries.`;
+      : `That takes about ${formatAge(Math.ceil(copied / concurrent) * Math.max(recoveryMs, 1_000))}, by the last recoveries.`;
   return [
     ...(copied > 0 || configured === 0
       ? [`Safekeeper ${by} gets a copy of ${count(copied)} of safekeeper ${safekeeper}. ${duration}`]
@@ -109,11 +108,15 @@ function consequences(
       : []),
     ...(configured > 0
       ? [
-          `The storage controller moves ${count(configured - shared)} from safekeeper ${safekeeper} to ${by}. That takes about ${formatSeconds(((configured - shared) * MIGRATION_MS) / MIGRATIONS_MAX)}, and ten times as long if its node does not even refuse connections.`,
+          `The storage controller moves ${count(configured - shared)} from safekeeper ${safekeeper} to ${by}. That takes about ${formatAge(Math.ceil((configured - shared) / MIGRATIONS_MAX) * MIGRATION_MS)}, and ten times as long if its node does not even refuse connections.`,
           ...staying(affected, by),
         ]
       : []),
-    ...(exposed > 0 ? [`${count(exposed)} lack another replica, too, and may have to wait for it.`] : []),
+    ...(exposed > 0
+      ? [
+          `${affected.isPartial ? 'At least ' : ''}${count(exposed)} ${exposed === 1 ? 'lacks' : 'lack'} another replica, too, and may have to wait for it.`,
+        ]
+      : []),
     '',
     'What may go wrong:',
     ...(copied > 0 || configured === 0

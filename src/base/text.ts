@@ -22,6 +22,16 @@ export function detached(text: string): string {
   return Buffer.from(text, 'utf8').toString('utf8');
 }
 
+/** `99,980` */
+export function formatCount(count: number): string {
+  return String(count).replaceAll(/\B(?=([0-9]{3})+$)/g, ',');
+}
+
+/** `1 timeline`, `1,000 timelines` */
+export function countOf(count: number, one: string, many = `${one}s`): string {
+  return `${formatCount(count)} ${count === 1 ? one : many}`;
+}
+
 /** `pod a`, `safekeepers 1, 2 and 3` */
 export function nameAll(kind: string, names: readonly (string | number | bigint)[]): string {
   return names.length === 1 ? `${kind} ${names[0]}` : `${kind}s ${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;

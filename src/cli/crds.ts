@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Command } from 'commander';
 import { stringify } from 'yaml';
 import { customResourceDefinitions } from '../api/crd.ts';
-import { Failure } from '../base/failure.ts';
+import { badUsage, Failure } from '../base/failure.ts';
 import { withExamples } from './process/help.ts';
 
 /** A manifest as YAML, with its file name in `crds/`. */
@@ -34,8 +34,18 @@ function kustomization(files: readonly CrdFile[]): CrdFile {
 export function crdsCommand(): Command {
   const command = new Command('crds')
     .description('print the CRDs')
-    .option('-o, --output-dir <dir>', 'write one file per kind and a kustomization there, instead of printing')
-    .action(async ({ outputDir }: { outputDir?: string }) => {
+    .option('--output-dir <dir>', 'write one file per kind and a kustomization there, instead of printing')
+    .option('-o, --output <format>', 'yaml or json; any other word is short for --output-dir')
+    .action(async (flags: { outputDir?: string; output?: string }) => {
+      const isFormat = flags.output === 'yaml' || flags.output === 'json';
+      if (flags.outputDir !== undefined && flags.output !== undefined && flags.output !== 'yaml')
+        throw badUsage('give either -o or --output-dir');
+      const outputDir = flags.outputDir ?? (isFormat ? undefined : flags.output);
+      if (flags.output === 'json') {
+        const list = { apiVersion: 'v1', kind: 'List', items: customResourceDefinitions() };
+        process.stdout.write(`${JSON.stringify(list, undefined, 2)}\n`);
+        return;
+      }
       const files = crdFiles();
       if (outputDir === undefined) {
         process.stdout.write(files.map(({ text }) => text).join(''));

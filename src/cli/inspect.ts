@@ -22,15 +22,14 @@ import { knowsUnicode, lineWidthOf, ownCommand } from '../terminal/output.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { openStretchChecker, STRETCH_THREADS } from './inspect/stretch-checker.ts';
 import { type Example, withExamples } from './process/help.ts';
-import { idArgument, remoteStorageOption } from './options/values.ts';
+import { addJsonOptions, idArgument, type JsonFlags, remoteStorageOption, wantsJson } from './options/values.ts';
 import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
 import { colorsFor } from '../terminal/paint.ts';
 
-interface InspectFlags {
+interface InspectFlags extends JsonFlags {
   readonly dataDir?: string;
   readonly deep?: true;
-  readonly json?: true;
   readonly verbose?: true;
   readonly tenant?: TenantId;
   readonly timeline?: TimelineId;
@@ -57,7 +56,6 @@ export function inspectCommand(): Command {
     .addArgument(new Argument('[directory]', 'data directory of one safekeeper; or give it with --data-dir'))
     .option('--data-dir <directory>', 'data directory of one safekeeper')
     .option('--deep', 'check every WAL record: checksums, and links between records')
-    .option('--json', 'print one JSON document instead of the table')
     .option('-v, --verbose', 'also show all fields of the control files in the table')
     .option('--tenant <id>', 'only timelines of this tenant', idArgument(parseTenantId))
     .option('--timeline <id>', 'only this timeline', idArgument(parseTimelineId))
@@ -73,7 +71,7 @@ export function inspectCommand(): Command {
           ? await inspect(await directoryOf(directory, flags.dataDir), flags)
           : await inspectRemote(flags.remoteStorage, directory ?? flags.dataDir, flags);
     });
-  return withExamples(command, EXAMPLES, EXIT_CODES);
+  return withExamples(addJsonOptions(command), EXAMPLES, EXIT_CODES);
 }
 
 async function inspect(dataDirectory: string, flags: InspectFlags): Promise<number> {
@@ -82,7 +80,7 @@ async function inspect(dataDirectory: string, flags: InspectFlags): Promise<numb
   // All running work listens; its amount is bounded elsewhere.
   setMaxListeners(0, signal);
   const write = (text: string) => output.write(text, signal);
-  const view = flags.json
+  const view = wantsJson(flags)
     ? new InspectJson(write)
     : new InspectTable(write, flags.verbose === true, {
         width: lineWidthOf(process.stdout),
@@ -118,15 +116,17 @@ async function inspect(dataDirectory: string, flags: InspectFlags): Promise<numb
 async function inspectRemote(
   location: RemoteStorageLocation,
   directory: string | undefined,
-  { tenant: tenantId, timeline: timelineId, json }: InspectFlags,
+  flags: InspectFlags,
 ): Promise<number> {
+  const { tenant: tenantId, timeline: timelineId } = flags;
   if (directory !== undefined) throw badUsage('give either a data directory or --remote-storage');
   if (tenantId === undefined || timelineId === undefined)
     throw badUsage('--remote-storage needs --tenant and --timeline');
+  if (flags.deep === true) print(process.stderr, 'warning: --deep is for a data directory: no record is checked\n');
   await using storage = openRemoteStorage(location, randomName);
   const id = { tenantId, timelineId };
   const wal = await readRemoteWal(storage, id, stopSignal());
-  const text = json ? remoteJson(id, wal) : remoteLines(id, storage.description, wal).join('\n');
+  const text = wantsJson(flags) ? remoteJson(id, wal) : remoteLines(id, storage.description, wal).join('\n');
   print(process.stdout, `${text}\n`);
   return wal.endLsn === undefined ? 1 : 0;
 }

@@ -1,6 +1,7 @@
 import { Command, CommanderError } from 'commander';
 import { version } from '../../package.json';
 import { printableOutput } from '../base/text.ts';
+import { commandFirst } from './process/arguments.ts';
 import { EXIT, exitCodeOf, finalText } from './process/errors.ts';
 import { type Example, helpCommand, withExamples } from './process/help.ts';
 
@@ -43,19 +44,21 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
  * Runs a command line (without node and the script) and returns the exit code. A command may set `process.exitCode`.
  */
 export async function runProgram(argv: readonly string[]): Promise<number> {
-  const [first, ...words] = argv;
-  if (first === COMPLETE) return await printCompletions(await loadProgram(words.find(isWord)), words);
-  const asked = argv.find(isWord);
-  const program = await loadProgram(asked);
+  const [first, ...rest] = argv;
+  if (first === COMPLETE) return await printCompletions(await loadProgram(rest.find(isWord)), rest);
+  const program = await loadProgram(first);
+  const words = commandFirst(argv, program.commands, program);
+  const asked = words.find(isWord);
   const isUnknown = asked !== undefined && program.commands.every((command) => command.name() !== asked);
   // With --help and an unknown command, commander would show the general help.
-  return await execute(program, isUnknown ? [asked] : argv);
+  return await execute(program, isUnknown ? [asked] : words);
 }
 
 /** Runs `kubectl safekeepers`. */
 export async function runKubectlPlugin(argv: readonly string[]): Promise<number> {
   const { kubectlProgram } = await import('./kubectl-program.ts');
-  return await execute(withCommonOptions(kubectlProgram()), argv);
+  const program = withCommonOptions(kubectlProgram());
+  return await execute(program, commandFirst(argv, program.commands, program));
 }
 
 /** Completes a command line of `kubectl safekeepers` for kubectl. */
@@ -103,9 +106,7 @@ function withCommonOptions(program: Command): Command {
     if (command !== program) command.copyInheritedSettings(program);
     command.option('--debug', 'show where an error happened in the program, and its causes');
   }
-  return program
-    .helpCommand(false)
-    .addCommand(helpCommand(program).helpGroup(program.commands.at(-1)?.helpGroup() ?? ''));
+  return program.helpCommand(false).addCommand(helpCommand(program).helpGroup('Learn more:'));
 }
 
 /** Commander quotes a refused argument, in which nobody can tell where a password ends. */

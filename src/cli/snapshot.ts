@@ -6,6 +6,7 @@ import { badUsage, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { createLogger } from '../base/log.ts';
 import { randomName } from '../base/random-name.ts';
+import { countOf } from '../base/text.ts';
 import { nodeFileSystem } from '../disk/node-file-system.ts';
 import { acquireReadLock } from '../disk/pid-lock.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
@@ -40,6 +41,7 @@ import { resolveDataDirectory } from './options/resolve-data-directory.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { createTransferView } from '../terminal/transfer-view.ts';
 import { type Example, withExamples } from './process/help.ts';
+import { print } from './process/output.ts';
 
 interface SnapshotFlags extends OutgoingFlags {
   readonly from: string;
@@ -146,12 +148,14 @@ async function run(id: TenantTimelineId, flags: SnapshotFlags, signal: AbortSign
   };
   const produce = async (sink: ArchiveSink): Promise<PassedRemote> => {
     const location = remoteLocationOf(flags.from);
+    const url = location === undefined ? urlOf(flags.from) : undefined;
+    if (flags.id !== undefined && (location ?? url) !== undefined)
+      print(process.stderr, 'warning: --id is for a data directory, and is not checked here\n');
     if (location !== undefined) {
       await using storage = openRemoteStorage(location, randomName);
       return await passRemote(storage, id, flags.since, (source) => pass(source, sink), signal);
     }
     if (flags.since !== undefined) throw badUsage('--since belongs to a snapshot from remote storage');
-    const url = urlOf(flags.from);
     if (url !== undefined) {
       const client = new PeerClient({ http, url });
       return await pass(await requestSnapshot(client, id, flags.for, { memory, log }, signal), sink);
@@ -243,7 +247,7 @@ function summarize(id: TenantTimelineId, { controlFile, segments, flushLsn, left
       ? undefined
       : `the WAL is not in the file: the timeline is offloaded, and the end of its WAL is only in remote storage, in ${key}, which its safekeeper deletes after the next upload. For a file with the WAL use --from with the URL of the remote storage (docs/guides/snapshot-files.md)`;
   return {
-    sentence: `${formatTenantTimelineId(id)} is in ${where}: ${count} segments, WAL up to ${flush}${left === undefined ? '' : `, from ${formatLsn(left.fromLsn)}`}, term ${controlFile.term}${[...(left?.missing ?? []), ...(warning === undefined ? [] : [warning])].map((what) => `; ${what}`).join('')}`,
+    sentence: `${formatTenantTimelineId(id)} is in ${where}: ${countOf(Number(count), 'segment')}, WAL up to ${flush}${left === undefined ? '' : `, from ${formatLsn(left.fromLsn)}`}, term ${controlFile.term}${[...(left?.missing ?? []), ...(warning === undefined ? [] : [warning])].map((what) => `; ${what}`).join('')}`,
     fields: {
       tenant: id.tenantId,
       timeline: id.timelineId,

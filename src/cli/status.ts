@@ -1,7 +1,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { SafekeeperTimeline } from '../api/resources.ts';
 import { systemClock } from '../base/clock.ts';
-import { untilAborted } from '../base/deadline.ts';
+import { NEVER_ABORTED, untilAborted } from '../base/deadline.ts';
 import { limits } from '../base/limits.ts';
 import { isSet } from '../base/text.ts';
 import type { AccessSource } from '../kube/access/kube-access.ts';
@@ -117,6 +117,7 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
   const format = flags.output === 'json' || flags.output === 'yaml' ? flags.output : undefined;
   if (format !== undefined && flags.watch === true)
     throw badUsage(`-o ${format} cannot be watched: leave out one of the two`);
+  if (flags.all === true && flags.limit !== undefined) print(process.stderr, 'warning: --all overrides --limit\n');
   const targets = parseTargets(names);
   const access = accessOf(flags);
   const scope: Scope = {
@@ -131,7 +132,7 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
   await using client = new KubeClient(access, interactiveRuntime());
   await using operators = new OperatorWatch(client, systemClock, scope.namespace);
   const { commands } = invocation;
-  const { signal } = new AbortController();
+  const signal = NEVER_ABORTED;
   if (format !== undefined) {
     const limit = flags.all === true ? undefined : flags.limit;
     const printing = printObjects(client, scope, { format, limit, commands }, signal);

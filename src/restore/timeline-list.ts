@@ -4,15 +4,22 @@ import { startDeadline } from '../base/deadline.ts';
 import { badUsage, whyUnusable } from '../base/failure.ts';
 import { isRecord, parseJson } from '../base/json.ts';
 import { limits } from '../base/limits.ts';
+import { isSet } from '../base/text.ts';
 import { readInput } from '../disk/read-texts.ts';
 import { parseTypedTimeline, type TenantTimelineId, TYPED_ID_PATTERN as ID } from '../domain/ids.ts';
 
-/** A pipe is read to its end, within `timeoutMs`. Throws a Failure `BadUsage`, also when the file has no timeline. */
+/** A pipe is read to its end, within `timeoutMs`. Throws a Failure `BadUsage`, also when a file has no timeline. */
 export async function readTimelinesFile(
-  path: string,
+  paths: string | readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<TenantTimelineId[]> {
+  const lists: TenantTimelineId[][] = [];
+  for (const path of [paths].flat()) lists.push(await readOne(path, timeoutMs, signal));
+  return lists.flat();
+}
+
+async function readOne(path: string, timeoutMs: number, signal: AbortSignal): Promise<TenantTimelineId[]> {
   using deadline = startDeadline(timeoutMs, 'the list', signal);
   const text = await readInput(path, limits.timelineListBytesMax, deadline.signal).catch((error: unknown) => {
     throw badUsage(`--timelines-file ${path} cannot be read: ${whyUnusable(error)}`);
@@ -32,6 +39,8 @@ const COMMENT = /^\s*#/;
 /** Empty rows, rules, the footers of psql, and the line that tells Excel the delimiter. */
 const DECORATION = /^([\s,;|:+="\u2500-\u257f-]*|\(\d+ \p{L}+\)|Time: [\d.,]+ ms( \([\d:.,]+\))?|"?sep=.?"?)$/iu;
 const RULE = /^[\s|:+├]*[-─]{3}/;
+/** Of safekeepers and `inspect`, kubectl and `status`, the storage controller, and `restore`. */
+const LIST_FIELDS: ReadonlySet<string> = new Set(['timelines', 'items', 'offloaded', 'lacking']);
 const SPACES = ' ';
 const DELIMITERS = [',', ';', '\t', '|', '│', '/', SPACES];
 
@@ -168,22 +177,35 @@ function fromJson(text: string, source: string): TenantTimelineId[] {
   } catch (cause) {
     throw badUsage(`${source} is not valid JSON`, cause);
   }
-  const itemsOf = (document: unknown) => {
-    if (fromItem(document) !== undefined) return [document];
-    if (!isRecord(document) || (document.timelines ?? document.items) === undefined) return document;
-    const { timelines, items, ...others } = document;
-    const listed = [timelines ?? [], items ?? []]
-      .flat()
-      .filter((item) => !isRecord(item) || item.kind !== CLUSTER_RESOURCE.kind);
-    // Such as the storage controller's "offloaded".
-    const further = Object.values(others).flatMap((value) => (Array.isArray(value) ? (value as unknown[]) : []));
-    return [...listed, ...further.filter((item) => fromItem(item) !== undefined)];
+  let count = 0;
+  /** `isListed`: it stands where only timelines belong. Elsewhere only what looks like one has to be one. */
+  const find = (value: unknown, isListed: boolean): TenantTimelineId[] => {
+    const own = fromItem(value);
+    if (own !== undefined) count++;
+    if (own === undefined && Array.isArray(value)) return value.flatMap((item) => find(item, isListed));
+    if (isRecord(value) && value.kind === CLUSTER_RESOURCE.kind) return [];
+    const fields = isRecord(value) ? Object.entries(value) : [];
+    const lists = fields.filter(([name, field]) => LIST_FIELDS.has(name) && Array.isArray(field));
+    if (own !== undefined) return [own, ...lists.flatMap(([, list]) => find(list, true))];
+    if (lists.length === 0 && (isListed || findColumns(fields.map(([name]) => name)) !== undefined))
+      throw badUsage(`${source}: item ${count + 1} must have tenant_id and timeline_id, of 32 hex digits each`);
+    if (isRecord(value) && isCutShort(value)) throw badUsage(`${source} holds only the beginning of a list`);
+    return fields.flatMap(([name, field]) =>
+      typeof field === 'object'
+        ? find(
+            field,
+            lists.some(([listed]) => listed === name),
+          )
+        : [],
+    );
   };
-  return documents.flatMap(itemsOf).map((item, index) => {
-    const id = fromItem(item);
-    if (id !== undefined) return id;
-    throw badUsage(`${source}: item ${index + 1} must have tenant_id and timeline_id, of 32 hex digits each`);
-  });
+  return documents.flatMap((document) => find(document, true));
+}
+
+/** A page of a Kubernetes list, or a result of `restore` that does not name all that it lacks. */
+function isCutShort({ metadata, lacking, refused, failed, untried }: Readonly<Record<string, unknown>>): boolean {
+  if (isRecord(metadata) && isSet(metadata.continue)) return true;
+  return Array.isArray(lacking) && lacking.length < Number(refused) + Number(failed) + Number(untried);
 }
 
 function fromItem(item: unknown): TenantTimelineId | undefined {

@@ -258,7 +258,9 @@ test('reads a directory that an agent serves, reports that, and changes nothing'
   const { code, output } = await run(agent.dataDirectory, '--deep');
   expect(code).toBe(0);
   expect(output).toContain(`InUse: Process ${process.pid} holds safekeeper.pid`);
-  expect(output).toMatch(/● .* of safekeeper 4: 1 timeline, nothing wrong, 1 notice; \d+ records in 1\.6 MiB of WAL/);
+  expect(output).toMatch(
+    /● .* of safekeeper 4: 1 timeline, nothing wrong, 1 notice; [\d,]+ records in 1\.6 MiB of WAL/,
+  );
   expect(await snapshotOf(agent.dataDirectory)).toEqual(before);
   expect(await readFile(join(agent.dataDirectory, 'safekeeper.pid'), 'utf8')).toBe(String(process.pid));
 });

@@ -69,3 +69,27 @@ test('an argument may have dashes, too', () => {
 test('a line that was joined to a comment is not dropped', () => {
   expect(() => parseTimelineList(`${T}/${A} # main${T}/${B}\n`, 'list')).toThrow('list:1');
 });
+
+const [FIRST, SECOND] = ['1', '2'].map((digit) => ({ tenant_id: 'a'.repeat(32), timeline_id: digit.repeat(32) }));
+const fromJson = (document) =>
+  parseTimelineList(JSON.stringify(document), 'list').map(({ timelineId }) => timelineId[0]);
+const RESULT = { result: 'Part', refused: 1, failed: 0, untried: 0 };
+const LACKING = [{ tenant: FIRST.tenant_id, timeline: FIRST.timeline_id, reason: 'QuorumLost' }];
+
+test.each([
+  ['only offloaded ones', { offloaded: [FIRST, SECOND] }, ['1', '2']],
+  ['a list further down', { timelines: [FIRST], shards: [{ id: 0, archived: [SECOND] }] }, ['1', '2']],
+  ['a timeline with branches', { ...FIRST, timelines: [SECOND] }, ['1', '2']],
+  ['the result of restore', { ...RESULT, lacking: LACKING }, ['1']],
+])('JSON with %s is read whole', (_name, document, expected) => {
+  expect(fromJson(document)).toEqual(expected);
+});
+
+test.each([
+  ['a mistyped offloaded one', { timelines: [FIRST], offloaded: [{ ...SECOND, timeline_id: '22' }] }],
+  ['a mistyped one elsewhere', { timelines: [FIRST], archived: [{ ...SECOND, timeline_id: '22' }] }],
+  ['one page of a list', { metadata: { continue: 'more' }, items: [FIRST] }],
+  ['a result that names only some', { ...RESULT, untried: 5, lacking: LACKING }],
+])('JSON with %s is refused', (_name, document) => {
+  expect(() => fromJson(document)).toThrow(expect.objectContaining({ reason: 'BadUsage' }));
+});

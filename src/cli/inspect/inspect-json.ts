@@ -1,4 +1,4 @@
-import { printableOutput } from '../../base/text.ts';
+import { escapeControls } from '../../base/text.ts';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
 import { explainFinding } from '../../inspect/explain-finding.ts';
@@ -22,7 +22,7 @@ export class InspectJson implements InspectView {
 
   async timeline(report: TimelineReport): Promise<void> {
     await this.write(
-      `${this.count++ === 0 ? '' : ','}\n${printableOutput(stringifyLosslessJson(timelineToJson(report)))}`,
+      `${this.count++ === 0 ? '' : ','}\n${escapeControls(stringifyLosslessJson(timelineToJson(report)))}`,
     );
   }
 
@@ -44,7 +44,7 @@ export class InspectJson implements InspectView {
         elapsed_ms: Math.round(totals.elapsedMs),
       },
     };
-    await this.write(`\n],${printableOutput(stringifyLosslessJson(rest)).slice(1)}\n`);
+    await this.write(`\n],${escapeControls(stringifyLosslessJson(rest)).slice(1)}\n`);
   }
 }
 

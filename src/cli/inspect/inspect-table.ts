@@ -1,4 +1,4 @@
-import { printable } from '../../base/text.ts';
+import { countOf, printable } from '../../base/text.ts';
 import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
 import type { Member } from '../../domain/membership.ts';
@@ -11,6 +11,7 @@ import type { InspectTotals, InspectView } from './inspect-view.ts';
 import type { Glyphs } from '../../terminal/glyphs.ts';
 import { foldBehind, wrapWords } from '../../terminal/line.ts';
 import type { Colors } from '../../terminal/paint.ts';
+import { formatBytes } from '../../terminal/quantities.ts';
 
 /** After a recovery terms have 13 digits, and both are shown. An LSN has 17 characters at most. */
 const WIDTHS = [65, 10, 29, 6, 17, 17, 9] as const;
@@ -157,19 +158,15 @@ function summaryMark({ problemCount }: InspectTotals, { colors, glyphs }: Look):
 
 function summary(totals: InspectTotals): string {
   const { timelineCount, unsoundCount, problemCount, noticeCount, deep, walBytes, recordCount, elapsedMs } = totals;
-  const timelines = timelineCount === 0 ? 'no timelines' : count(timelineCount, 'timeline');
+  const timelines = timelineCount === 0 ? 'no timelines' : countOf(timelineCount, 'timeline');
   const unsound = unsoundCount === 0 ? '' : `${unsoundCount} of them unsound: `;
-  const state = problemCount === 0 ? 'nothing wrong' : `${unsound}${count(problemCount, 'problem')}`;
-  const notices = noticeCount === 0 ? '' : `, ${count(noticeCount, 'notice')}`;
+  const state = problemCount === 0 ? 'nothing wrong' : `${unsound}${countOf(problemCount, 'problem')}`;
+  const notices = noticeCount === 0 ? '' : `, ${countOf(noticeCount, 'notice')}`;
   const seconds = `${(elapsedMs / 1000).toFixed(1)} s`;
   const read = deep
-    ? `; ${recordCount} records in ${(Number(walBytes) / MIB).toFixed(1)} MiB of WAL checked in ${seconds}`
+    ? `; ${countOf(recordCount, 'record')} in ${formatBytes(Number(walBytes))} of WAL checked in ${seconds}`
     : '; --deep reads every record of the WAL, too';
   return `${timelines}, ${state}${notices}${read}`;
-}
-
-function count(number: number, what: string): string {
-  return `${number} ${what}${number === 1 ? '' : 's'}`;
 }
 
 function columns(texts: readonly string[]): string {

@@ -1,4 +1,4 @@
-import { InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { NamedSafekeeper } from '../../admin/safekeeper-pod.ts';
 import { TIMER_MS_MAX } from '../../base/clock.ts';
 import { describeError } from '../../base/failure.ts';
@@ -67,11 +67,12 @@ export function parseSafekeeperOrPod(text: string): NamedSafekeeper {
   throw new InvalidArgumentError("It must be a safekeeper's id, for example 3, or the name of its pod.");
 }
 
-/** For the id of a tenant or a timeline. */
-export function idArgument<Id>(parse: (text: string) => Id | undefined): (text: string) => Id {
-  return (text) => {
+/** For the id of a tenant or a timeline to check. A second one would silently take the place of the first. */
+export function idArgument<Id>(parse: (text: string) => Id | undefined): (text: string, before?: Id) => Id {
+  return (text, before) => {
     const id = parse(idDigits(text));
     if (id === undefined) throw new InvalidArgumentError('It must be 32 hex digits.');
+    if (before !== undefined && before !== id) throw new InvalidArgumentError('Give only one, or none for all.');
     return id;
   };
 }
@@ -153,4 +154,20 @@ export function parseListenAddress(text: string): ListenAddress {
     throw new InvalidArgumentError('It must be host:port, for example 127.0.0.1:7676, or :7676 for all addresses.');
   }
   return { host: bracketed ?? (plain === '*' ? ALL_ADDRESSES : plain), port };
+}
+
+/** `--json`, and `-o json` as in `status`. {@link wantsJson} reads both. */
+export function addJsonOptions(command: Command): Command {
+  return command
+    .option('--json', 'print one JSON document instead of the table')
+    .addOption(new Option('-o, --output <format>', 'json is the same as --json').choices(['json']));
+}
+
+export interface JsonFlags {
+  readonly json?: boolean;
+  readonly output?: 'json';
+}
+
+export function wantsJson({ json, output }: JsonFlags): boolean {
+  return json === true || output === 'json';
 }

@@ -30,7 +30,7 @@ export interface RestoreFlags extends OutgoingFlags {
   readonly members?: readonly SafekeeperId[];
   readonly storageController?: string;
   readonly storageControllerTokenPath?: string;
-  readonly timelinesFile?: string;
+  readonly timelinesFile?: readonly string[];
   readonly onlyIfEmpty?: boolean;
   readonly missing?: boolean;
   readonly replaceHollow?: boolean;
@@ -123,8 +123,9 @@ export function addRestoreOptions(command: Command): Command {
     )
     .option(
       '--timelines-file <file>',
-      'restore only the timelines in this file: lines <tenant id>/<timeline id>; a storage controller must still ' +
-        'name them',
+      'restore only the timelines in this file, which may be repeated: lines <tenant id>/<timeline id>; a storage ' +
+        'controller must still name them',
+      (path: string, before: readonly string[] = []) => [...new Set([...before, path])],
     )
     .addOption(
       new Option(
@@ -207,8 +208,10 @@ function parseClaim(text: string): string {
   throw new InvalidArgumentError('It must be the name of a PVC with {pod} in it, for example data-{pod}.');
 }
 
-export function parseIds(text: string): SafekeeperId[] {
-  const ids = text.split(',').map((part) => parseSafekeeperId(part.trim()));
+/** Repeated, the flag adds ids like `--peer`. */
+export function parseIds(text: string, before: readonly SafekeeperId[] = []): SafekeeperId[] {
+  const given = text.split(',').map((part) => parseSafekeeperId(part.trim()));
+  const ids = given.join() === before.join() ? given : [...before, ...given];
   const known = ids.filter((id) => id !== undefined);
   if (known.length === ids.length && new Set(known).size === ids.length) return known;
   throw new InvalidArgumentError('It must be different safekeeper ids, for example 1,2,3.');

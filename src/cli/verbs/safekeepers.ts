@@ -5,13 +5,17 @@ import { repair, type RepairOptions } from '../../admin/repair.ts';
 import { replace, type ReplaceOptions } from '../../admin/replace.ts';
 import { idOfSafekeeper, type NamedSafekeeper } from '../../admin/safekeeper-pod.ts';
 import { badUsage } from '../../base/failure.ts';
-import { parseTimelineId, type SafekeeperId } from '../../domain/ids.ts';
+import { parseTimelineId } from '../../domain/ids.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { idArgument, parseSafekeeperIdArgument, parseSafekeeperOrPod } from '../options/values.ts';
+import { addJsonOptions, idArgument, type JsonFlags, parseSafekeeperOrPod, wantsJson } from '../options/values.ts';
 import { withExamples } from '../process/help.ts';
 import { openNamedSession, openSession } from './session.ts';
 
 // The commands about one safekeeper. src/admin does their work.
+
+/** The flags for `Options`, whose `Field` may still be the name of a pod. */
+type Named<Options, Field extends string> = NamespaceFlags &
+  Omit<Options, Field> & { [Key in Field]?: NamedSafekeeper };
 
 /** `repair 3`: exit code 3 when that is not safe, or was not confirmed. */
 export function repairCommand(program: string): Command {
@@ -38,16 +42,20 @@ export function replaceCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('replace')
       .description('give the timelines of a safekeeper that is gone for good to another one')
-      .argument('<safekeeper>', 'id of the safekeeper that is gone', parseSafekeeperIdArgument),
+      .argument('<safekeeper>', 'id of the safekeeper that is gone, or name of its pod', parseSafekeeperOrPod),
   )
-    .option('--by <id>', 'id of its successor, which runs already', parseSafekeeperIdArgument)
+    .option('--by <id>', 'id or pod of its successor, which runs already', parseSafekeeperOrPod)
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--undo', 'cancel the replacement, if nothing was copied yet')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
-    .action(async (safekeeper: SafekeeperId, flags: ReplaceOptions & NamespaceFlags) => {
+    .action(async (named: NamedSafekeeper, flags: Named<ReplaceOptions, 'by'>) => {
       if ((flags.by === undefined) === (flags.undo !== true)) throw badUsage('give either --by or --undo');
       await using session = await openNamedSession(flags);
-      await replace(session, safekeeper, flags);
+      const idOf = (each: NamedSafekeeper) => idOfSafekeeper(session, each, flags.cluster);
+      await replace(session, await idOf(named), {
+        ...flags,
+        by: flags.by === undefined ? undefined : await idOf(flags.by),
+      });
     });
   return withExamples(command, [
     [`${program} replace 3 --by 4`, 'say what that means, and ask'],
@@ -60,16 +68,24 @@ export function drainCommand(program: string): Command {
   const command = addNamespaceOptions(
     new Command('drain')
       .description('move the timelines of a safekeeper that still runs to another one')
-      .argument('<safekeeper>', 'id of the safekeeper to take out of service', parseSafekeeperIdArgument),
+      .argument(
+        '<safekeeper>',
+        'id of the safekeeper to take out of service, or name of its pod',
+        parseSafekeeperOrPod,
+      ),
   )
-    .option('--to <id>', 'id of the safekeeper that gets them', parseSafekeeperIdArgument)
+    .option('--to <id>', 'id or pod of the safekeeper that gets them', parseSafekeeperOrPod)
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--undo', 'move no further timelines')
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
-    .action(async (safekeeper: SafekeeperId, flags: DrainOptions & NamespaceFlags) => {
+    .action(async (named: NamedSafekeeper, flags: Named<DrainOptions, 'to'>) => {
       if ((flags.to === undefined) === (flags.undo !== true)) throw badUsage('give either --to or --undo');
       await using session = await openNamedSession(flags);
-      await drain(session, safekeeper, flags);
+      const idOf = (each: NamedSafekeeper) => idOfSafekeeper(session, each, flags.cluster);
+      await drain(session, await idOf(named), {
+        ...flags,
+        to: flags.to === undefined ? undefined : await idOf(flags.to),
+      });
     });
   return withExamples(command, [
     [`${program} drain 3 --to 4`, 'say what that means, and ask'],
@@ -86,12 +102,16 @@ export function inspectPodCommand(program: string): Command {
   )
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--deep', 'check every WAL record')
-    .option('--json', 'print one JSON document instead of the table')
     .option('--timeline <id>', 'only this timeline', idArgument(parseTimelineId))
     .option('--image <image>', "the operator's image; by default that of the pod's restore container")
-    .action(async (named: NamedSafekeeper, flags: InspectPodOptions & NamespaceFlags) => {
+    .action(async (named: NamedSafekeeper, flags: InspectPodOptions & NamespaceFlags & JsonFlags) => {
       await using session = await openSession(flags);
-      process.exitCode = await inspectPod(session, await idOfSafekeeper(session, named, flags.cluster), flags);
+      process.exitCode = await inspectPod(session, await idOfSafekeeper(session, named, flags.cluster), {
+        ...flags,
+        json: wantsJson(flags),
+      });
     });
-  return withExamples(command, [[`${program} inspect 3 --deep`, 'check every WAL record of safekeeper 3']]);
+  return withExamples(addJsonOptions(command), [
+    [`${program} inspect 3 --deep`, 'check every WAL record of safekeeper 3'],
+  ]);
 }

@@ -1,9 +1,10 @@
 import { describeDetached } from '../../api/maintenance.ts';
+import { countOf, formatCount } from '../../base/text.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
-import { doCommitsWait, formatCount, isUnavailable, severityOf } from './severity.ts';
+import { doCommitsWait, isUnavailable, severityOf } from './severity.ts';
 import { type Answer, answer, type ClusterFacts, unreachableIds } from './answer.ts';
 import { sizeOf } from './groups.ts';
-import { countOf, nameSafekeepers } from './words.ts';
+import { nameSafekeepers } from './words.ts';
 
 /** Can the databases commit? The operator sees safekeepers, not computes, so a no is only probable. */
 export function answerCommits({ cluster, groups }: ClusterFacts): Answer {

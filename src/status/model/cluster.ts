@@ -1,5 +1,6 @@
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
+import { countOf, formatCount } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
 import type { Style } from '../../terminal/line.ts';
 import { ageOf } from '../../terminal/quantities.ts';
@@ -8,13 +9,12 @@ import type { Overview } from './overview.ts';
 import {
   describeCounts,
   doCommitsWait,
-  formatCount,
   NO_COUNTS,
   type Severity,
   type SeverityCounts,
   severityOf,
 } from './severity.ts';
-import { countOf, unseenMessage } from './words.ts';
+import { unseenMessage } from './words.ts';
 import type { ViewContext } from './view-context.ts';
 import { totalOf } from './worst.ts';
 import { type Answer, answer, type ClusterFacts } from './answer.ts';

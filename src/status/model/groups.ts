@@ -1,11 +1,11 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { RecoveryEntry, ReplicaEntry } from '../../api/timeline-status.ts';
+import { countOf } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
 import { clusterKeyOf } from './scope.ts';
 import { isUnavailable, reasonOf, type Severity, severityOf } from './severity.ts';
 import { compareWorst } from './worst.ts';
 import { describeState, needsNewList } from './timeline.ts';
-import { countOf } from './words.ts';
 
 /** Timelines of one cluster with the same state and the same faults on the same safekeepers. */
 export interface TimelineGroup {

@@ -1,5 +1,6 @@
 import { assertNever } from '../../base/assert.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { formatCount } from '../../base/text.ts';
 import { leadingReason } from '../../domain/conditions/conditions.ts';
 import { quorumSize } from '../../domain/membership.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
@@ -113,9 +114,4 @@ export function describeCounts(counts: SeverityCounts): string {
   return SEVERITIES.filter((severity) => counts[severity] > 0)
     .map((severity) => `${formatCount(counts[severity])} ${COUNT_WORDS[severity]}`)
     .join(', ');
-}
-
-/** `99,980` */
-export function formatCount(count: number): string {
-  return String(count).replaceAll(/\B(?=([0-9]{3})+$)/g, ',');
 }

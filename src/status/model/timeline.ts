@@ -69,5 +69,5 @@ export function describeHistory(entry: HistoryEntry, nowMs: number): string {
   const age = ageOf(startedAt, nowMs);
   const when = age === undefined ? '' : `, ${age} ago`;
   const how = `${forced ? 'forced, ' : ''}fenced ${fencing === 'ByTerms' ? 'by terms' : 'by grace'}`;
-  return `${outcome} ${recipient} from ${donor} in ${duration}${when}, ${how}${message === undefined ? '' : `: ${message}`}`;
+  return `${outcome} safekeeper ${recipient} from safekeeper ${donor} in ${duration}${when}, ${how}${message === undefined ? '' : `: ${message}`}`;
 }

@@ -1,5 +1,6 @@
 import { labels } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
+import { countOf } from '../../base/text.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
@@ -9,7 +10,7 @@ import type { ViewContext } from './view-context.ts';
 import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, waitingIds } from './answer.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { needsNewList } from './timeline.ts';
-import { countOf, nameSafekeepers } from './words.ts';
+import { nameSafekeepers } from './words.ts';
 
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
@@ -117,7 +118,7 @@ function pauseSteps({ cluster, groups }: ClusterFacts, context: ViewContext): No
   return [
     ...adviceOf(cluster, context).map((note) => ({ ...note, text: 'Resume recoveries when your work is done.' })),
     ...held.slice(0, GROUPS_MAX).map((group) => ({
-      text: `Resume the recovery of ${nameOfGroup(group)}.`,
+      text: `Resume the recovery of ${nameOfGroup(group)}${group.count === 1 ? '' : ', each like this one'}.`,
       command: commandFor(cluster, `resume skt/${group.example.metadata.name}`, context),
       group,
     })),

@@ -1,12 +1,6 @@
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
-import { nameAll, printable } from '../../base/text.ts';
-import { formatCount } from './severity.ts';
-
-/** `1 timeline`, `1,000 timelines` */
-export function countOf(count: number, one: string, many = `${one}s`): string {
-  return `${formatCount(count)} ${count === 1 ? one : many}`;
-}
+import { countOf, formatCount, nameAll, printable } from '../../base/text.ts';
 
 /** `safekeeper 1`, `safekeepers 1, 2 and 3` */
 export function nameSafekeepers(ids: readonly number[]): string {
@@ -32,10 +26,7 @@ export function describeReplacement(replacement: ReplacementProgress): string {
 
 function describeProgress({ timelines, copied, waiting }: ReplacementProgress): string {
   if (timelines === 0) return 'no timeline has begun to move';
-  const moved =
-    copied < timelines
-      ? `${formatCount(copied)} of ${formatCount(timelines)} timelines copied`
-      : `all ${formatCount(timelines)} timelines copied`;
+  const moved = `${formatCount(copied)} of ${countOf(timelines, 'timeline')} copied`;
   if (waiting === 0) return moved;
   return `${moved}, ${waiting === 1 ? '1 compute needs its' : `${formatCount(waiting)} computes need their`} new list`;
 }

@@ -1,11 +1,11 @@
 import { formatTimestamp } from '../../base/clock.ts';
+import { countOf, formatCount } from '../../base/text.ts';
 import { durationMsOf } from '../../base/units.ts';
 import type { WaitReason } from '../../domain/recovery/plan.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
 import { progressOf } from './rates.ts';
-import { countOf, describeReplacement } from './words.ts';
-import { formatCount } from './severity.ts';
+import { describeReplacement } from './words.ts';
 import type { ViewContext } from './view-context.ts';
 import { type Answer, answer, type ClusterFacts } from './answer.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';

@@ -1,9 +1,9 @@
+import { countOf, formatCount } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
 import type { ClusterView, SafekeeperView, UngroupedTimelines } from '../model/cluster.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from '../model/groups.ts';
 import { describeState, messagesOf, needsNewList, stateStyle } from '../model/timeline.ts';
-import { countOf } from '../model/words.ts';
-import { formatCount, severityStyle } from '../model/severity.ts';
+import { severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { html, type Html } from './html.ts';
 import { bar, groupLink, link, mark, phrases } from './parts.ts';

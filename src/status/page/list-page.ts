@@ -1,6 +1,6 @@
+import { countOf } from '../../base/text.ts';
 import { describeFaults, type TimelineGroup } from '../model/groups.ts';
 import { describeState } from '../model/timeline.ts';
-import { countOf } from '../model/words.ts';
 import { severityStyle } from '../model/severity.ts';
 import { html, type Html } from './html.ts';
 import { document, link, mark } from './parts.ts';

@@ -71,7 +71,13 @@ async function readEvents(
   const lines = last.map(({ lastTimestamp, count, type, reason, involvedObject: of, message }) =>
     [lastTimestamp, `x${count}`, type, reason, `${of.kind}/${objectKey(of)}`, message].join('  '),
   );
-  return [{ title: 'events', about: `${last.length}, the latest last`, text: lines.join('\n') }];
+  return [
+    {
+      title: 'events',
+      about: `${last.length < events.length ? `the last ${last.length} of ` : ''}${events.length}, the latest last`,
+      text: lines.join('\n'),
+    },
+  ];
 }
 
 /** kubectl also stores the applied object in an annotation. */

@@ -47,11 +47,11 @@ function answerLines(label: string, { style, verdict, notes }: Answer, context: 
 function safekeeperLines(safekeepers: readonly SafekeeperView[], context: ViewContext): Line[] {
   const widest = (field: keyof SafekeeperView) => Math.max(0, ...safekeepers.map((each) => String(each[field]).length));
   const [idWidth, countWidth] = [widest('id'), widest('timelines')];
-  const free = context.width - INDENT.length - idWidth - countWidth - widest('state') - 3 * GAP.length;
+  const free = context.width - INDENT.length - 'id '.length - idWidth - countWidth - widest('state') - 3 * GAP.length;
   const urlWidth = Math.min(widest('url'), Math.max(URL_WIDTH_MIN, free));
   return safekeepers.map(({ id, url, timelines, state, style }) => {
     const address = padEnd(shortenName(printable(url), urlWidth, context.glyphs.ellipsis), urlWidth);
-    const columns = [padStart(String(id), idWidth), address, padStart(timelines, countWidth)];
+    const columns = [`id ${padStart(String(id), idWidth)}`, address, padStart(timelines, countWidth)];
     return [plain(INDENT + columns.join(GAP) + GAP), span(state, style)];
   });
 }

@@ -1,12 +1,12 @@
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { countOf } from '../../base/text.ts';
 import { clipLine, type Line } from '../../terminal/line.ts';
 import { clusterForms } from './cluster-lines.ts';
 import { viewCluster } from '../model/cluster.ts';
 import { groupKeyOf } from '../model/groups.ts';
-import { countOf } from '../model/words.ts';
 import { noticeLines } from '../model/operator-notice.ts';
 import type { Overview } from '../model/overview.ts';
-import { describeCounts, formatCount, type SeverityCounts, severityOf } from '../model/severity.ts';
+import { describeCounts, type SeverityCounts, severityOf } from '../model/severity.ts';
 import { groupLines, timelineLine, timelineLines } from './timeline-lines.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { leftOut, totalOf } from '../model/worst.ts';
@@ -42,7 +42,7 @@ function objectLines(overview: Overview, context: ViewContext, height: number): 
   const room = height - summary.length - EMPTY_LINES;
   const clusterPart = part(
     {
-      what: 'clusters',
+      what: 'cluster',
       objects: clusters,
       counts: clusterCounts,
       forms: (cluster) => clusterForms(viewCluster(cluster, overview, context), context),
@@ -52,7 +52,7 @@ function objectLines(overview: Overview, context: ViewContext, height: number): 
   );
   const timelinePart = part(
     {
-      what: 'timelines',
+      what: 'timeline',
       objects: timelines,
       counts: timelineCounts,
       forms: (timeline) => [
@@ -75,7 +75,7 @@ function clusterRoom({ timelines: [worst] }: Overview, context: ViewContext, roo
 }
 
 interface Part<T> {
-  readonly what: 'clusters' | 'timelines';
+  readonly what: 'cluster' | 'timeline';
   /** The worst first. */
   readonly objects: readonly T[];
   readonly counts: SeverityCounts;
@@ -121,7 +121,7 @@ function notShown(what: string, counts: SeverityCounts, context: ViewContext, is
   const total = totalOf(counts);
   if (total === 0) return [];
   const how = isPicture ? '' : ' (--all shows all)';
-  return wrapBehind('', `and ${formatCount(total)} more ${what}: ${describeCounts(counts)}${how}`, 'dim', context);
+  return wrapBehind('', `and ${countOf(total, `more ${what}`)}: ${describeCounts(counts)}${how}`, 'dim', context);
 }
 
 /** Message when there is nothing to show. */

@@ -1,7 +1,7 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { HistoryEntry, RecoveryEntry, ReplicaEntry } from '../../api/timeline-status.ts';
 import { keyOf } from '../../kube/object.ts';
-import { printable } from '../../base/text.ts';
+import { countOf, printable } from '../../base/text.ts';
 import {
   type Line,
   lineWidth,
@@ -24,7 +24,6 @@ import {
   replicaMessage,
   stateStyle,
 } from '../model/timeline.ts';
-import { countOf } from '../model/words.ts';
 import { describeRecovery, recoveryBar, summarizeProgress } from '../model/rates.ts';
 import { type Severity, severityMark, severityOf, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
@@ -33,6 +32,8 @@ import { factsBehind, noteLines, wrapBehind } from '../model/wrap.ts';
 
 const REDUNDANCY_WIDTH = 5;
 const INDENT = ' '.repeat(7);
+/** A bare number before a state would read as a count. */
+const ID_LABEL = 'id '.padStart(INDENT.length);
 /** Indentation of text about a single replica. */
 const REPLICA_INDENT = ' '.repeat(10);
 /** Shorter names could not be distinguished. */
@@ -124,7 +125,7 @@ function replicaLines(timeline: SafekeeperTimeline, isDetailed: boolean, context
       : replicaLine(start, position, isDetailed, context);
   });
   if (recovery === undefined || positions.some(({ entry }) => entry.safekeeperId === recovery.recipient)) return lines;
-  const start = plain(`${INDENT}${padStart(String(recovery.recipient), idWidth)}  ${' '.repeat(stateWidth)}  `);
+  const start = plain(`${ID_LABEL}${padStart(String(recovery.recipient), idWidth)}  ${' '.repeat(stateWidth)}  `);
   return [...lines, ...recoveryLines([start], keyOf(timeline), recovery, context)];
 }
 
@@ -146,7 +147,7 @@ function behindBar(bar: Line, facts: readonly string[], gap: string, style: Styl
 
 function replicaStart({ safekeeperId, state }: ReplicaEntry, idWidth: number, stateWidth: number): Line {
   return [
-    plain(`${INDENT}${padStart(String(safekeeperId), idWidth)}  `),
+    plain(`${ID_LABEL}${padStart(String(safekeeperId), idWidth)}  `),
     span(padEnd(state, stateWidth), stateStyle(state)),
     plain('  '),
   ];

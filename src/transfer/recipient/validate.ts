@@ -103,7 +103,7 @@ export function checkIdentity(controlFile: ControlFile, { id, server }: Snapshot
   const actual = controlFile.server;
   if (actual.walSegmentSize !== server.walSegmentSize) {
     throw invalidSnapshot(
-      `its segment size is ${actual.walSegmentSize}, the donor's status said ${server.walSegmentSize}`,
+      `its segment size is ${actual.walSegmentSize} bytes, the donor's status said ${server.walSegmentSize}`,
     );
   }
   if (actual.pgVersion !== server.pgVersion) {

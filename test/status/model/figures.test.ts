@@ -2,10 +2,11 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { RecoveryEntry, SafekeeperTimelineStatus } from '../../../src/api/timeline-status.ts';
+import { formatCount } from '../../../src/base/text.ts';
 import { formatObjects, streamObjects } from '../../../src/status/text/objects-output.ts';
 import { formatAge, formatBytes } from '../../../src/terminal/quantities.ts';
 import { averageRate, progressOf, RateTracker } from '../../../src/status/model/rates.ts';
-import { reasonOf, severityOf, formatCount } from '../../../src/status/model/severity.ts';
+import { reasonOf, severityOf } from '../../../src/status/model/severity.ts';
 import { fullCells, replicaPositions } from '../../../src/status/model/wal-bars.ts';
 import { compareWorst, leftOut, totalOf, WorstOf } from '../../../src/status/model/worst.ts';
 import {

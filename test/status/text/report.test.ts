@@ -63,9 +63,9 @@ describe('the report', () => {
   test('shows clusters with their safekeepers, then timelines, the worst first', () => {
     const lines = report(troubled());
     expect(lines.slice(0, 2)).toEqual(['✖ cluster neon/main', '  At risk: 2 of 4 timelines lack a replica.']);
-    expect(lines[2]).toMatch(/^ {2}1 {2}http.* 14,000 timelines {2}ok$/);
-    expect(lines[3]).toMatch(/^ {2}2 {2}http.* 13,998 timelines {2}2 lost$/);
-    expect(lines[4]).toMatch(/^ {2}3 {2}http.* +\? timelines {2}unreachable, seen 3m ago$/);
+    expect(lines[2]).toMatch(/^ {2}id 1 {2}http.* 14,000 timelines {2}ok$/);
+    expect(lines[3]).toMatch(/^ {2}id 2 {2}http.* 13,998 timelines {2}2 lost$/);
+    expect(lines[4]).toMatch(/^ {2}id 3 {2}http.* +\? timelines {2}unreachable, seen 3m ago$/);
     expect(lines).toContain('6 timelines: 1 without a quorum, 2 waiting for you, 1 at risk, 1 not read yet,');
     const heads = lines.filter((line) => /^. [0-9?]\/[0-9?] /.test(line)).map((line) => line.split(/ +/)[2]);
     expect(heads.map((name) => name?.slice(0, 8))).toEqual([
@@ -90,9 +90,9 @@ describe('the report', () => {
     expect(report(overview([], [timelineObject('pulling', pullingStatus())])).slice(2)).toEqual([
       '▲ 2/3  pulling  Pulling',
       '       At risk: Restoring safekeeper 2 from safekeeper 1.',
-      '       1  Present  ██████████  0/4F00028',
-      '       2  Lost     ██░░░░░░░░  from 1: 50.0 MiB of 200 MiB, 5.0 MiB/s, 30s left',
-      '       3  Present  ██████░░░░  0/3F00028  −16.0 MiB',
+      '    id 1  Present  ██████████  0/4F00028',
+      '    id 2  Lost     ██░░░░░░░░  from 1: 50.0 MiB of 200 MiB, 5.0 MiB/s, 30s left',
+      '    id 3  Present  ██████░░░░  0/3F00028  −16.0 MiB',
     ]);
   });
 
@@ -171,7 +171,7 @@ describe('the report', () => {
     });
     expect(lines.join('\n')).toContain('tenant 7c1f0e8ab3d94f6a91e2d05c6b74a8f3, timeline 61');
     expect(lines[4]).toMatch(/1 {2}Present {2}█{20} {2}0\/4F00028 {2}term 7 {2}committed 0\/4F00028 {2}as of 60s ago$/);
-    expect(lines.at(-1)).toBe('       Recovered 2 from 1 in 12s, 3h ago, fenced by terms');
+    expect(lines.at(-1)).toBe('       Recovered safekeeper 2 from safekeeper 1 in 12s, 3h ago, fenced by terms');
   });
 
   test('reports a missing operator before everything else, and does not call anything safe then', () => {
@@ -230,19 +230,20 @@ describe('the width of a terminal', () => {
       '       tenant 7c1f0e8ab3d94f6a91e2d05c6b74a8f3,',
       '       timeline 61000000000000000000000000000000',
       '       At risk: Restoring safekeeper 2 from safekeeper 1.',
-      '       1  Present  ██████████  0/4F00028  term 7  committed 0/4F00028',
+      '    id 1  Present  ██████████  0/4F00028  term 7  committed 0/4F00028',
       '                               as of 60s ago',
-      '       2  Lost     ██░░░░░░░░  from 1: 50.0 MiB of 200 MiB, 5.0 MiB/s,',
+      '    id 2  Lost     ██░░░░░░░░  from 1: 50.0 MiB of 200 MiB, 5.0 MiB/s,',
       '                               30s left, attempt 12, forced',
-      '       3  Present  ██████░░░░  0/3F00028  −16.0 MiB  term 7',
+      '    id 3  Present  ██████░░░░  0/3F00028  −16.0 MiB  term 7',
       '                               committed 0/3F00028  as of 60s ago',
-      '       Failed 2 from 1 in 12s, 3h ago, forced, fenced by terms: the donor went',
-      '       away while it was read, and nobody else had as much WAL',
+      '       Failed safekeeper 2 from safekeeper 1 in 12s, 3h ago, forced, fenced by',
+      '       terms: the donor went away while it was read, and nobody else had as',
+      '       much WAL',
     ]);
     const narrow = report(seen, { isDetailed: () => true, width: 40 }).join('\n');
     expect(narrow).toContain(
       [
-        '       1  Present  ██████████',
+        '    id 1  Present  ██████████',
         '          0/4F00028  term 7',
         '          committed 0/4F00028',
         '          as of 60s ago',
@@ -312,9 +313,9 @@ describe('on a terminal of 24 rows', () => {
     expect(lines.slice(10, 16)).toEqual([
       '▲ 2/3  pulling  Pulling',
       '       At risk: Restoring safekeeper 2 from safekeeper 1.',
-      '       1  Present  ██████████  0/4F00028',
-      '       2  Lost     ██░░░░░░░░  from 1: 50.0 MiB of 200 MiB, 5.0 MiB/s, 30s left',
-      '       3  Present  ██████░░░░  0/3F00028  −16.0 MiB',
+      '    id 1  Present  ██████████  0/4F00028',
+      '    id 2  Lost     ██░░░░░░░░  from 1: 50.0 MiB of 200 MiB, 5.0 MiB/s, 30s left',
+      '    id 3  Present  ██████░░░░  0/3F00028  −16.0 MiB',
       '● 3/3  t10',
     ]);
     expect(lines.at(-1)).toBe('and 9 more timelines: 9 redundant');

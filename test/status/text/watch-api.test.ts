@@ -164,7 +164,9 @@ test.each([
 ])('all that is known of a redundant timeline is shown when it is %s', async (_how, args, isWide) => {
   await world.writeStatus('a', { history: [RECOVERED] });
   await start(false, args, isWide);
-  await expect.poll(() => written).toMatch(/● 3\/3 {2}a\n(.|\n)* term 7 (.|\n)* Recovered 2 from 1 in 12s, /);
+  await expect
+    .poll(() => written)
+    .toMatch(/● 3\/3 {2}a\n(.|\n)* term 7 (.|\n)* Recovered safekeeper 2 from safekeeper 1 in 12s, /);
 });
 
 test('starts again when the first list has expired on the server', async () => {

@@ -1,0 +1,54 @@
+import type { Command, Option } from 'commander';
+
+// kubectl's ways to write flags, in the form that commander reads.
+
+/**
+ * The command line with its command first, so that every flag belongs to the command wherever it stands. `commands` are
+ * the candidates; `root` knows the flags of a line without a command.
+ */
+export function commandFirst(argv: readonly string[], commands: readonly Command[], root: Command): string[] {
+  for (const [at, word] of argv.entries()) {
+    const command = commands.find((each) => each.name() === word);
+    if (command === undefined) continue;
+    const before = argv.slice(0, at);
+    if (!areOnlyFlags(before, [...command.options, ...root.options])) continue;
+    // `help` has no flags of its own, and `--version` is the program's.
+    if (word === 'help') return argv.slice(at);
+    if (before.some((flag) => flag === '--version' || flag === '-V')) return ['--version'];
+    return [word, ...plainFlags([...argv.slice(0, at), ...argv.slice(at + 1)], command.options)];
+  }
+  return plainFlags(argv, root.options);
+}
+
+function areOnlyFlags(words: readonly string[], options: readonly Option[]): boolean {
+  let at = 0;
+  for (; at < words.length; at += takesNextWord(words[at] ?? '', options) ? 2 : 1) {
+    if (words[at] === '--' || words[at]?.startsWith('-') !== true) return false;
+  }
+  return at === words.length;
+}
+
+/** Also of the last one in a group such as `-An`. */
+function takesNextWord(word: string, options: readonly Option[]): boolean {
+  if (word.startsWith('--')) return options.find(({ long }) => long === word)?.required === true;
+  const letters = word.startsWith('-') ? word.slice(1).split('') : [];
+  const first = letters.findIndex((letter) => options.find(({ short }) => short === `-${letter}`)?.required === true);
+  return first !== -1 && first === letters.length - 1;
+}
+
+/** Rewrites `-n=neon`, `--yes=true` and `--yes=false`. */
+function plainFlags(argv: readonly string[], options: readonly Option[]): string[] {
+  let groups: string[][] = [];
+  for (let at = 0; at < argv.length; at++) {
+    const word = argv[at] ?? '';
+    if (word === '--') return [...groups.flat(), ...argv.slice(at)];
+    const [, flag, value = ''] = /^(-[a-zA-Z]|--[a-z-]+)=(.*)$/s.exec(word) ?? [];
+    const option = options.find(({ short, long }) => flag !== undefined && (short === flag || long === flag));
+    if (takesNextWord(word, options)) groups.push(argv.slice(at, ++at + 1));
+    else if (flag === undefined || option === undefined) groups.push([word]);
+    else if (option.required) groups.push(flag === option.short ? [flag, value] : [word]);
+    else if (value === 'false') groups = groups.filter(([given]) => given !== option.long && given !== option.short);
+    else groups.push([value === 'true' ? flag : word]);
+  }
+  return groups.flat();
+}
