@@ -36,12 +36,6 @@ export interface DevCluster extends AsyncDisposable {
 
   /** Forgets the history: watches and paged lists from older resourceVersions get 410. */
   compact(): void;
-  /** Cuts the connection of every running watch. */
-  dropWatches(): void;
-  /** Keeps every watch open but silent, bookmarks included. Disposing the guard sends the withheld events. */
-  freezeWatches(): Disposable;
-  /** Number of running watches. */
-  watchCount(): number;
 }
 
 /** As long as a real API server keeps an idle connection. */
@@ -94,9 +88,6 @@ export async function startDevCluster(options: DevClusterOptions): Promise<DevCl
     close,
     [Symbol.asyncDispose]: close,
     compact: () => store.compact(),
-    dropWatches: () => watches.drop(),
-    freezeWatches: () => watches.freeze(),
-    watchCount: () => watches.count,
   };
 }
 

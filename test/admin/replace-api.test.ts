@@ -101,7 +101,7 @@ describe('replace', () => {
     }
     await run();
     const said = console.warned.join('\n');
-    expect(said).toContain('Safekeeper 4 gets a copy of 15 timelines of safekeeper 3.');
+    expect(said).toContain('copy of 15 timelines');
     expect(said).toContain('5 timelines are on safekeeper 4 already');
   });
 

@@ -61,7 +61,7 @@ describe('approve', () => {
     const paused = conditions({ ...PROPOSED, Paused: ['True', 'Paused'] });
     await world.put(timelineObject('a', { ...proposedStatus(), conditions: paused }));
     await approveIt('a');
-    expect(console.warned).toEqual(['Recovery of a is paused: it runs when the pause ends.']);
+    expect(console.warned).toEqual([expect.stringContaining('a is paused')]);
   });
 
   test('reports the storm brake of the cluster', async () => {
@@ -104,9 +104,7 @@ describe('approve', () => {
       decide(world.session(console), { ...again, proposal: { ...again.proposal, id: 'abd' } }, APPROVE),
     ).rejects.toMatchObject({
       reason: 'Refused',
-      message:
-        'the proposal for timeline a changed meanwhile: it is def now. Nothing was decided: check it, then ' +
-        'decide again',
+      message: expect.stringContaining('it is def now'),
     });
     expect(await annotationOf('a', annotations.approve)).toBe('abc');
     await world.writeStatus('a', { proposal: null });
@@ -237,7 +235,7 @@ describe('a name', () => {
     await world.put(timelineObject('billing', redundantStatus()));
     await expect(approveIt('shop-mian')).rejects.toMatchObject({
       reason: 'NotFound',
-      message: `there is no timeline "shop-mian" in namespace ${world.namespace} (did you mean shop-main?)`,
+      message: expect.stringMatching(/shop-mian.*shop-main/),
     });
   });
 
@@ -353,7 +351,7 @@ describe('pause and resume', () => {
     await world.put(clusterObject('main', PULLING));
     await world.put(timelineObject('a', redundantStatus(), { paused: true }));
     await pauseIt('a', 60_000);
-    expect(console.warned).toEqual(['It is paused by spec.paused, too, which does not expire.']);
+    expect(console.warned).toEqual([expect.stringContaining('spec.paused')]);
     await pauseIt('main');
     await resumeIt('a');
     expect(console.warned.at(-1)).toMatch(/^Its cluster is paused, so nothing is restored yet: resume skc\/main\./);

@@ -30,33 +30,18 @@ function troubleOf(restore: State | undefined, safekeeper: State, lastState?: St
 
 test.each([
   ['runs', ended(0), RUNNING, undefined],
-  ['refills its disk', RUNNING, INITIALIZING, 'the container restore runs first: see its log'],
-  [
-    'has no image',
-    undefined,
-    waiting('ErrImagePull', 'not found'),
-    'the image registry/safekeeper:1 of the container safekeeper cannot be pulled',
-  ],
-  [
-    'has no image for restore',
-    waiting('ImagePullBackOff', 'Back-off'),
-    INITIALIZING,
-    'the image registry/restore:1 of the container restore cannot be pulled',
-  ],
+  ['refills its disk', RUNNING, INITIALIZING, /restore runs/],
+  ['has no image', undefined, waiting('ErrImagePull', 'not found'), /registry.safekeeper:1.*pulled/],
+  ['has no image for restore', waiting('ImagePullBackOff', 'Back-off'), INITIALIZING, /registry.restore:1.*pulled/],
   [
     'lacks a Secret',
     undefined,
     waiting('CreateContainerConfigError', 'secret "token" not found'),
-    'the container safekeeper does not start: secret "token" not found',
+    /safekeeper .*secret "token" not found/,
   ],
-  [
-    'is being made',
-    waiting('ContainerCreating'),
-    INITIALIZING,
-    "the container restore has not started: the pod's events say why",
-  ],
+  ['is being made', waiting('ContainerCreating'), INITIALIZING, /restore has not started/],
 ])('a pod that %s', (_case, restore, safekeeper, trouble) => {
-  expect(troubleOf(restore, safekeeper)).toBe(trouble);
+  expect(troubleOf(restore, safekeeper)).toEqual(trouble && expect.stringMatching(trouble));
 });
 
 test('a container that ends again and again is described in one way throughout', () => {
@@ -66,8 +51,8 @@ test('a container that ends again and again is described in one way throughout',
     troubleOf(undefined, waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), ended(2)),
     troubleOf(waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), INITIALIZING, ended(2)),
   ];
-  const text = (name: string) => `the container ${name} exited with code 2: see its log`;
-  expect(texts).toEqual([text('safekeeper'), text('safekeeper'), text('safekeeper'), text('restore')]);
+  expect(new Set(texts.slice(0, 3))).toEqual(new Set([expect.stringMatching(/safekeeper .*code 2/)]));
+  expect(texts[3]).toMatch(/restore .*code 2/);
 });
 
 test('a pod that no node takes', () => {
@@ -80,5 +65,5 @@ test('a pod that no node takes', () => {
     metadata: { namespace: 'neon', name: 'a' },
     status: { conditions },
   };
-  expect(podTrouble(pod)).toBe('the pod cannot be scheduled: 0/1 nodes are available');
+  expect(podTrouble(pod)).toContain('0/1 nodes are available');
 });

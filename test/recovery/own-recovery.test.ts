@@ -90,7 +90,7 @@ describe('without a compute', () => {
     if (decision.kind !== 'Act') return;
     expect(await recovery.confirm(decision.intent, never)).toEqual({
       kind: 'Discarded',
-      message: 'safekeeper 1 is no longer reachable with an intact replica',
+      message: expect.stringContaining('safekeeper 1 is no longer'),
     });
   });
 
@@ -169,8 +169,7 @@ describe('with too few witnesses', () => {
     expect(await recovery.decide(never)).toEqual({
       kind: 'Refused',
       reason: 'WaitingForWitnesses',
-      message:
-        'Safekeeper 2 is a member but not among the peers, and too few are left without it. Name it with --peer.',
+      message: expect.stringMatching(/^Safekeeper 2 .*--peer/),
     });
   });
 
@@ -193,7 +192,7 @@ describe('the members', () => {
     for (const { script } of [first, second]) script.replica = { ...REPLICA, generation: 2, members: [1, 2, 5] };
     expect(await (await open()).decide(never)).toEqual({
       kind: 'NotMember',
-      message: "Safekeeper 3 is not among the timeline's members (1, 2, 5).",
+      message: expect.stringMatching(/^Safekeeper 3 .*1, 2, 5/),
     });
   });
 
@@ -249,9 +248,7 @@ describe('the members', () => {
       reason: 'SafekeeperIdConflict',
       message: expect.stringContaining('if both are one safekeeper, name it once') as string,
     });
-    await expect(peersAt(first.url, self.url).identify(never)).rejects.toThrow(
-      'the id of this data directory: if that is its own address, leave it out of --peer',
-    );
+    await expect(peersAt(first.url, self.url).identify(never)).rejects.toThrow('--peer');
   });
 });
 

@@ -37,16 +37,11 @@ export class Watches {
   private readonly store: Store;
   private readonly objects: Objects;
   private readonly clock: Clock;
-  private frozen = 0;
 
   constructor(store: Store, objects: Objects, clock: Clock) {
     this.store = store;
     this.objects = objects;
     this.clock = clock;
-  }
-
-  get count(): number {
-    return this.running.size;
   }
 
   /**
@@ -56,7 +51,6 @@ export class Watches {
   async run(request: WatchRequest, signal: AbortSignal): Promise<void> {
     if (this.running.size >= limits.devClusterWatchesMax) throw tooManyRequests('too many watches');
     const watch = new Watch(request, this.store, this.objects);
-    if (this.frozen > 0) watch.freeze();
     this.running.add(watch);
     try {
       await watch.run(this.clock, signal);
@@ -65,29 +59,9 @@ export class Watches {
     }
   }
 
-  /** Cuts the connection of every watch. */
-  drop(): void {
-    for (const watch of this.running) watch.cut();
-  }
-
   /** Ends the watches of a type that is no longer served. */
   endCollection(collection: string): void {
     for (const watch of this.running) if (watch.type.collection === collection) watch.end();
-  }
-
-  /** Keeps every watch open but silent until the guard is disposed, which sends the withheld events. */
-  freeze(): Disposable {
-    this.frozen++;
-    for (const watch of this.running) watch.freeze();
-    let held = true;
-    return {
-      [Symbol.dispose]: () => {
-        if (!held) return;
-        held = false;
-        this.frozen--;
-        if (this.frozen === 0) for (const watch of this.running) watch.thaw();
-      },
-    };
   }
 }
 
@@ -100,8 +74,6 @@ class Watch {
   private readonly timeoutMs: number;
   private readonly bookmarks: boolean;
   private readonly ended = new AbortController();
-  /** Withheld lines while the watch is silent. */
-  private withheld: string[] | undefined;
 
   constructor(request: WatchRequest, store: Store, objects: Objects) {
     const { query, type } = request;
@@ -148,19 +120,9 @@ class Watch {
     this.ended.abort();
   }
 
-  cut(): void {
+  private cut(): void {
     this.request.sink.cut();
     this.ended.abort();
-  }
-
-  freeze(): void {
-    this.withheld ??= [];
-  }
-
-  thaw(): void {
-    const lines = this.withheld ?? [];
-    this.withheld = undefined;
-    for (const line of lines) this.write(line);
   }
 
   /** Sends the past events and subscribes to new ones. Nothing can happen in between. */
@@ -227,10 +189,8 @@ class Watch {
 
   private write(line: string): void {
     const { sink } = this.request;
-    if (this.withheld !== undefined) this.withheld.push(line);
-    else sink.write(line);
+    sink.write(line);
     if (sink.backlogBytes > limits.devClusterWatchBacklogBytesMax) this.cut();
-    if ((this.withheld?.length ?? 0) > limits.devClusterHistoryMax) this.cut();
   }
 }
 

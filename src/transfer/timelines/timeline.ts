@@ -60,11 +60,6 @@ export class Timeline {
     return lastLogTerm(this.state.termHistory, this.flushLsn);
   }
 
-  /** True while a snapshot is being streamed. */
-  get walRemovalOnHold(): boolean {
-    return this.walRemovalHeld;
-  }
-
   /** Aborted when the timeline is deleted: readers of its files must stop. */
   get cancelled(): AbortSignal {
     return this.cancellation.signal;

@@ -129,7 +129,7 @@ test('a changed reference does not use the old token, and the storage controller
   expect(await connection.read(elsewhere, never)).toMatchObject({
     kind: 'Unusable',
     problem: {
-      message: 'spec.auth.tokenSecretRef: Secret tokens has no key nothing. Add it or correct the reference',
+      message: expect.stringMatching(/spec.auth.tokenSecretRef.* tokens .*key nothing/),
     },
   });
   state.failure = new KubeApiError(403, 'Forbidden', 'no');

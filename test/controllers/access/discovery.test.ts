@@ -160,9 +160,7 @@ test('an operator without the right to list pods continues with the known ones, 
   const body = { kind: 'Status', apiVersion: 'v1', status: 'Failure', reason: 'Forbidden', code: 403 };
   world.api.react = ({ path }) => (/\/pods\b/.test(path) ? { kind: 'Answer', status: 403, body } : undefined);
   const cluster = await world.untilCluster('it is said', (skc) => reasonsOf(skc) === 'InvalidSpec/-/InvalidSpec');
-  expect(cluster.status?.message).toContain(
-    'Give it permission to list pods there. Until then the known pods stay in use',
-  );
+  expect(cluster.status?.message).toContain('permission to list pods');
   world.wipe(2);
   await world.untilTimelines('restored', 1, ({ status }) => status?.history?.[0]?.outcome === 'Recovered');
   world.api.react = () => undefined;

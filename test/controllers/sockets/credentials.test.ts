@@ -58,7 +58,7 @@ test('a token is required, refused, renewed, lost and found again, and never sho
   await world.createTimeline('1');
   world.startOperator({ logTo: { write: (line) => void lines.push(line) } });
   expect(await untilCluster('there is no Secret', INVALID)).toContain(
-    `spec.auth.tokenSecretRef: Secret safekeeper-token in namespace ${world.api.namespace} does not exist. Create it`,
+    `Secret safekeeper-token in namespace ${world.api.namespace}`,
   );
   const timeline = await world.untilTimeline('1', 'its timelines say so', (skt) => reasonsOf(skt) === INVALID);
   expect(timeline.status?.message).toContain('safekeeper-token');

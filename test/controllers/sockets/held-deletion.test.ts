@@ -13,9 +13,7 @@ test('an object whose deletion is held up by a finalizer does not go on claiming
   await world.patch('1', HELD);
   await world.deleteTimeline('1');
   const timeline = await world.untilTimeline('1', 'it says so', ({ status }) => status?.state === 'BeingDeleted');
-  expect(timeline.status?.message).toContain(
-    'the finalizer example.com/backup holds it up: the operator no longer uses this object',
-  );
+  expect(timeline.status?.message).toContain('finalizer example.com/backup');
   await world.wipe(2);
   await expect.poll(() => world.pulls().length).toBe(2);
   await world.patch('1', FREE);

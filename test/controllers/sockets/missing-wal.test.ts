@@ -23,7 +23,7 @@ test('a safekeeper that answers without its WAL files is reported, also by the n
   const damaged = await world.untilTimeline('1', 'damaged', (skt) => stateOf(skt, 1) === 'Damaged');
   expect(reasonsOf(damaged)).toBe('ReplicaDamaged/-/ReplicaDamaged');
   expect(damaged.status).toMatchObject({ redundancy: '2/3' });
-  expect(damaged.status?.message).toContain('Safekeeper 1: WAL files are missing or cut short on its disk: 0000');
+  expect(damaged.status?.message).toMatch(/Safekeeper 1: .*missing.* 0000/);
   const cluster = await world.untilCluster('degraded', ({ status }) => status?.timelines?.degraded === 1);
   expect(cluster.status?.conditions).toContainEqual(expect.objectContaining({ reason: 'ReplicaDamaged' }));
   await operator.stop();

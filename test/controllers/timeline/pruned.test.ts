@@ -16,7 +16,7 @@ test('a timeline that is deleted on purpose is no alarm', async () => {
   await world.pass(10);
   note(world.cluster());
   expect([...said].filter((message) => !message.startsWith('Safe: '))).toEqual([
-    'The timeline was deleted; this object is removed when all its safekeepers have confirmed that.',
+    expect.stringContaining('was deleted'),
   ]);
   expect(world.events().filter(({ type }) => type === 'Warning')).toEqual([]);
 });

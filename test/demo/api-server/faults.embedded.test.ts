@@ -41,35 +41,6 @@ describe('the embedded API can', () => {
     await clock.advance(40_000);
     const rest = [await quiet.next(), await quiet.next(), await quiet.next()];
     expect(rest.map((event) => event?.type)).toEqual(['BOOKMARK', 'BOOKMARK', undefined]);
-    expect(api.cluster.watchCount()).toBe(0);
-  });
-
-  test('cut all watches', async () => {
-    const api = await startEmbedded();
-    const watch = await api.watch(`${MAPS}?watch=1`);
-    api.cluster.dropWatches();
-    await expect(watch.next()).rejects.toThrow();
-  });
-
-  test('keep watches silent until they thaw', async () => {
-    const clock = new FakeClock();
-    const api = await startEmbedded(clock);
-    const watch = await api.watch(`${MAPS}?watch=1&resourceVersion=1&allowWatchBookmarks=1`);
-    const freeze = api.cluster.freezeWatches();
-    const duringFreeze = await api.watch(`${MAPS}?watch=1&resourceVersion=1`);
-    await api.post(MAPS, configMap('a'));
-    await clock.advance(limits.devClusterBookmarkIntervalMs);
-    let hasEvent = false;
-    const next = watch.next().then((event) => {
-      hasEvent = true;
-      return event;
-    });
-    await api.get('/version');
-    expect(hasEvent).toBe(false);
-    freeze[Symbol.dispose]();
-    expect(await next).toMatchObject({ type: 'ADDED' });
-    expect(await watch.next()).toMatchObject({ type: 'BOOKMARK' });
-    expect(await duringFreeze.take(1)).toEqual(['ADDED a']);
   });
 
   test('refuse the next page of a list when its history is gone', async () => {

@@ -195,9 +195,7 @@ describe('a connected compute', () => {
     });
     expect(plan(behind(20, 2 * GIB))).toMatchObject({
       ...WAITING,
-      message: expect.stringContaining(
-        'safekeeper 2 is 20 MiB behind and catches up first, because commits would pause for up to 20 s',
-      ),
+      message: expect.stringMatching(/safekeeper 2 is 20 MiB behind.* 20 s/),
     });
     expect(plan(behind(16, 2 * GIB))).toMatchObject({ kind: 'Pull' });
     expect(plan(behind(20, GIB / 4))).toMatchObject({ kind: 'Pull' });

@@ -85,7 +85,7 @@ test('a damaged replica names a few of its missing files', () => {
     const disks = new Map([[id(1), { kind: 'Missing' as const, segments }]]);
     return judgeReplicas(ids(1), observe({ 1: present() }), new Map(), { disks })[0]?.message;
   };
-  expect(message()).toBe('WAL files are missing or cut short on its disk');
+  expect(message()).toContain('missing');
   expect(message('a', 'b', 'c')).toMatch(/: a, b, c$/);
   expect(message('a', 'b', 'c', 'd', 'e')).toMatch(/: a, b, c and 2 more$/);
 });

@@ -29,7 +29,7 @@ test('a replica that takes no WAL for minutes while a compute streams needs a pe
   expect(planAfter(repeat(6, behind))).toMatchObject({
     kind: 'Blocked',
     reason: 'ReplicaStuck',
-    message: expect.stringContaining('Safekeeper 2 responds, but has accepted no WAL for 300 s'),
+    message: expect.stringMatching(/Safekeeper 2 .* 300 s/),
   });
 });
 

@@ -1,6 +1,5 @@
 import { createServer, type IncomingMessage, request as httpRequest, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { KEEP_ALIVE } from '../keep-alive.ts';
 
 /** Result of a request that is not simply passed on. */
@@ -8,10 +7,6 @@ export type Reaction =
   | { readonly kind: 'Answer'; readonly status: number; readonly body: unknown }
   /** Passed on after a delay. */
   | { readonly kind: 'Delay'; readonly delayMs: number }
-  /** Passed on when the promise resolves. */
-  | { readonly kind: 'Hold'; readonly until: Promise<unknown> }
-  /** Passed on, and the body of the response is changed. */
-  | { readonly kind: 'Rewrite'; readonly rewrite: (body: string) => string }
   /** After this many bytes of the body the connection breaks or falls silent. */
   | { readonly kind: 'Break' | 'Stall'; readonly afterBytes: number };
 
@@ -69,11 +64,6 @@ function handle(proxy: Proxy, request: IncomingMessage, body: Buffer, response: 
     case 'Delay':
       setTimeout(passOn, reaction.delayMs, proxy.target, request, body, response, undefined);
       return;
-    case 'Hold': {
-      const { target } = proxy;
-      void reaction.until.then(() => passOn(target, request, body, response, undefined));
-      return;
-    }
     case 'Answer':
       response.writeHead(reaction.status, { 'content-type': 'application/json' });
       response.end(typeof reaction.body === 'string' ? reaction.body : JSON.stringify(reaction.body));
@@ -88,7 +78,7 @@ function passOn(
   request: IncomingMessage,
   body: Buffer,
   response: ServerResponse,
-  reaction: Exclude<Reaction, { kind: 'Delay' | 'Hold' | 'Answer' }> | undefined,
+  reaction: Exclude<Reaction, { kind: 'Delay' | 'Answer' }> | undefined,
 ): void {
   const { connection: _connection, ...headers } = request.headers;
   const upstream = httpRequest(`${target}${request.url}`, { method: request.method, headers, agent: false });
@@ -96,14 +86,6 @@ function passOn(
   response.on('close', () => upstream.destroy());
   upstream.on('response', (answer) => {
     answer.on('error', () => response.destroy());
-    if (reaction?.kind === 'Rewrite') {
-      const send = (received: string) =>
-        response
-          .writeHead(answer.statusCode ?? 500, { 'content-type': 'application/json' })
-          .end(reaction.rewrite(received));
-      text(answer).then(send, () => response.destroy());
-      return;
-    }
     response.writeHead(answer.statusCode ?? 500, answer.headers);
     let passed = 0;
     answer.on('data', (chunk: Buffer) => {

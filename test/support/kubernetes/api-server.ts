@@ -40,11 +40,6 @@ export interface ApiServer extends AsyncDisposable {
 
 export type ApiForm = 'embedded' | 'real';
 
-/** The kind of server in this run. */
-export function apiForm(): ApiForm {
-  return inject('kubeApiserver') === undefined ? 'embedded' : 'real';
-}
-
 /** A test's own real server takes about three seconds to start, and as long to expire. */
 export async function openApi({ own = false } = {}): Promise<ApiServer> {
   const shared = inject('kubeApiserver');

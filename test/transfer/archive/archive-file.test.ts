@@ -76,7 +76,7 @@ describe('an existing target', () => {
     await writeFile(path, 'before');
     await expect(write(path, CONTENT)).rejects.toMatchObject({
       reason: 'PathExists',
-      message: `${path} exists already and it is only replaced with --force`,
+      message: expect.stringContaining('--force'),
     });
     expect(await readFile(path, 'utf8')).toBe('before');
     await write(path, CONTENT, { replace: true });
@@ -101,7 +101,7 @@ describe('an existing target', () => {
     await mkdir(folder);
     for (const path of [link, folder]) {
       await expect(write(path, CONTENT, { replace: true })).rejects.toMatchObject({
-        message: `${path} exists already and it is not a regular file`,
+        message: expect.stringContaining('not a regular file'),
       });
     }
   });

@@ -154,14 +154,14 @@ describe('a snapshot fails', () => {
     await using donor = await openDonor('resident_partial');
     const running = donor.open();
     for (let piece = 0; piece < 3; piece++) await running.next();
-    expect(donor.map.get(donor.snapshot.id).walRemovalOnHold).toBe(true);
+    expect(isHeld(donor.map.get(donor.snapshot.id))).toBe(true);
 
     const second = await collect(donor.open());
     expect(second.error).toMatchObject({ reason: 'WalRemovalOnHold', message: 'wal_removal_on_hold is already true' });
     expect(second.bytes.length).toBe(874);
 
     await running.return();
-    expect(donor.map.get(donor.snapshot.id).walRemovalOnHold).toBe(false);
+    expect(isHeld(donor.map.get(donor.snapshot.id))).toBe(false);
     expect((await collect(donor.open())).error).toBeUndefined();
   });
 
@@ -173,7 +173,7 @@ describe('a snapshot fails', () => {
     );
     expect(error).toMatchObject({ reason: 'TermChanged' });
     expect(bytes.length).toBe(donor.snapshot.body.length);
-    expect(timeline.walRemovalOnHold).toBe(false);
+    expect(isHeld(timeline)).toBe(false);
   });
 
   test.each<[string, string, (path: string) => Promise<void>]>([
@@ -185,7 +185,7 @@ describe('a snapshot fails', () => {
     const { bytes, error } = await collect(donor.open());
     expect(error).toMatchObject({ reason });
     expect(bytes.length).toBe(1024 + 512 + 1024 * 1024);
-    expect(donor.map.get(donor.snapshot.id).walRemovalOnHold).toBe(false);
+    expect(isHeld(donor.map.get(donor.snapshot.id))).toBe(false);
   });
 
   test('and releases everything when the timeline is deleted or the reader leaves', async () => {
@@ -197,12 +197,12 @@ describe('a snapshot fails', () => {
       donor.open({ afterList: () => Promise.resolve(abort.abort(new Error('gone'))) }, abort.signal),
     );
     expect(left.error).toMatchObject({ message: 'gone' });
-    expect(timeline.walRemovalOnHold).toBe(false);
+    expect(isHeld(timeline)).toBe(false);
     const deleted = await collect(
       donor.open({ afterList: async () => void (await deleteTimeline(map, snapshot.id, never)) }),
     );
     expect(deleted.error).toBeInstanceOf(Error);
-    expect(timeline.walRemovalOnHold).toBe(false);
+    expect(isHeld(timeline)).toBe(false);
   });
 
   test('and closes the file when the reader leaves inside a segment', async () => {
@@ -213,7 +213,7 @@ describe('a snapshot fails', () => {
       if (piece.length > 100_000) break;
     }
     expect(calls.filter((operation) => operation !== 'status')).toEqual(['open', 'extentAt', 'readAt', 'close']);
-    expect(donor.map.get(donor.snapshot.id).walRemovalOnHold).toBe(false);
+    expect(isHeld(donor.map.get(donor.snapshot.id))).toBe(false);
   });
 
   test('with the number of segments when it is too long', async () => {
@@ -229,3 +229,14 @@ describe('a snapshot fails', () => {
     expect((await collect(longest.open())).error).toMatchObject({ reason: 'SegmentMissing' });
   });
 });
+
+/** Whether a snapshot keeps the timeline's WAL from being removed. */
+function isHeld(timeline): boolean {
+  try {
+    using _hold = timeline.holdWalRemoval();
+    return false;
+  } catch (error) {
+    if (error.reason === 'WalRemovalOnHold') return true;
+    throw error;
+  }
+}

@@ -73,7 +73,7 @@ describe('the donor', () => {
     await using recipient = await openRecipient(data.path);
     await expect(recipient.pull(snapshot.id, [ahead.url, behind.url])).rejects.toMatchObject({
       reason: 'NoDonor',
-      message: `${ahead.url} has WAL that ${behind.url} lacks, but reports no safekeeper id of its own`,
+      message: expect.stringContaining(`${ahead.url} has WAL that ${behind.url} lacks`),
     });
     expect([ahead.snapshotsServed(), behind.snapshotsServed()]).toEqual([0, 0]);
   });

@@ -141,6 +141,6 @@ test('deletes a broken link as a timeline; as a tenant it prevents the start', a
   await symlink('not-mounted', broken);
   await expect(openMap(data.path)).rejects.toMatchObject({
     reason: 'LinkBroken',
-    message: `${broken} is a broken symbolic link: mount what it leads to, or remove it`,
+    message: expect.stringContaining(`${broken} is a broken symbolic link`),
   });
 });

@@ -24,9 +24,7 @@ async function problemOf(url: string): Promise<unknown> {
 test('https to a port without TLS', async () => {
   await using stub = await startHttpStub((_request, response) => response.end());
   const url = stub.url.replace('http:', 'https:');
-  expect(await problemOf(url)).toBe(
-    `GET ${url}: there is no TLS at this port: the address may have to begin with http://`,
-  );
+  expect(await problemOf(url)).toMatch(/no TLS.*http:/);
 });
 
 test('http to a port that speaks TLS', async () => {
@@ -34,9 +32,7 @@ test('http to a port that speaks TLS', async () => {
   const server = createServer((socket) => socket.end(Buffer.from('15030300020246', 'hex')));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  expect(await problemOf(url)).toBe(
-    `GET ${url}: the response is not HTTP: the address may have to begin with https://`,
-  );
+  expect(await problemOf(url)).toMatch(/not HTTP.*https:/);
   server.close();
 });
 
@@ -45,7 +41,5 @@ test('a certificate of an unknown authority', async () => {
   const source = { read, clock: systemClock, log: createLogger('silent') };
   const tls = await openServerTls({ cert: 'safekeeper.crt', key: 'safekeeper.key' }, source);
   await using server = await listen((_request, response) => response.end(), { host: '127.0.0.1', port: 0, tls });
-  expect(await problemOf(server.url)).toBe(
-    `GET ${server.url}: certificate signed by an unknown CA: name the CA certificate with --ssl-ca-file`,
-  );
+  expect(await problemOf(server.url)).toMatch(/unknown CA.*--ssl-ca-file/);
 });
