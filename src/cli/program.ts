@@ -49,7 +49,10 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
   const program = await loadProgram(first);
   const words = commandFirst(argv, program.commands, program);
   const asked = words.find(isWord);
-  const isUnknown = asked !== undefined && program.commands.every((command) => command.name() !== asked);
+  const isUnknown =
+    asked !== undefined &&
+    words.some((word) => word === '--help' || word === '-h') &&
+    program.commands.every((command) => command.name() !== asked);
   // With --help and an unknown command, commander would show the general help.
   return await execute(program, isUnknown ? [asked] : words);
 }

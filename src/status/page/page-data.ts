@@ -6,6 +6,7 @@ import type { Overview } from '../model/overview.ts';
 import { averageRate } from '../model/rates.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { UNICODE_GLYPHS } from '../../terminal/glyphs.ts';
+import { clusterKeyOf } from '../model/scope.ts';
 
 /** One read of the custom resources, from which all pages are made. */
 export interface PageData {
@@ -17,6 +18,7 @@ export interface PageData {
 /** What a list needs of a timeline; its group has the rest. */
 export interface Entry {
   readonly key: ObjectKey;
+  readonly cluster: string;
   readonly ids: string;
   readonly newList: string | undefined;
 }
@@ -30,6 +32,7 @@ export class TimelineIndex {
     const entries = this.groups.get(groupKey) ?? new Map<string, Entry>();
     entries.set(key, {
       key,
+      cluster: clusterKeyOf(timeline),
       ids: `${timeline.spec.tenantId}/${timeline.spec.timelineId}`,
       newList: newListOf(timeline),
     });

@@ -22,10 +22,14 @@ const HEADINGS: Readonly<Record<Question, string>> = {
 };
 
 /** The first page: for the worst clusters, or the `chosen` one, four answers and the grid. */
-export function statusPage(overview: Overview, context: ViewContext, chosen?: SafekeeperCluster): string {
+export function statusPage(
+  overview: Overview,
+  context: ViewContext,
+  chosen?: SafekeeperCluster,
+  eventsOf?: (cluster: string) => Html | undefined,
+): string {
   const { clusters, groups, notices = [] } = overview;
-  const shown = chosen === undefined ? clusters.slice(0, CLUSTERS_MAX) : [chosen];
-  const views = shown.map((cluster) => viewCluster(cluster, overview, context));
+  const views = shownClusters(overview, chosen).map((cluster) => viewCluster(cluster, overview, context));
   const keys = new Set<string>(clusters.map(keyOf));
   const orphans = grid(
     { safekeepers: [], ungrouped: [], groups: groups.filter(({ cluster }) => !keys.has(cluster)) },
@@ -40,9 +44,13 @@ export function statusPage(overview: Overview, context: ViewContext, chosen?: Sa
     { title, nowMs: context.nowMs, notices },
     html`${clusters.length === 0 ? html`<p class="notice dim">There is no SafekeeperCluster yet.</p>` : undefined}
       ${clusters.length > 1 ? html`<nav aria-label="Clusters">${clusters.map((each) => clusterLink(asKnown(each, notices)))}</nav>` : undefined}
-      ${views.map((view) => clusterSection(view, context))}
+      ${views.map((view) => clusterSection(view, context, eventsOf?.(view.key)))}
       ${orphans === undefined ? undefined : html`<section><h2>Timelines without a cluster</h2>${orphans}</section>`}`,
   );
+}
+
+export function shownClusters({ clusters }: Overview, chosen: SafekeeperCluster | undefined): SafekeeperCluster[] {
+  return chosen === undefined ? clusters.slice(0, CLUSTERS_MAX) : [chosen];
 }
 
 /** Shown when there is nothing else to show. */
@@ -54,7 +62,7 @@ function clusterLink(cluster: SafekeeperCluster): Html {
   return html`<a href="${link({ cluster: keyOf(cluster) })}">${mark(severityOf(cluster))} ${keyOf(cluster)}</a>`;
 }
 
-function clusterSection(view: ClusterView, context: ViewContext): Html {
+function clusterSection(view: ClusterView, context: ViewContext, events: Html | undefined): Html {
   return html`<section class="${view.isStale ? 'stale' : ''}">
     <h2>${mark(view.severity)} ${view.key}</h2>
     <p>${view.message}</p>
@@ -62,6 +70,7 @@ function clusterSection(view: ClusterView, context: ViewContext): Html {
     <small>${view.counts}</small>
     ${shareBar(view)}
     ${grid(view, context)}
+    ${events}
   </section>`;
 }
 

@@ -1,18 +1,23 @@
 import { createHash } from 'node:crypto';
 import { TIMELINE_RESOURCE } from '../../api/names.ts';
-import type { SafekeeperTimeline } from '../../api/resources.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
+import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
+import { keyOf, nameOf, objectKey, type ObjectKey } from '../../kube/object.ts';
+import type { KubeEvent } from '../../kube/reporting/events.ts';
 import type { Page } from '../../observability/health-server.ts';
 import { getOrNothing } from '../objects/objects.ts';
+import { readLastEvents } from '../reading/events.ts';
 import { OperatorWatch } from '../reading/operator-watch.ts';
 import { readOverview } from '../reading/read-overview.ts';
+import { eventList, type ShownEvents } from './events.ts';
+import type { Html } from './html.ts';
 import { listPage } from './list-page.ts';
 import { pageContext, type PageData, TimelineIndex } from './page-data.ts';
-import { problemPage, statusPage } from './page.ts';
+import { problemPage, shownClusters, statusPage } from './page.ts';
 import { STYLE } from './style.ts';
 import { timelinePage } from './timeline-page.ts';
 
@@ -22,6 +27,9 @@ const FRESH_MS = 5_000;
 /** Single timelines that are read in that time. */
 const DETAILS_MAX = 20;
 const READ_TIMEOUT_MS = 30_000;
+/** Of one namespace. A page does not wait long for them. */
+const EVENTS_MAX = 500;
+const EVENTS_TIMEOUT_MS = 3_000;
 
 /** Allows only the page's own style: no scripts, no frames, no external resources. */
 const HEADERS = {
@@ -32,7 +40,7 @@ const HEADERS = {
 };
 
 /**
- * Serves the status page of all clusters, or of those in one namespace. It only reads the custom resources, so a
+ * Serves the status page of all clusters, or of those in one namespace. It only reads the Kubernetes API, so a
  * standby shows the same as the leader.
  */
 export function statusPages(
@@ -63,11 +71,35 @@ async function route(reader: Reader, query: URLSearchParams): Promise<Page> {
     const timeline = entry === undefined ? undefined : await reader.timeline(entry.key);
     if (timeline === 'TooMany') return problem(429, 'Too many timelines were opened at once. This page tries again.');
     if (timeline === undefined) return problem(404, 'There is no such SafekeeperTimeline.');
-    return page(200, timelinePage(timeline, overview, context));
+    const isAbout = (of: Involved) => of.kind === timeline.kind && of.name === timeline.metadata.name;
+    const events = about(await reader.events(timeline.metadata.namespace), isAbout);
+    return page(200, timelinePage(timeline, overview, context, events));
   }
   const chosen = overview.clusters.find((cluster) => keyOf(cluster) === query.get('cluster'));
   if (query.has('cluster') && chosen === undefined) return problem(404, 'There is no such SafekeeperCluster.');
-  return page(200, statusPage(overview, context, chosen));
+  const listOf = async (cluster: SafekeeperCluster) => {
+    const events = about(await reader.events(cluster.metadata.namespace), (of) => belongsTo(cluster, of, index));
+    return [keyOf(cluster), eventList(events, nowMs, (key) => index.get(key) !== undefined)] as const;
+  };
+  const lists = new Map<string, Html | undefined>(await Promise.all(shownClusters(overview, chosen).map(listOf)));
+  return page(
+    200,
+    statusPage(overview, context, chosen, (key) => lists.get(key)),
+  );
+}
+
+type Involved = KubeEvent['involvedObject'];
+
+function about(events: ShownEvents, isAbout: (of: Involved) => boolean): ShownEvents {
+  return 'problem' in events ? events : events.filter(({ involvedObject }) => isAbout(involvedObject));
+}
+
+function belongsTo(cluster: SafekeeperCluster, of: Involved, index: TimelineIndex): boolean {
+  const { name } = cluster.metadata;
+  if (of.kind === cluster.kind) return of.name === name;
+  // The inventory removes the object of a healed timeline. It had named it after the cluster.
+  const entry = index.get(objectKey(of));
+  return entry === undefined ? of.name.startsWith(`${name}-`) : entry.cluster === keyOf(cluster);
 }
 
 /** Shares its reads, failed ones too, and keeps nothing while nobody looks. */
@@ -78,6 +110,7 @@ class Reader {
   private readonly signal: AbortSignal;
   private readonly watch: OperatorWatch;
   private readonly timelines = new Map<ObjectKey, Promise<SafekeeperTimeline | undefined>>();
+  private readonly lastEvents = new Map<string, Promise<ShownEvents>>();
   private data: Promise<PageData> | undefined;
 
   constructor(client: KubeClient, clock: Clock, namespace: string | undefined, signal: AbortSignal) {
@@ -99,6 +132,22 @@ class Reader {
       this.timelines.set(key, this.readTimeline(key));
     }
     return await this.timelines.get(key);
+  }
+
+  /** Only for namespaces of listed objects, which bounds the requests. Never rejects. */
+  events(namespace: string): Promise<ShownEvents> {
+    const events = this.lastEvents.get(namespace) ?? this.readEvents(namespace);
+    this.lastEvents.set(namespace, events);
+    return events;
+  }
+
+  private async readEvents(namespace: string): Promise<ShownEvents> {
+    using deadline = startDeadline(EVENTS_TIMEOUT_MS, 'reading them', this.signal);
+    try {
+      return (await readLastEvents(this.client, namespace, EVENTS_MAX, deadline.signal)).events;
+    } catch (error) {
+      return { problem: isApiError(error, 'Forbidden') ? 'the operator may not list events' : describeError(error) };
+    }
   }
 
   private async readAll(): Promise<PageData> {
@@ -130,6 +179,7 @@ class Reader {
     await this.clock.sleep(FRESH_MS, this.signal).catch(() => undefined);
     this.data = undefined;
     this.timelines.clear();
+    this.lastEvents.clear();
   }
 }
 

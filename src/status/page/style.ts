@@ -54,6 +54,9 @@ tbody th > :is(a, b:not(.mark)) { margin-right: .5rem; font-weight: 600; }
 .cell.red { box-shadow: inset 0 0 0 1px var(--tone); }
 li { display: flex; flex-wrap: wrap; gap: 0 1rem; align-items: baseline; padding: .4rem .9rem; overflow-wrap: anywhere; }
 li > :first-child { margin-right: auto; }
+.events h3 { margin: 1rem 0 .3rem; }
+.events li { flex-wrap: nowrap; }
+.events li small { white-space: nowrap; }
 li code { width: 100%; }
 form { display: flex; gap: .5rem; margin: .7rem 0; }
 input, button { padding: .4rem .8rem; color: inherit; font: inherit; }

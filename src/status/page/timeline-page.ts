@@ -16,6 +16,7 @@ import { clusterKeyOf } from '../model/scope.ts';
 import { reasonOf, severityOf, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { fullCells, type ReplicaPosition, replicaPositions } from '../model/wal-bars.ts';
+import { eventList, type ShownEvents } from './events.ts';
 import { html, type Html } from './html.ts';
 import { bar, document, link, mark, note, phrases } from './parts.ts';
 
@@ -26,6 +27,7 @@ export function timelinePage(
   timeline: SafekeeperTimeline,
   { notices, clusters }: Overview,
   context: ViewContext,
+  events?: ShownEvents,
 ): string {
   const { status = {}, spec } = timeline;
   const { redundancy = '?/?', history = [] } = status;
@@ -46,6 +48,7 @@ export function timelinePage(
       <div class="cards">${replicaPositions(status).map((each) => replicaCard(each, urlOf(each), timeline, context))}</div>
       ${history.length === 0 ? undefined : html`<h3>Last recoveries</h3>`}
       ${history.map((entry) => note({ text: describeHistory(entry, context.nowMs) }))}
+      ${eventList(events, context.nowMs)}
     </section>`,
   );
 }

@@ -3,13 +3,12 @@ import { describeError } from '../../base/failure.ts';
 import { parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { isApiError } from '../../kube/api-error.ts';
-import { EVENTS, type KubeEvent } from '../../kube/reporting/events.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type KubeObject, objectKey } from '../../kube/object.ts';
-import { listObjects } from '../objects/objects.ts';
 import { formatObjects } from '../text/objects-output.ts';
 import { readOverview } from '../reading/read-overview.ts';
 import { describeCounts } from '../model/severity.ts';
+import { readLastEvents } from '../reading/events.ts';
 import type { Section } from './format.ts';
 import { readOperatorLogs } from './operator-logs.ts';
 
@@ -63,18 +62,15 @@ async function readEvents(
   namespace: string | undefined,
   signal: AbortSignal,
 ): Promise<readonly Section[]> {
-  let events: KubeEvent[] = [];
-  const selection = namespace === undefined ? {} : { namespace };
-  const all = listObjects<KubeEvent>(client, EVENTS, selection, signal, () => (events = []));
-  for await (const event of all) if (event.involvedObject.apiVersion?.startsWith('safekeeper.dev/')) events.push(event);
-  const last = events.toSorted((a, b) => (a.lastTimestamp < b.lastTimestamp ? -1 : 1)).slice(-limits.reportEventsMax);
+  const { events, total } = await readLastEvents(client, namespace, limits.reportEventsMax, signal);
+  const last = events.toReversed();
   const lines = last.map(({ lastTimestamp, count, type, reason, involvedObject: of, message }) =>
     [lastTimestamp, `x${count}`, type, reason, `${of.kind}/${objectKey(of)}`, message].join('  '),
   );
   return [
     {
       title: 'events',
-      about: `${last.length < events.length ? `the last ${last.length} of ` : ''}${events.length}, the latest last`,
+      about: `${last.length < total ? `the last ${last.length} of ` : ''}${total}, the latest last`,
       text: lines.join('\n'),
     },
   ];

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { statusPages } from '../../../src/status/page/serve.ts';
 import { listen } from '../../../src/http/server.ts';
+import { EVENTS } from '../../../src/kube/reporting/events.ts';
 import { createHealthHandler } from '../../../src/observability/health-server.ts';
 import { createRegistry } from '../../../src/observability/metrics.ts';
 import { FakeClock } from '../../support/fake-clock.ts';
@@ -55,4 +56,30 @@ test('readers share what was read for five seconds, and cause a bounded number o
   expect(await open('new')).toBe(404);
   await clock.advance(5_000);
   expect(await open('new')).toBe(200);
+});
+
+test('a cluster shows its last events and those of its timelines, and a timeline only its own', async () => {
+  await using world = await ObjectsWorld.open();
+  const { namespace } = world;
+  const { get } = await serve(world, healthy(2));
+  const about = [
+    ['SafekeeperCluster', 'main', 'First'],
+    ['SafekeeperTimeline', 'safe-0', 'Second'],
+    ['SafekeeperTimeline', 'main-pruned', 'Third'],
+    ['SafekeeperCluster', 'another', 'Foreign'],
+  ];
+  for (const [at, [kind, name, reason]] of about.entries()) {
+    const involvedObject = { apiVersion: 'safekeeper.dev/v1alpha1', kind, name, namespace };
+    const event = { involvedObject, type: 'Normal', reason, message: '<i>', lastTimestamp: `2026-01-01T00:00:0${at}Z` };
+    await world.client.create(
+      EVENTS,
+      { apiVersion: 'v1', kind: 'Event', metadata: { namespace, name: `e${at}` }, ...event },
+      NEVER,
+    );
+  }
+  const reasonsOn = async (query) => (await get(query)).text.match(/(?<=>)(First|Second|Third|Foreign)(?=<)/g);
+  expect(await reasonsOn('')).toEqual(['Third', 'Second', 'First']);
+  expect(await reasonsOn(`timeline=${namespace}/safe-0`)).toEqual(['Second']);
+  expect(await reasonsOn(`timeline=${namespace}/safe-1`)).toBeNull();
+  expect((await get('')).text).not.toContain('<i>');
 });

@@ -1,0 +1,38 @@
+import { API_VERSION } from '../../api/names.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { EVENTS, type KubeEvent } from '../../kube/reporting/events.ts';
+import { listObjects } from '../objects/objects.ts';
+
+export interface LastEvents {
+  /** The latest first. */
+  readonly events: readonly KubeEvent[];
+  /** Also those that were left out. */
+  readonly total: number;
+}
+
+/** The last events about clusters and timelines, in one namespace or in all. */
+export async function readLastEvents(
+  client: KubeClient,
+  namespace: string | undefined,
+  countMax: number,
+  signal: AbortSignal,
+): Promise<LastEvents> {
+  let events: KubeEvent[] = [];
+  let total = 0;
+  const latest = () => events.sort((a, b) => timeOf(b) - timeOf(a)).slice(0, countMax);
+  const selection = {
+    ...(namespace === undefined ? {} : { namespace }),
+    fieldSelector: `involvedObject.apiVersion=${API_VERSION}`,
+  };
+  for await (const event of listObjects(client, EVENTS, selection, signal, () => ([events, total] = [[], 0]))) {
+    total++;
+    // The list is sorted by name, which holds the time: within one second the later event comes first.
+    if (events.unshift(event) >= 2 * countMax) events = latest();
+  }
+  return { events: latest(), total };
+}
+
+/** Other programs may write events without that time. */
+function timeOf({ lastTimestamp, metadata }: KubeEvent): number {
+  return Date.parse(lastTimestamp) || Date.parse(metadata.creationTimestamp ?? '') || 0;
+}
