@@ -16,7 +16,7 @@ import type { DonateOptions } from '../transfer/donor/donate.ts';
 import { claimDataDirectory, readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import { TransferRegistry } from '../transfer/transfer-progress.ts';
-import { observeAgent } from './observed-agent.ts';
+import { observeAgent } from './context.ts';
 import { createDispatcher, type Dispatcher } from './request-listener.ts';
 import { createRoutes } from './routes.ts';
 

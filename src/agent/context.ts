@@ -3,12 +3,12 @@ import type { DiskUsageProbe } from '../disk/disk-usage.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { HttpClient } from '../http/client.ts';
-import type { AgentMetrics } from '../observability/agent-metrics.ts';
+import type { AgentMetrics, ObservedAgent, ObservedTransfer } from '../observability/agent-metrics.ts';
 import type { Registry } from '../observability/metrics.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import type { DonateOptions } from '../transfer/donor/donate.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
-import type { TransferRegistry } from '../transfer/transfer-progress.ts';
+import type { TransferKind, TransferProgress, TransferRegistry } from '../transfer/transfer-progress.ts';
 
 /** Everything that handlers need. */
 export interface AgentContext {
@@ -32,4 +32,36 @@ export interface AgentContext {
   readonly afterSnapshotList: DonateOptions['afterList'];
   /** `host:port`; known once the server listens. */
   readonly listenAddress: () => string;
+}
+
+const KINDS: readonly TransferKind[] = ['Pull', 'Snapshot'];
+
+/** State of an agent for its metrics. */
+export function observeAgent(timelines: TimelineMap, transfers: TransferRegistry, startedAtMs: number): ObservedAgent {
+  return {
+    startedAtMs,
+    timelines: () => timelines.count,
+    unloadedDirectories: () => timelines.unloaded.length,
+    tombstones: () => timelines.tombstones.count(),
+    runningTransfers: () => transfers.list().map(observeTransfer),
+    totals: () => KINDS.map((kind) => ({ kind, ...transfers.totals(kind) })),
+  };
+}
+
+/** Average since the start as a whole number; 0 while no time has passed. */
+export function bytesPerSecond({ bytes, elapsedMs }: TransferProgress): number {
+  return elapsedMs > 0 ? Math.round((bytes * 1000) / elapsedMs) : 0;
+}
+
+function observeTransfer(progress: TransferProgress): ObservedTransfer {
+  const { kind, id, bytes, segments, totalBytes } = progress;
+  return {
+    kind,
+    tenant: id.tenantId,
+    timeline: id.timelineId,
+    bytes,
+    segments,
+    totalBytes,
+    bytesPerSecond: bytesPerSecond(progress),
+  };
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { Failure } from '../base/failure.ts';
-import { openInDirectory, type ReadableDirectory } from '../disk/open-in-directory.ts';
+import { openInDirectory, type ReadableDirectory } from '../disk/directory-reads.ts';
 import { INVALID_LSN, type Lsn, lsn, parseLsn } from '../domain/lsn.ts';
 import { partialSegmentFileName, segmentFileName, segmentNumber } from '../safekeeper/wal/wal-segment.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';

@@ -113,3 +113,13 @@ function parseArray(text: string, parse: (text: string) => unknown): unknown[] {
 function invalid(problem: string): Failure {
   return new Failure('InvalidJson', `not valid JSON: ${problem}`, { retry: 'never' });
 }
+
+/** The same chunks. Throws a Failure `BodyTooLarge` beyond `bytesMax`. */
+export async function* boundedBody(body: AsyncIterable<Buffer>, bytesMax: number): AsyncGenerator<Buffer> {
+  let sizeBytes = 0;
+  for await (const chunk of body) {
+    sizeBytes += chunk.length;
+    if (sizeBytes > bytesMax) throw new Failure('BodyTooLarge', `the response is larger than ${bytesMax} bytes`);
+    yield chunk;
+  }
+}

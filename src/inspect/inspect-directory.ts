@@ -12,7 +12,7 @@ import {
 } from '../disk/data-directory.ts';
 import { readSmallFile } from '../disk/durable.ts';
 import type { DirectoryEntry, FileSystem } from '../disk/file-system.ts';
-import { followLinks } from '../disk/follow-links.ts';
+import { followLinks } from '../disk/directory-reads.ts';
 import { PID_FILE_NAME } from '../disk/pid-lock.ts';
 import {
   formatTenantTimelineId,

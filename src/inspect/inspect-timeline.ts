@@ -4,7 +4,7 @@ import { limits } from '../base/limits.ts';
 import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
 import { readSmallFile } from '../disk/durable.ts';
 import type { DirectoryEntry, FileSystem } from '../disk/file-system.ts';
-import { openInDirectory } from '../disk/open-in-directory.ts';
+import { openInDirectory } from '../disk/directory-reads.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import { type Lsn, maxLsn } from '../domain/lsn.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';

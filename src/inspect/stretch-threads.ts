@@ -1,13 +1,14 @@
 import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
+import { parentPort, Worker } from 'node:worker_threads';
 import { Semaphore } from '../base/concurrency.ts';
-import { Failure } from '../base/failure.ts';
+import { NEVER_ABORTED } from '../base/deadline.ts';
+import { describeError, Failure } from '../base/failure.ts';
+import { openBlocking } from '../disk/blocking-directory.ts';
+import { openInDirectory } from '../disk/directory-reads.ts';
 import type { FileSystem } from '../disk/file-system.ts';
-import { openInDirectory } from '../disk/open-in-directory.ts';
 import { allocateWalBuffers, type WalBuffers } from '../safekeeper/wal/verify-wal.ts';
 import { type CheckedStretch, checkStretch, type StretchChecker, type StretchJob } from './check-stretch.ts';
 import { readOnlyFiles } from './read-only-files.ts';
-import type { StretchAnswer } from './stretch-worker.ts';
 
 /** Reads in this thread, one stretch at a time. */
 export function checkInThisThread(files: FileSystem): StretchChecker {
@@ -84,4 +85,24 @@ export class StretchThreads implements StretchChecker, AsyncDisposable {
       ended.abort();
     }
   }
+}
+
+/** Result of a thread to a job. */
+export type StretchAnswer =
+  | { readonly kind: 'Checked'; readonly checked: CheckedStretch }
+  | { readonly kind: 'Failed'; readonly reason: string; readonly problem: string };
+
+/** Program of a thread of `StretchThreads`: does one job after another until it is terminated. */
+export function answerJobs(port: NonNullable<typeof parentPort>): void {
+  // One is enough, because nothing can be read while this thread is scanning.
+  const [buffer] = allocateWalBuffers();
+  port.on('message', (job: StretchJob) => {
+    void checkStretch(openBlocking(job.directory), job.stretch, [buffer], NEVER_ABORTED).then(
+      (checked) => port.postMessage({ kind: 'Checked', checked } satisfies StretchAnswer),
+      (error: unknown) => {
+        const reason = error instanceof Failure ? error.reason : 'DiskFailed';
+        port.postMessage({ kind: 'Failed', reason, problem: describeError(error) } satisfies StretchAnswer);
+      },
+    );
+  });
 }

@@ -9,7 +9,7 @@ import {
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { readSmallFile, writeFileDurably } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
-import { type FollowedEntry, followLinks } from '../disk/follow-links.ts';
+import { type FollowedEntry, followLinks } from '../disk/directory-reads.ts';
 import {
   formatTenantTimelineId,
   isCanonicalId,

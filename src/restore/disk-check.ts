@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { describeError, errorCode } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { openBlocking } from '../disk/blocking-directory.ts';
-import { openInDirectory } from '../disk/open-in-directory.ts';
+import { openInDirectory } from '../disk/directory-reads.ts';
 import { isSeal } from '../disk/seal.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { PeerPositions } from '../domain/start/peer-hints.ts';

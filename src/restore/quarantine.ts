@@ -4,7 +4,7 @@ import { QUARANTINE_DIRECTORY_NAME } from '../disk/data-directory.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { ensureDirectory, moveDirectory, readSmallFile } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
-import { followLinks } from '../disk/follow-links.ts';
+import { followLinks } from '../disk/directory-reads.ts';
 import { isSeal } from '../disk/seal.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../domain/term.ts';

@@ -1,5 +1,5 @@
 import { parentPort } from 'node:worker_threads';
-import { answerJobs } from '../../inspect/stretch-worker.ts';
+import { answerJobs } from '../../inspect/stretch-threads.ts';
 
 // A separate bundle, which `inspect` starts as a thread.
 if (parentPort !== null) answerJobs(parentPort);

@@ -4,12 +4,42 @@ import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { apiErrorFromStatus, KubeApiError } from '../api-error.ts';
-import { Backoff } from './backoff.ts';
 import type { KubeClient, Selection } from '../kube-client.ts';
 import { keyOf, type KubeObject, type ResourceType } from '../object.ts';
 import type { Runtime } from '../runtime.ts';
 import { type IndexFunction, Store } from './store.ts';
 import { parseWatchMessage, readLines } from './watch-stream.ts';
+
+export interface BackoffPolicy {
+  readonly initialMs: number;
+  readonly factor: number;
+  readonly capMs: number;
+  /** 1 spreads each pause over one to two times its length, so that many clients do not return together. */
+  readonly jitter: number;
+}
+
+/** Growing pauses between attempts. */
+export class Backoff {
+  private readonly policy: BackoffPolicy;
+  private readonly random: () => number;
+  private baseMs: number;
+
+  constructor(policy: BackoffPolicy, random: () => number) {
+    this.policy = policy;
+    this.random = random;
+    this.baseMs = policy.initialMs;
+  }
+
+  nextMs(): number {
+    const pauseMs = this.baseMs * (1 + this.policy.jitter * this.random());
+    this.baseMs = Math.min(this.baseMs * this.policy.factor, this.policy.capMs);
+    return Math.min(pauseMs, this.policy.capMs);
+  }
+
+  reset(): void {
+    this.baseMs = this.policy.initialMs;
+  }
+}
 
 export interface ReflectorOptions<T extends KubeObject, IndexName extends string> {
   readonly client: KubeClient;

@@ -26,10 +26,9 @@ import {
 } from './api.ts';
 import { type CreateTimelineRequest, createTimelineRequestToJson } from './api-json.ts';
 import { parseDataDirectory, parseWalPlacement, type WalPlacement, walPlacementQuery } from './debug-dump.ts';
-import { readErrorBody } from './error-body.ts';
 import { inheritedUploadsQuery, parseInheritedUploads } from './inherited-uploads.ts';
 import { readProcessStart, readWrittenWal, type WrittenWal } from './metrics-page.ts';
-import { type PullRequest, type PullResult, parsePullResult, pullRequestToJson } from './pull-result.ts';
+import { parsePullResult, type PullRequest, pullRequestToJson, type PullResult } from './pull-result.ts';
 import { readTimelineList } from './timeline-list.ts';
 import { parseRunningTransfers, type RunningTransfer } from './transfers.ts';
 import { parseWalDigest, type WalDigest, walDigestQuery, type WalRange } from './wal-digest.ts';
@@ -309,4 +308,27 @@ function readTimelineAnswer(timeline: TenantTimelineId, response: HttpResponse):
 function describeRefusal(response: HttpResponse): string {
   const message = printable(parseErrorMessage(response.text) ?? response.text.slice(0, 200));
   return `responded ${response.status}${message === '' ? '' : `: ${message}`}`;
+}
+
+/** Reads the beginning of an error body, as much as is worth showing. */
+export async function readErrorBody(
+  stream: { readonly body: AsyncIterable<Uint8Array> & { destroy(error?: Error): void } },
+  signal: AbortSignal,
+): Promise<string> {
+  using deadline = startDeadline(limits.probeTimeoutMs, 'the body of an error', signal);
+  const onTimeout = () => stream.body.destroy();
+  deadline.signal.addEventListener('abort', onTimeout, { once: true });
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  try {
+    for await (const chunk of stream.body) {
+      sizeBytes += chunk.length;
+      if (sizeBytes > limits.errorBodyBytesMax) break;
+      chunks.push(Buffer.from(chunk));
+    }
+  } catch {
+    // The status is enough without a body.
+  }
+  signal.throwIfAborted();
+  return Buffer.concat(chunks).toString('utf8');
 }

@@ -2,8 +2,7 @@ import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import type { HttpClient } from '../../http/client.ts';
 import type { Download } from '../../http/download.ts';
-import { timelinePath } from './client.ts';
-import { readErrorBody } from './error-body.ts';
+import { readErrorBody, timelinePath } from './client.ts';
 import { WalClient } from './wal-client.ts';
 
 /** A safekeeper's API for its peers: it also sends snapshots of its timelines. */

@@ -1,8 +1,7 @@
 import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
-import { boundedBody } from '../../http/bounded-body.ts';
-import { readJsonArray } from '../../http/json-array.ts';
+import { boundedBody, readJsonArray } from '../../http/json-array.ts';
 
 /**
  * Reads `GET /v1/tenant/timeline` in batches as they arrive, in no particular order. It parses plain JSON without a

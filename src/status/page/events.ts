@@ -2,8 +2,7 @@ import { TIMELINE_NAMES } from '../../api/names.ts';
 import { type ObjectKey, objectKey } from '../../kube/object.ts';
 import type { KubeEvent } from '../../kube/reporting/events.ts';
 import { ageOf } from '../../terminal/quantities.ts';
-import { html, type Html } from './html.ts';
-import { link } from './parts.ts';
+import { type Html, html, link } from './parts.ts';
 
 const SHOWN_MAX = 8;
 

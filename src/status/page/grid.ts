@@ -5,8 +5,7 @@ import { nameOfGroup, sizeOf, type TimelineGroup } from '../model/groups.ts';
 import { describeState, messagesOf, needsNewList, stateStyle } from '../model/timeline.ts';
 import { severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
-import { html, type Html } from './html.ts';
-import { bar, groupLink, link, mark, phrases } from './parts.ts';
+import { bar, groupLink, html, type Html, link, mark, phrases } from './parts.ts';
 
 const ROWS_MAX = 30;
 /** More columns than these may have to be scrolled, so those with faults come first. */

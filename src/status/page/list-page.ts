@@ -2,8 +2,7 @@ import { countOf } from '../../base/text.ts';
 import { describeFaults, type TimelineGroup } from '../model/groups.ts';
 import { describeState } from '../model/timeline.ts';
 import { severityStyle } from '../model/severity.ts';
-import { html, type Html } from './html.ts';
-import { document, link, mark } from './parts.ts';
+import { document, html, type Html, link, mark } from './parts.ts';
 import type { Entry, PageData } from './page-data.ts';
 
 const PAGE_SIZE = 100;

@@ -8,8 +8,7 @@ import { SEVERITIES, severityMark, severityOf, severityStyle } from '../model/se
 import type { ViewContext } from '../model/view-context.ts';
 import { totalOf } from '../model/worst.ts';
 import { grid } from './grid.ts';
-import { html, type Html } from './html.ts';
-import { document, link, mark, note } from './parts.ts';
+import { document, html, type Html, link, mark, note } from './parts.ts';
 
 /** Clusters that are shown in full. The others are behind their link. */
 const CLUSTERS_MAX = 5;

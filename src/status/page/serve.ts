@@ -14,7 +14,7 @@ import { readLastEvents } from '../reading/events.ts';
 import { OperatorWatch } from '../reading/operator-watch.ts';
 import { readOverview } from '../reading/read-overview.ts';
 import { eventList, type ShownEvents } from './events.ts';
-import type { Html } from './html.ts';
+import type { Html } from './parts.ts';
 import { listPage } from './list-page.ts';
 import { pageContext, type PageData, TimelineIndex } from './page-data.ts';
 import { problemPage, shownClusters, statusPage } from './page.ts';

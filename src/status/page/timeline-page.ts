@@ -17,8 +17,7 @@ import { reasonOf, severityOf, severityStyle } from '../model/severity.ts';
 import type { ViewContext } from '../model/view-context.ts';
 import { fullCells, type ReplicaPosition, replicaPositions } from '../model/wal-bars.ts';
 import { eventList, type ShownEvents } from './events.ts';
-import { html, type Html } from './html.ts';
-import { bar, document, link, mark, note, phrases } from './parts.ts';
+import { bar, document, html, type Html, link, mark, note, phrases } from './parts.ts';
 
 const BAR_CELLS = 20;
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { describeError, Failure } from '../../base/failure.ts';
 import type { OpenFile } from '../../disk/file-system.ts';
-import { openInDirectory } from '../../disk/open-in-directory.ts';
+import { openInDirectory } from '../../disk/directory-reads.ts';
 import { formatLsn, lsn, minLsn } from '../../domain/lsn.ts';
 import {
   type CheckedSegment,

@@ -6,7 +6,7 @@ import type { Logger } from '../../base/log.ts';
 import { SEAL_FILE_NAME } from '../../disk/data-directory.ts';
 import { readSmallFile } from '../../disk/durable.ts';
 import type { FileSystem } from '../../disk/file-system.ts';
-import { type FollowedEntry, followLinks } from '../../disk/follow-links.ts';
+import { type FollowedEntry, followLinks } from '../../disk/directory-reads.ts';
 import {
   formatTenantTimelineId,
   isCanonicalId,

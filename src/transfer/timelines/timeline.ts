@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.ts';
 import { explainDiskFailures } from '../../disk/disk-failure.ts';
 import { writeFileDurably } from '../../disk/durable.ts';
 import type { FileSystem } from '../../disk/file-system.ts';
-import { openInDirectory } from '../../disk/open-in-directory.ts';
+import { openInDirectory } from '../../disk/directory-reads.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { Lsn } from '../../domain/lsn.ts';
 import type { Membership } from '../../domain/membership.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Backoff } from '../../../src/kube/watching/backoff.ts';
+import { Backoff } from '../../../src/kube/watching/reflector.ts';
 
 const POLICY = { initialMs: 800, factor: 2, capMs: 30_000, jitter: 1 };
 

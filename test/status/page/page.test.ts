@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { QUESTIONS, viewCluster } from '../../../src/status/model/cluster.ts';
 import { reportLines } from '../../../src/status/text/report.ts';
-import { html } from '../../../src/status/page/html.ts';
+import { html } from '../../../src/status/page/parts.ts';
 import { listPage } from '../../../src/status/page/list-page.ts';
 import { statusPage } from '../../../src/status/page/page.ts';
 import { pageContext } from '../../../src/status/page/page-data.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
-import { openInDirectory } from '../../../src/disk/open-in-directory.ts';
+import { openInDirectory } from '../../../src/disk/directory-reads.ts';
 import { type Lsn, lsn } from '../../../src/domain/lsn.ts';
 import { term } from '../../../src/domain/term.ts';
 import { HttpClient } from '../../../src/http/client.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SortedList } from '../../src/base/sorted-list.ts';
-import { randomInteger, seededRandom } from '../support/seeded-random.ts';
+import { SortedList } from '../../../src/controllers/recoveries/admission/recovery-queue.ts';
+import { randomInteger, seededRandom } from '../../support/seeded-random.ts';
 
 test('stays in order, whatever is added and deleted', () => {
   const random = seededRandom(7);
