@@ -291,6 +291,23 @@ spec:
                 protection:
                   description: Protection of pods that another chart or operator owns; needs discovery. When absent, it is off.
                   properties:
+                    acceptedFindings:
+                      description: Findings that neither make the condition Protected False nor raise an alert. When absent, all do.
+                      items:
+                        enum:
+                          - MajorityOnOneNode
+                          - MajorityInOneZone
+                          - TooFewSafekeepers
+                          - NoPersistentVolume
+                          - NoPeerToken
+                          - TooMuchWal
+                          - ForeignBudget
+                          - GuardUnavailable
+                          - SafekeeperTooOld
+                        type: string
+                      maxItems: 9
+                      type: array
+                      x-kubernetes-list-type: set
                     failurePolicy:
                       default: Ignore
                       description: While the webhook is down, pods are created without the container (Ignore) or not at all (Fail).
@@ -302,10 +319,42 @@ spec:
                       default: false
                       description: Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.
                       type: boolean
+                    imagePullSecrets:
+                      description: Added to the pods, to pull the operator's image. An empty list says that it needs none. When absent, the
+                        pods' own are used.
+                      items:
+                        properties:
+                          name:
+                            description: Name of a Secret in the cluster's namespace.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                            x-kubernetes-validations:
+                              - message: "must be an object's name: lower-case letters, digits, - and ."
+                                rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                        required:
+                          - name
+                        type: object
+                      maxItems: 8
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - name
+                      x-kubernetes-list-type: map
                     injectRestore:
                       default: false
                       description: Whether new pods get an init container that refills an empty disk before the safekeeper starts.
                       type: boolean
+                    restartPods:
+                      description: Whether the operator restarts pods that lack that container, one at a time. When absent, only new pods get
+                        it.
+                      type: boolean
+                    runAsUser:
+                      description: The safekeepers' user id, for the container in pods that name none. When absent, it may start as root to
+                        find that out.
+                      format: int32
+                      maximum: 2147483647
+                      minimum: 1
+                      type: integer
                   type: object
                 recovery:
                   default: {}
@@ -778,6 +827,16 @@ spec:
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
+                    needed:
+                      description: Safekeepers that these timelines cannot do without. Absent while any one may be stopped.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: atomic
                   required:
                     - allowed
                     - holding
@@ -819,16 +878,52 @@ spec:
                 protection:
                   description: Whether a lost disk would be healed, and what the restore container has done.
                   properties:
-                    backoffs:
-                      description: When a repair is repeated if the same replicas are bad again. Absent without a recent repair.
+                    accepted:
+                      description: Findings that the spec accepts. Absent without any.
                       items:
                         properties:
+                          fix:
+                            description: What to do about it.
+                            maxLength: 2048
+                            type: string
+                          message:
+                            description: What is wrong, or what cannot be determined.
+                            maxLength: 2048
+                            type: string
+                          reason:
+                            description: One CamelCase word; docs/guides/protection.md lists all of them.
+                            maxLength: 64
+                            type: string
+                        required:
+                          - reason
+                          - message
+                          - fix
+                        type: object
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    backoffs:
+                      description: "The last repair of each safekeeper: its cause, its result, and when it may be repeated. Absent without
+                        any."
+                      items:
+                        properties:
+                          cause:
+                            description: Of the last one.
+                            maxLength: 64
+                            type: string
                           restarts:
                             description: Restarts in a row for these. Each quadruples the pause before the next.
                             format: int64
                             maximum: 9007199254740991
                             minimum: 0
                             type: integer
+                          result:
+                            description: "Failed: the replicas are still bad. Unchanged: a restart does not help. Absent until that shows."
+                            enum:
+                              - Succeeded
+                              - Failed
+                              - Unchanged
+                            type: string
                           safekeeper:
                             description: The safekeeper that was restarted.
                             format: int64
@@ -845,7 +940,7 @@ spec:
                             type: array
                             x-kubernetes-list-type: atomic
                           until:
-                            description: Before this time it is restarted only for other replicas.
+                            description: Before this time it is restarted only for other replicas. Absent when the repair is not repeated.
                             format: date-time
                             maxLength: 64
                             type: string
@@ -853,7 +948,6 @@ spec:
                           - safekeeper
                           - timelines
                           - restarts
-                          - until
                         type: object
                       maxItems: 128
                       type: array
@@ -882,6 +976,59 @@ spec:
                           - fix
                         type: object
                       maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    history:
+                      description: The last evictions, restarts and refills, newest first. Absent before the first.
+                      items:
+                        properties:
+                          action:
+                            description: What happened to the pod, or to its disk.
+                            enum:
+                              - Evicted
+                              - Deleted
+                              - Refilled
+                            type: string
+                          at:
+                            description: When it happened.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                          cause:
+                            description: Rollout, AddRestore, ProveRestore, RemoveRestore, Crashing, a bad replica's reason, Start, or External if
+                              others removed the pod.
+                            maxLength: 64
+                            type: string
+                          pod:
+                            description: Name of the pod.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          podUid:
+                            description: Its UID.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          result:
+                            description: Absent until the successor of the pod has shown it.
+                            enum:
+                              - Succeeded
+                              - Failed
+                              - Unchanged
+                            type: string
+                          safekeeper:
+                            description: Its safekeeper, if that is known.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                        required:
+                          - at
+                          - action
+                          - cause
+                          - pod
+                        type: object
+                      maxItems: 30
                       type: array
                       x-kubernetes-list-type: atomic
                     identities:
@@ -953,6 +1100,27 @@ spec:
                       x-kubernetes-list-map-keys:
                         - id
                       x-kubernetes-list-type: map
+                    nextRestart:
+                      description: The pod that the operator waits to replace. Absent without one.
+                      properties:
+                        cause:
+                          description: As in history.
+                          maxLength: 64
+                          type: string
+                        heldBy:
+                          description: Why it has to wait.
+                          maxLength: 2048
+                          type: string
+                        pod:
+                          description: Name of the pod.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                      required:
+                        - pod
+                        - cause
+                        - heldBy
+                      type: object
                     observedEmpty:
                       description: Whether the operator saw the cluster before it had its first timeline.
                       type: boolean
@@ -988,6 +1156,10 @@ spec:
                     repair:
                       description: The last restart of a pod for a repair. Absent before the first.
                       properties:
+                        cause:
+                          description: Crashing, or the reason of the first timeline.
+                          maxLength: 64
+                          type: string
                         decidedAt:
                           description: When the operator decided on it.
                           format: date-time
@@ -1129,6 +1301,26 @@ spec:
                       required:
                         - exist
                         - groups
+                      type: object
+                    withheld:
+                      description: Set while new pods get no restore container, because it would keep them from starting.
+                      properties:
+                        generation:
+                          description: Of the spec at that time. Another spec or image is tried again.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        image:
+                          description: Set if a pod has failed to pull it.
+                          maxLength: 1024
+                          type: string
+                        reason:
+                          description: The finding that says why.
+                          maxLength: 64
+                          type: string
+                      required:
+                        - reason
                       type: object
                   required:
                     - findings
@@ -1346,13 +1538,19 @@ spec:
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
+                      podRestarts:
+                        description: Restarts of that pod's containers before the last scan. Absent without any.
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
                       podUid:
                         description: UID of its pod, if it was found by that.
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                         type: string
                       reachable:
-                        description: Whether it responded to the last scan.
+                        description: Whether it responded to the last scan, and its pod has not begun to end since.
                         type: boolean
                       timelines:
                         description: Timelines that it listed when it last responded.
@@ -1364,6 +1562,9 @@ spec:
                         description: Where the operator reaches it.
                         maxLength: 512
                         type: string
+                      verified:
+                        description: Set while it has all its replicas, and each compute streams to it.
+                        type: boolean
                       waiting:
                         description: Set while it does not respond because restore runs first.
                         type: boolean

@@ -93,9 +93,10 @@ const ROOMS: Record<string, Record<string, string[]>> = {
   protection: {
     pods: [],
     webhook: ['pods'],
+    proofs: ['pods', 'webhook'],
     disruptions: ['pods'],
-    findings: ['pods', 'disruptions'],
-    check: ['pods', 'disruptions', 'findings'],
+    findings: ['pods', 'webhook', 'proofs', 'disruptions'],
+    check: ['pods', 'webhook', 'proofs', 'disruptions', 'findings'],
   },
   status: {
     objects: [],

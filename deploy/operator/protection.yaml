@@ -45,15 +45,19 @@ metadata:
   labels:
     app.kubernetes.io/name: safekeeper-operator
 rules:
+  # Pods are created only in dry runs, which show whether the next one would be admitted. A policy enforces that.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [patch, delete]
+    verbs: [create, patch, delete]
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
   - apiGroups: [apps]
     resources: [statefulsets, deployments, replicasets]
     verbs: [get]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [list]
 ---
 # The webhook's certificate, and the operator's own pod, whose image it injects.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -28,7 +28,7 @@ rules:
   # For spec.discovery, and to reach pods that were replaced before DNS knows their addresses.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [list]
+    verbs: [list, watch]
   # Holds evictions of safekeepers back while timelines have no replica to spare.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]

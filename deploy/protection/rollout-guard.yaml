@@ -36,3 +36,27 @@ metadata:
 spec:
   policyName: safekeeper-operator-rollouts
   validationActions: [Deny]
+---
+# RBAC cannot limit the permission to create pods to dry runs.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: safekeeper-operator-dry-runs
+spec:
+  matchConstraints:
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE] }
+  matchConditions:
+    - name: operator
+      expression: request.userInfo.username == 'system:serviceaccount:safekeeper-operator:safekeeper-operator'
+  validations:
+    - expression: request.dryRun
+      message: safekeeper-operator creates pods only in dry runs
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: safekeeper-operator-dry-runs
+spec:
+  policyName: safekeeper-operator-dry-runs
+  validationActions: [Deny]

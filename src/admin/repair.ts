@@ -1,15 +1,13 @@
-import { TIMELINE_RESOURCE } from '../api/names.ts';
-import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts';
+import { parseClusterSpec } from '../api/parse.ts';
+import type { SafekeeperCluster } from '../api/resources.ts';
+import { objectionTo } from '../protection/disruptions/may-go.ts';
 import { findRestore, isPersistent } from '../protection/pods/layout.ts';
-import { isReady, isTerminating, PODS, workloadOf } from '../protection/pods/pod.ts';
+import { hasEnded, isReady, isTerminating, PODS, workloadOf } from '../protection/pods/pod.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
-import { quorumSize } from '../domain/membership.ts';
-import { listObjects } from '../status/objects/objects.ts';
 import { refused } from '../base/failure.ts';
 import { describeNotice } from '../status/model/operator-notice.ts';
 import { OperatorWatch } from '../status/reading/operator-watch.ts';
 import { findCluster } from './find.ts';
-import { count } from './leaving.ts';
 import { readClaim, replaceClaim } from './new-disk.ts';
 import { findSafekeeperPod, type SafekeeperPod } from './safekeeper-pod.ts';
 import { confirm, type Session } from './session.ts';
@@ -19,6 +17,14 @@ export interface RepairOptions {
   readonly newDisk?: boolean;
   readonly yes?: boolean;
 }
+
+/** Findings with which the next pod may not start, or not with `restore`. */
+const OF_SUCCESSORS: ReadonlySet<string> = new Set([
+  'WebhookUnavailable',
+  'PodRefused',
+  'RestoreRefused',
+  'ImageNotPullable',
+]);
 
 /** Acts with the user's own permissions. */
 export async function repair(session: Session, id: SafekeeperId, flags: RepairOptions): Promise<void> {
@@ -60,60 +66,31 @@ async function check(session: Session, id: SafekeeperId, flags: RepairOptions) {
     throw refused(`safekeeper ${id} runs, so its disk is there: leave --new-disk out`);
   const warnings = isPersistent({ ok: true, value: layout }) ? [] : [`The data of ${what} will be deleted with it.`];
   const losesData = flags.newDisk === true || warnings.length > 0;
-  // Restarting a safekeeper that is down takes nothing away.
-  if (isRunning || losesData) warnings.push(...(await requireOthers(session, cluster, Number(id), found)));
+  const doubt = cluster.status?.protection?.findings.find(({ reason }) => OF_SUCCESSORS.has(reason));
+  if (doubt !== undefined && losesData) throw refused(`${doubt.message} ${doubt.fix}`);
+  if (doubt !== undefined) warnings.push(doubt.message);
+  if (isRunning || losesData) warnings.push(...(await requireOperator(session)));
+  requireConsent(cluster, found, losesData);
   return { found, warnings };
 }
 
-/** Refuses unless every timeline keeps a majority without this safekeeper. Returns what could not be checked. */
-async function requireOthers(
-  { client, namespace, clock, signal }: Session,
-  { metadata, spec, status = {} }: SafekeeperCluster,
-  id: number,
-  { others }: SafekeeperPod,
-): Promise<string[]> {
+/** Without an operator the status says nothing about now. Returns what could not be checked. */
+async function requireOperator({ client, namespace, clock }: Session): Promise<string[]> {
   await using watch = new OperatorWatch(client, clock, namespace);
   const notices = await watch.check();
   const absent = notices.find(({ kind }) => kind !== 'Unknown');
   if (absent !== undefined) throw refused(describeNotice(absent, clock.wallTimeMs()));
-  const stopped = others.find((pod) => isTerminating(pod) || !isReady(pod));
-  if (stopped !== undefined) throw refused(`pod ${stopped.metadata.name} is not ready: one safekeeper at a time`);
-  const uids = status.safekeepers?.flatMap(({ podUid }) => podUid ?? []) ?? [];
-  const unread = others.find((pod) => uids.length > 0 && !uids.includes(pod.metadata.uid ?? ''));
-  if (unread !== undefined)
-    throw refused(`the operator has not read pod ${unread.metadata.name} yet: try again in a moment`);
-  const gone = new Set([id, ...(spec.replace ?? []).map(({ safekeeper }) => safekeeper)]);
-  const weak = status.safekeepers?.find((each) => !gone.has(each.id) && (!each.reachable || (each.lost ?? 0) > 0));
-  if (weak !== undefined)
-    throw refused(`safekeeper ${weak.id} is unreachable or lacks replicas: one safekeeper at a time`);
-  const detached = status.maintenance?.detached?.find((other) => !gone.has(other));
-  if (detached !== undefined)
-    throw refused(`a compute does not stream to safekeeper ${detached}, so its commits need safekeeper ${id}`);
-  const { timelines } = status;
-  if (timelines === undefined || timelines.redundant + timelines.degraded < timelines.total)
-    throw refused('the operator has not read all timelines yet: try again in a moment');
-  if ((timelines.unavailable ?? 0) > 0)
-    throw refused('timelines have no majority: see docs/runbooks/lost-timelines.md');
-  const explained = new Set<string>();
-  for await (const timeline of listObjects<SafekeeperTimeline>(client, TIMELINE_RESOURCE, { namespace }, signal, () =>
-    explained.clear(),
-  )) {
-    const { members = [], replicas = [], state } = timeline.status ?? {};
-    if (timeline.spec.clusterRef.name !== metadata.name || state === 'TimelineDeleted') continue;
-    const sound = members.filter((member) =>
-      replicas.some((each) => each.safekeeperId === member && each.state === 'Present'),
-    );
-    if (sound.length < members.length) explained.add(timeline.metadata.name);
-    if (members.includes(id) && sound.filter((member) => member !== id).length < quorumSize(members.length))
-      throw refused(`timeline ${timeline.metadata.name} has no majority of healthy replicas without safekeeper ${id}`);
-  }
-  const unseen = timelines.degraded - explained.size;
-  return [
-    ...notices.map((notice) => describeNotice(notice, clock.wallTimeMs())),
-    ...(unseen > 0
-      ? [
-          `For ${count(unseen)} without an object it is only known that the others have a replica, not that it is healthy.`,
-        ]
-      : []),
-  ];
+  return notices.map((notice) => describeNotice(notice, clock.wallTimeMs()));
+}
+
+/** Asks what the operator asks before its own restarts. */
+function requireConsent(cluster: SafekeeperCluster, { pod, others }: SafekeeperPod, losesData: boolean): void {
+  const spec = parseClusterSpec(cluster);
+  if (!spec.ok) throw refused(spec.error.message);
+  const { name, namespace } = cluster.metadata;
+  const { status = {} } = cluster;
+  const pods = [pod, ...others.filter((other) => !hasEnded(other))];
+  const view = { name, namespace, spec: spec.value, status, identities: status.protection?.identities ?? [], pods };
+  const objection = objectionTo(view, pod, losesData);
+  if (objection !== undefined) throw refused(`pod ${pod.metadata.name} has to stay: ${objection}`);
 }

@@ -24,7 +24,11 @@ const safekeeperStatusSchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
   url: z.string().max(bounds.urlLengthMax).describe('Where the operator reaches it.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of its pod, if it was found by that.').optional(),
-  reachable: flag().describe('Whether it responded to the last scan.'),
+  podRestarts: count()
+    .describe("Restarts of that pod's containers before the last scan. Absent without any.")
+    .optional(),
+  reachable: flag().describe('Whether it responded to the last scan, and its pod has not begun to end since.'),
+  verified: flag().describe('Set while it has all its replicas, and each compute streams to it.').optional(),
   waiting: flag().describe('Set while it does not respond because restore runs first.').optional(),
   timelines: count().describe('Timelines that it listed when it last responded.').optional(),
   lost: count().describe('Timelines that it has lost.').optional(),
@@ -55,6 +59,9 @@ const maintenanceSchema = z.object({
   ),
   holding: count().describe('Number of these timelines.'),
   heldBy: atomicList(patterned(OBJECT_NAME_FORM), bounds.heldByCountMax).describe('Names of the first of them.'),
+  needed: atomicList(safekeeperId(), bounds.safekeeperCountMax)
+    .describe('Safekeepers that these timelines cannot do without. Absent while any one may be stopped.')
+    .optional(),
   detached: atomicList(safekeeperId(), bounds.safekeeperCountMax)
     .describe('Safekeepers that a compute of these timelines does not stream to, or that have not caught up.')
     .optional(),

@@ -8,8 +8,10 @@ import {
   OBJECT_NAME_FORM,
   patterned,
   safekeeperId,
+  text,
   TIMELINE_FORM,
   timestamp,
+  whole,
 } from './fields.ts';
 import { atomicList, listMap, listSet } from './lists.ts';
 
@@ -23,6 +25,7 @@ export type Repair = z.output<typeof repairSchema>;
 export type AcceptedLoss = z.output<typeof acceptedLossSchema>;
 export type RepairBackoff = z.output<typeof backoffSchema>;
 export type TimelineGroup = z.output<typeof timelineGroupSchema>;
+export type PodEvent = z.output<typeof podEventSchema>;
 export type Finding = z.output<typeof findingSchema>;
 
 /** Type of the condition that says whether a lost disk would be healed. */
@@ -32,30 +35,71 @@ export const PROTECTED = 'Protected';
 export const podMarks = {
   /** Label: the safekeeper had all its replicas after the pod started. The disruption budget counts these pods. */
   verified: 'safekeeper.dev/verified',
+  /** Annotation: how often its containers had been restarted then, if at all. */
+  verifiedAfter: 'safekeeper.dev/verified-after-restarts',
   /** Label: the pod's StatefulSet or ReplicaSet may not delete it. */
   guarded: 'safekeeper.dev/guarded',
   /** Annotation: the roster for `restore`. */
   roster: 'safekeeper.dev/roster',
+  /** Annotation, only in dry runs: what the webhook shall do. */
+  dryRun: 'safekeeper.dev/dry-run',
 } as const;
 
+/** Risks that a user may choose to live with. With any other finding the next pod would not heal its disk. */
+export const ACCEPTABLE_FINDINGS = [
+  'MajorityOnOneNode',
+  'MajorityInOneZone',
+  'TooFewSafekeepers',
+  'NoPersistentVolume',
+  'NoPeerToken',
+  'TooMuchWal',
+  'ForeignBudget',
+  'GuardUnavailable',
+  'SafekeeperTooOld',
+] as const;
+
 export const FINDING_COUNT_MAX = 32;
+export const POD_EVENTS_MAX = 30;
 export const REPAIR_TIMELINES_MAX = 1_000;
 export const BAD_REPLICAS_MAX = 50;
 /** Each is about 70 bytes in the status, and in the annotation of every pod. */
 export const NAMED_TIMELINES_MAX = 500;
 const PATH_LENGTH_MAX = 1024;
+const PULL_SECRETS_MAX = 8;
 
 export const protectionSchema = z
   .object({
     injectRestore: flag()
       .describe('Whether new pods get an init container that refills an empty disk before the safekeeper starts.')
       .prefault(false),
+    restartPods: flag()
+      .describe(
+        'Whether the operator restarts pods that lack that container, one at a time. When absent, only new pods get it.',
+      )
+      .optional(),
+    imagePullSecrets: listMap(
+      z.object({ name: text(OBJECT_NAME_FORM).describe("Name of a Secret in the cluster's namespace.") }),
+      'name',
+      PULL_SECRETS_MAX,
+    )
+      .describe(
+        "Added to the pods, to pull the operator's image. An empty list says that it needs none. When absent, the pods' own are used.",
+      )
+      .optional(),
+    runAsUser: whole(1, 2 ** 31 - 1)
+      .describe(
+        "The safekeepers' user id, for the container in pods that name none. When absent, it may start as root to find that out.",
+      )
+      .optional(),
     failurePolicy: choice(['Ignore', 'Fail'])
       .describe('While the webhook is down, pods are created without the container (Ignore) or not at all (Fail).')
       .prefault('Ignore'),
     guardRollouts: flag()
       .describe('Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.')
       .prefault(false),
+    acceptedFindings: listSet(choice(ACCEPTABLE_FINDINGS), ACCEPTABLE_FINDINGS.length)
+      .describe('Findings that neither make the condition Protected False nor raise an alert. When absent, all do.')
+      .optional(),
   })
   .describe('Protection of pods that another chart or operator owns; needs discovery. When absent, it is off.');
 
@@ -105,6 +149,21 @@ const quarantineEntrySchema = z.object({
   bytes: count().describe('Size of their files.'),
 });
 
+const cause = () => z.string().max(64);
+const result = () => choice(['Succeeded', 'Failed', 'Unchanged']);
+
+const podEventSchema = z.object({
+  at: timestamp().describe('When it happened.'),
+  action: choice(['Evicted', 'Deleted', 'Refilled']).describe('What happened to the pod, or to its disk.'),
+  cause: cause().describe(
+    "Rollout, AddRestore, ProveRestore, RemoveRestore, Crashing, a bad replica's reason, Start, or External if others removed the pod.",
+  ),
+  pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
+  podUid: patterned(OBJECT_NAME_FORM).describe('Its UID.').optional(),
+  safekeeper: safekeeperId().describe('Its safekeeper, if that is known.').optional(),
+  result: result().describe('Absent until the successor of the pod has shown it.').optional(),
+});
+
 const repairSchema = z.object({
   safekeeper: safekeeperId().describe('The safekeeper with bad replicas.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of the pod that is restarted.'),
@@ -116,6 +175,7 @@ const repairSchema = z.object({
       'Set until the repair ends if its safekeeper keeps crashing, so that the container has to find the bad replicas.',
     )
     .optional(),
+  cause: cause().describe('Crashing, or the reason of the first timeline.').optional(),
   restarts: count().describe('Restarts of this safekeeper in a row for the same replicas, this one included.'),
   decidedAt: timestamp().describe('When the operator decided on it.'),
 });
@@ -126,7 +186,13 @@ const backoffSchema = z.object({
     'The first ones that it was restarted for.',
   ),
   restarts: count().describe('Restarts in a row for these. Each quadruples the pause before the next.'),
-  until: timestamp().describe('Before this time it is restarted only for other replicas.'),
+  cause: cause().describe('Of the last one.').optional(),
+  result: result()
+    .describe('Failed: the replicas are still bad. Unchanged: a restart does not help. Absent until that shows.')
+    .optional(),
+  until: timestamp()
+    .describe('Before this time it is restarted only for other replicas. Absent when the repair is not repeated.')
+    .optional(),
 });
 
 const findingSchema = z.object({
@@ -138,13 +204,37 @@ const findingSchema = z.object({
 export const protectionStatusSchema = z
   .object({
     findings: atomicList(findingSchema, FINDING_COUNT_MAX).describe('Why the condition Protected is not True.'),
+    accepted: atomicList(findingSchema, FINDING_COUNT_MAX)
+      .describe('Findings that the spec accepts. Absent without any.')
+      .optional(),
+    withheld: z
+      .object({
+        reason: cause().describe('The finding that says why.'),
+        image: z.string().max(PATH_LENGTH_MAX).describe('Set if a pod has failed to pull it.').optional(),
+        generation: count().describe('Of the spec at that time. Another spec or image is tried again.').optional(),
+      })
+      .describe('Set while new pods get no restore container, because it would keep them from starting.')
+      .optional(),
+    nextRestart: z
+      .object({
+        pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
+        cause: cause().describe('As in history.'),
+        heldBy: message().describe('Why it has to wait.'),
+      })
+      .describe('The pod that the operator waits to replace. Absent without one.')
+      .optional(),
+    history: atomicList(podEventSchema, POD_EVENTS_MAX)
+      .describe('The last evictions, restarts and refills, newest first. Absent before the first.')
+      .optional(),
     identities: listMap(identitySchema, 'id', bounds.safekeeperCountMax).describe(
       'Which safekeeper belongs to which pod and disk, learned while they ran.',
     ),
     observedEmpty: flag().describe('Whether the operator saw the cluster before it had its first timeline.'),
     repair: repairSchema.describe('The last restart of a pod for a repair. Absent before the first.').optional(),
     backoffs: listMap(backoffSchema, 'safekeeper', bounds.safekeeperCountMax)
-      .describe('When a repair is repeated if the same replicas are bad again. Absent without a recent repair.')
+      .describe(
+        'The last repair of each safekeeper: its cause, its result, and when it may be repeated. Absent without any.',
+      )
       .optional(),
     timelines: z
       .object({

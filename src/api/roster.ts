@@ -55,6 +55,18 @@ const reportSchema = z.object({
   quarantine: z.object({ entries: count(), bytes: count() }).optional(),
   /** `timelines` has the ids of the first ones. `isManaged`: the container reads a roster, so the operator may restart it. */
   sealed: z.object({ count: count(), timelines: z.array(z.string()), isManaged: z.boolean() }).optional(),
+  /** What it has tried beside its work. Absent when it knew no peer. */
+  proof: z
+    .object({
+      /** Peers that have let it read their timelines. */
+      reached: count(),
+      /** The first ones that did not respond. */
+      unreached: z.array(z.object({ url: z.string(), problem: message() })),
+      /** Whether one has streamed WAL to it, and otherwise why not, if it has tried. */
+      streams: z.boolean(),
+      streamProblem: message().optional(),
+    })
+    .optional(),
   /** Why the container could not have refilled this disk. */
   problem: message().optional(),
 });

@@ -4,7 +4,7 @@ import { CLUSTER_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { Failure } from '../base/failure.ts';
 import { printable } from '../base/text.ts';
-import { unlessMissing } from '../protection/api-calls.ts';
+import { listAll, unlessMissing } from '../protection/api-calls.ts';
 import { hasEnded, PODS } from '../protection/pods/pod.ts';
 import { KubeClient } from '../kube/kube-client.ts';
 import type { KubeObject } from '../kube/object.ts';
@@ -20,10 +20,11 @@ import { EXIT } from './process/errors.ts';
 import { withExamples } from './process/help.ts';
 import { print } from './process/output.ts';
 import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
-import { knowsUnicode } from '../terminal/output.ts';
+import { widthOf } from '../terminal/line.ts';
+import { knowsUnicode, lineWidthOf } from '../terminal/output.ts';
 import { type Checked, checkNamespace, type CheckedNamespace } from '../protection/check/check-namespace.ts';
 import { groupSafekeepers } from '../protection/check/find-safekeepers.ts';
-import { findInstallation, listAll } from '../protection/check/installation.ts';
+import { findInstallation } from '../protection/check/installation.ts';
 import { patchCommands } from '../protection/check/patches.ts';
 
 interface CheckFlags extends NamespaceFlags {
@@ -126,12 +127,31 @@ async function patchesOf(
   return commands.map((command) => `${command}\n`);
 }
 
-function formatFindings({ title, findings }: Checked): string {
+function formatFindings({ title, findings, notes = [] }: Checked): string {
   const glyphs = knowsUnicode(process.env) ? UNICODE_GLYPHS : ASCII_GLYPHS;
-  const lines = findings.map(
-    ({ reason, message, fix }) =>
-      `${reason === 'Undetermined' ? glyphs.unseen : glyphs.needsYou} ${reason}: ${message} ${glyphs.todo} ${fix}`,
-  );
+  const width = lineWidthOf(process.stderr);
+  const lines = findings.flatMap(({ reason, message, fix }) => {
+    const [glyph, text] = [reason === 'Undetermined' ? glyphs.unseen : glyphs.needsYou, `${reason}: ${message}`];
+    // A program that reads it gets one line for each finding.
+    if (width === Infinity) return `${glyph} ${text} ${glyphs.todo} ${fix}`;
+    return [...fold(`${glyph} `, text, width), ...fold(`  ${glyphs.todo} `, fix, width)];
+  });
   const body = lines.length > 0 ? lines : [`${glyphs.done} Protected: a lost disk would be healed.`];
-  return [title, ...body].map((line) => `${printable(line)}\n`).join('');
+  return [...fold('', title, width), ...body, ...notes.flatMap((note) => fold('  ', note, width))]
+    .map((line) => `${printable(line)}\n`)
+    .join('');
+}
+
+/** A command in backticks is never broken, so that it can be pasted. */
+function fold(lead: string, text: string, width: number): string[] {
+  const lines: string[] = [];
+  for (const [word] of text.matchAll(/(?:`[^`]*`|\S)+/g)) {
+    const last = lines.pop();
+    if (last === undefined) lines.push(lead + word);
+    else
+      lines.push(
+        ...(widthOf(`${last} ${word}`) <= width ? [`${last} ${word}`] : [last, ' '.repeat(widthOf(lead)) + word]),
+      );
+  }
+  return lines;
 }

@@ -24,7 +24,7 @@ import { describeDeparted, exitCodeOf, summaryJson, summaryLines } from './resto
 import { followRoster } from '../restore/follow-roster.ts';
 import { BY_FLAGS, type Placement } from '../restore/placement.ts';
 import { stoppedSafekeeper } from '../restore/stopped-safekeeper.ts';
-import { PodReport } from '../restore/pod/pod-report.ts';
+import { isInPod, PodReport } from '../restore/pod/pod-report.ts';
 import { prepareVolume } from '../restore/pod/pod-volume.ts';
 import { startCommand } from '../restore/pod/start-command.ts';
 import { createRestoreView, type RestoreView } from './restore/view.ts';
@@ -141,8 +141,11 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       random: randomName,
       ...common,
     };
+    const placed = { ...options, ...placement.options };
+    await using _proof =
+      roster !== undefined || isInPod() ? report.prove({ ...placed, ownId: placed.safekeeperId }) : undefined;
     tally.restart();
-    return await restore({ ...options, ...placement.options }, signal);
+    return await restore(placed, signal);
   };
   const work = async (): Promise<RestoreResult> => {
     await report.checkId(dataDirectory, flags.id);

@@ -4,7 +4,7 @@ import type { SafekeeperCluster, SafekeeperTimeline } from '../api/resources.ts'
 import type { SafekeeperTimelineStatus } from '../api/timeline-status.ts';
 import type { OpenHttp } from '../http/renewable-client.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
-import { keyOf, nameOf } from '../kube/object.ts';
+import { keyOf, nameOf, type ObjectKey } from '../kube/object.ts';
 import { Controller } from '../kube/queue/controller.ts';
 import { intentChanged, type Source, watches } from '../kube/queue/source.ts';
 import { CrdGaps } from '../kube/reporting/crd-gaps.ts';
@@ -24,6 +24,7 @@ import { observeCluster, observeScans, observeTimelines } from './observed-objec
 import { LEFTOVERS, ProtectionReconciler } from '../protection/reconcile.ts';
 import type { WebhookEndpoint } from '../protection/webhook/registration.ts';
 import { isUpToDate } from '../api/up-to-date.ts';
+import type { PodChange } from './access/discovery/pod-watch.ts';
 import { TIMELINE_INDEXES, timelineKeyOf } from './state/timeline-keys.ts';
 import { sharedClusters, unlessGone } from './timeline/stale-input.ts';
 import { InventoryObjects } from './timeline/objects.ts';
@@ -140,7 +141,6 @@ export async function runControllers(
     scanned: (key) => scannedCluster(registry.get(key)),
     enqueue: {
       protection: (key) => protectionController.enqueue(key, 'user'),
-      scan: (key) => clusterController.enqueue(key, 'user'),
       status: (key) => summaryController.enqueue(key, 'routine'),
     },
   });
@@ -178,7 +178,16 @@ export async function runControllers(
     openHttp,
     random: runtime.random,
     enqueueTimeline: (key, priority) => timelineController.enqueue(key, priority),
+    podWatch: (key) => ({ client, runtime, onChange: (change) => followPod(key, change) }),
   });
+  const followPod = (key: ObjectKey, change: PodChange) => {
+    protectionController.enqueue(key, 'user');
+    if (change !== 'Other') clusterController.enqueue(key, 'user');
+    if (change !== 'Ended') return;
+    // A scan may wait for a safekeeper that is gone.
+    summary.prioritize(key);
+    summaryController.enqueue(key, 'user');
+  };
   const needsReconcile = (change: Change<SafekeeperTimeline>) => {
     if (change.kind !== 'Added') return intentChanged(change);
     const { object, listed } = change;

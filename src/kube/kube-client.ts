@@ -53,6 +53,8 @@ interface ApiRequest {
   readonly body?: unknown;
   readonly contentType?: string;
   readonly bodyBytesMax?: number;
+  /** The decision behind it would be outdated by the time of a retry. */
+  readonly isSentOnce?: boolean;
 }
 
 /**
@@ -100,10 +102,14 @@ export class KubeClient implements AsyncDisposable {
     return { ...list, items: list.items.map((item) => (item.kind === undefined ? { ...typeMeta, ...item } : item)) };
   }
 
-  create<T extends KubeObject>(type: ResourceType<T>, object: T, signal: AbortSignal): Promise<T> {
+  /** A dry run passes admission and validation, and returns what would have been stored. */
+  create<T extends KubeObject>(type: ResourceType<T>, object: T, signal: AbortSignal, dryRun?: 'All'): Promise<T> {
     const { namespace } = object.metadata;
     const path = resourcePath(type, namespace === undefined ? {} : { namespace });
-    return this.call({ method: 'POST', path, body: object, contentType: 'application/json' }, signal);
+    return this.call(
+      { method: 'POST', path, query: { dryRun }, body: object, contentType: 'application/json' },
+      signal,
+    );
   }
 
   /** Throws with the reason `Conflict` when the object's resourceVersion is outdated. */
@@ -167,10 +173,8 @@ export class KubeClient implements AsyncDisposable {
   /** Deletes a pod if its disruption budget allows that; otherwise it throws with the code 429. */
   async evict(type: ResourceType, at: ObjectName, deleteOptions: DeleteOptions, signal: AbortSignal): Promise<void> {
     const body = { kind: 'Eviction', apiVersion: 'policy/v1', metadata: { name: at.name }, deleteOptions };
-    await this.call(
-      { method: 'POST', path: resourcePath(type, at, 'eviction'), body, contentType: 'application/json' },
-      signal,
-    );
+    const path = resourcePath(type, at, 'eviction');
+    await this.call({ method: 'POST', path, body, contentType: 'application/json', isSentOnce: true }, signal);
   }
 
   /**
@@ -261,7 +265,7 @@ export class KubeClient implements AsyncDisposable {
     for (let retry = 0; ; retry++) {
       const response = await connection.calls.request(this.toHttp(connection.access, request), deadline.signal);
       this.runtime.metrics.apiCalls.inc({ method: request.method, code: response.status });
-      const pauseMs = pauseBeforeRetryMs(response);
+      const pauseMs = request.isSentOnce === true ? undefined : pauseBeforeRetryMs(response);
       if (pauseMs === undefined || retry === limits.kubeRetriesMax) return response;
       await this.runtime.clock.sleep(pauseMs, deadline.signal);
     }

@@ -1,6 +1,6 @@
 import type { ContainerStatus, Pod } from './core-objects.ts';
 
-const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull'];
+export const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull'];
 const NEW_DISK_HINT = '; if the node of its volume is gone for good, run `kubectl safekeepers repair ID --new-disk`';
 
 /**
@@ -19,7 +19,7 @@ export function podTrouble({ status }: Pod): string | undefined {
   // Init containers run one after another.
   const current = status?.initContainerStatuses?.findLast((container) => !waitsForOthers(container));
   if (current?.state?.running !== undefined) return `the container ${current.name} runs first: see its log`;
-  return containerTrouble(current ?? stopped);
+  return containerTrouble(current === undefined || current.state?.terminated?.exitCode === 0 ? stopped : current);
 }
 
 function waitsForOthers({ state, lastState }: ContainerStatus): boolean {

@@ -35,3 +35,34 @@ export async function mayChangePods(client: Pick<KubeClient, 'create'>, namespac
   // An API without authorization has no reviews.
   return (await unlessMissing(client.create<AccessReview>(ACCESS_REVIEWS, review, signal)))?.status?.allowed ?? true;
 }
+
+/** All objects of a type; undefined when they may not be listed, or the API server does not know the type. */
+export async function listIfPossible<T extends KubeObject>(
+  client: Pick<KubeClient, 'list'>,
+  type: ResourceType<T>,
+  namespace: string | undefined,
+  signal: AbortSignal,
+): Promise<T[] | undefined> {
+  try {
+    return await listAll(client, type, namespace, signal);
+  } catch (error) {
+    if (isApiError(error, 'Forbidden') || isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  }
+}
+
+export async function listAll<T extends KubeObject>(
+  client: Pick<KubeClient, 'list'>,
+  type: ResourceType<T>,
+  namespace: string | undefined,
+  signal: AbortSignal,
+): Promise<T[]> {
+  const all: T[] = [];
+  let token: string | undefined;
+  do {
+    const { items, metadata } = await client.list(type, namespace === undefined ? {} : { namespace }, token, signal);
+    all.push(...items);
+    token = metadata.continue;
+  } while (token !== undefined && token !== '');
+  return all;
+}

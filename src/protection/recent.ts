@@ -10,6 +10,11 @@ export class Recent<Value> {
     this.clock = clock;
   }
 
+  /** After a write that has changed the result. */
+  forget(): void {
+    this.last = undefined;
+  }
+
   /** Calls again when the result is too old, or was for another `input`. */
   async get(input: unknown, lifetimeMs: number, call: () => Promise<Value>): Promise<Value> {
     const [key, nowMs] = [JSON.stringify([input]), this.clock.monotonicMs()];
@@ -22,4 +27,11 @@ export class Recent<Value> {
       throw error;
     }
   }
+}
+
+const RECHECK_MS = 10_000;
+export const SLOW_RECHECK_MS = 5 * 60_000;
+
+export function recheckMs(isInUse: boolean): number {
+  return isInUse ? RECHECK_MS : SLOW_RECHECK_MS;
 }

@@ -12,15 +12,15 @@ import { ClusterProtection, type ClusterProtectionOptions, type Outcome } from '
 import { releasePods } from './disruptions/marks.ts';
 import { protectedCondition } from './findings/finding.ts';
 import { PODS } from './pods/pod.ts';
-import type { ScannedCluster } from './verification.ts';
+import type { ScannedCluster } from './scanned-cluster.ts';
 import { register, registeredClusters } from './webhook/registration.ts';
 
-export interface ProtectionOptions extends Omit<ClusterProtectionOptions, 'requestScan' | 'requestReconcile'> {
+export interface ProtectionOptions extends Omit<ClusterProtectionOptions, 'requestReconcile'> {
   /** Undefined for all namespaces. */
   readonly namespace: string | undefined;
   readonly clusters: Pick<Store<SafekeeperCluster>, 'get'>;
   readonly scanned: (key: ObjectKey) => ScannedCluster | undefined;
-  readonly enqueue: Readonly<Record<'protection' | 'scan' | 'status', (key: ObjectKey) => void>>;
+  readonly enqueue: Readonly<Record<'protection' | 'status', (key: ObjectKey) => void>>;
 }
 
 interface Entry {
@@ -56,7 +56,7 @@ export class ProtectionReconciler {
         ? conditions.filter(({ type }) => type === PROTECTED)
         : claimConditions(
             conditions,
-            [protectedCondition(outcome.protection.findings)],
+            [protectedCondition(outcome.protection)],
             outcome.generation,
             this.options.clock.wallTimeMs(),
           );
@@ -91,11 +91,11 @@ export class ProtectionReconciler {
     const [key, { uid }] = [keyOf(object), object.metadata];
     let entry = this.entries.get(key);
     if (entry === undefined || entry.uid !== uid) {
-      const requests = { requestScan: () => enqueue.scan(key), requestReconcile: () => enqueue.protection(key) };
-      entry = { uid, status, protection: new ClusterProtection({ ...this.options, ...requests }) };
+      const protection = new ClusterProtection({ ...this.options, requestReconcile: () => enqueue.protection(key) });
+      entry = { uid, status, protection };
       this.entries.set(key, entry);
     }
-    if (entry.outcome?.isSettled !== true || !semanticEqual(inputsOf(entry.status), inputsOf(status)))
+    if (entry.outcome === undefined || !semanticEqual(inputsOf(entry.status), inputsOf(status)))
       enqueue.protection(key);
     entry.status = status;
     return entry;

@@ -38,21 +38,29 @@ function podOf(id: number, isReady: boolean) {
 
 /** An API server with three safekeepers, whose replicas of one timeline are in these states. */
 async function cluster(...states: string[]) {
-  const safekeepers = states.map((state, index) => ({ id: index + 1, reachable: state !== 'Unreachable' }));
-  const replicas = states.map((state, index) => ({
-    safekeeperId: index + 1,
-    state: state === 'Detached' ? 'Present' : state,
+  const safekeepers = states.map((state, index) => ({
+    id: index + 1,
+    podUid: `uid-${index + 1}`,
+    reachable: state !== 'Unreachable',
   }));
+  const sound = safekeepers.flatMap(({ id }) => (states[id - 1] === 'Present' ? id : []));
   const detached = states.flatMap((state, index) => (state === 'Detached' ? index + 1 : []));
+  const needed = sound.length === 2 ? sound : [1, 2, 3];
+  const maintenance = {
+    allowed: false,
+    holding: 1,
+    heldBy: ['a'],
+    needed,
+    detached: detached.length > 0 ? detached : undefined,
+  };
   const metadata = { name: 'main', namespace: 'neon' };
   const lists: Record<string, unknown[]> = {
     pods: safekeepers.map(({ id, reachable }) => podOf(id, reachable)),
-    safekeepertimelines: [{ metadata, spec: { clusterRef: metadata }, status: { members: [1, 2, 3], replicas } }],
     safekeeperclusters: [
       {
         metadata,
         spec: { discovery: { pods: { selector: { matchLabels: { app: 'sk' } } } } },
-        status: { safekeepers, maintenance: { detached }, timelines: { total: 1, redundant: 0, degraded: 1 } },
+        status: { safekeepers, maintenance, timelines: { total: 1, redundant: 0, degraded: 1 } },
       },
     ],
   };
@@ -109,8 +117,9 @@ describe('repair', () => {
   });
 
   test.each([
-    ['Present Unreachable Damaged', false, 'sk-2 is not ready'],
-    ['Present Hollow Unreachable', true, 'no majority of healthy replicas'],
+    ['Present Unreachable Damaged', false, 'safekeeper 2 has no ready pod'],
+    ['Present Hollow Unreachable', true, 'no replica to spare'],
+    ['Present Hollow Present', false, 'no replica to spare'],
     ['Present Present Damaged', true, 'its disk is there'],
   ])('changes nothing with the replicas %s (new disk: %s)', async (states, newDisk, message) => {
     await using session = await cluster(...states.split(' '));
@@ -139,6 +148,6 @@ test('a safekeeper can be named by its pod', async () => {
 
 test('no pod is deleted while commits need it in place of one that takes no WAL', async () => {
   await using it = await cluster('Present', 'Detached', 'Present');
-  await expect(repair(it, THIRD, { yes: true })).rejects.toThrow('does not stream to safekeeper 2');
+  await expect(repair(it, THIRD, { yes: true })).rejects.toThrow('until computes stream to safekeeper 2');
   expect(it.writes).toEqual([]);
 });

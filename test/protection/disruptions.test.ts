@@ -1,26 +1,79 @@
 import { describe, expect, test } from 'vitest';
 import type { Repair, RepairBackoff } from '../../src/api/protection.ts';
-import { planBudget } from '../../src/protection/disruptions/budget-plan.ts';
-import { crashingIds, planRepair } from '../../src/protection/disruptions/repair-plan.ts';
-import { needsGuard, planRollout } from '../../src/protection/disruptions/rollout-plan.ts';
+import { type BudgetPlan, planBudget } from '../../src/protection/disruptions/budget-plan.ts';
+import { objectionTo } from '../../src/protection/disruptions/may-go.ts';
+import { planAdoption } from '../../src/protection/disruptions/adoption-plan.ts';
 import {
-  readRolloutStates,
-  type RolloutState,
-  rolloutStateOf,
-  type Workload,
-} from '../../src/protection/disruptions/workloads.ts';
+  crashingIds,
+  planRepair as planWith,
+  whyNotRestartable,
+} from '../../src/protection/disruptions/repair-plan.ts';
+import { planRollout } from '../../src/protection/disruptions/rollout-plan.ts';
+import { needsGuard, rolloutStateOf, rolloutStatesOf } from '../../src/protection/disruptions/rollout-state.ts';
+import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
-import { Verification } from '../../src/protection/verification.ts';
+import type { Workload } from '../../src/protection/pods/workloads.ts';
 import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
 
 const labels = { ...VERIFIED, ...GUARDED };
 const [first, second, third] = threePods({ labels }) as [Pod, Pod, Pod];
-const HELD = { ...viewOf().status, maintenance: { allowed: false, holding: 1, heldBy: ['a'] } };
+const healthy = viewOf([first, second, third]);
+const HELD = { ...healthy.status, maintenance: { allowed: false, holding: 1, heldBy: ['a'], needed: [2, 3] } };
+const down = (id: number, spec = {}) => pod(id, { labels: GUARDED, spec, status: { conditions: [] } });
+/** The status is about the healthy pods, but for those that are in other states here. */
+function withPods(pods: Pod[], status = healthy.status): ClusterView {
+  const safekeepers = status.safekeepers?.map((entry) => {
+    const now = pods.find(({ metadata }) => metadata.uid === entry.podUid);
+    return {
+      ...entry,
+      reachable: now?.status?.conditions?.length !== 0,
+      verified: 'safekeeper.dev/verified' in (now?.metadata.labels ?? {}),
+    };
+  });
+  return { ...healthy, pods, status: { ...status, safekeepers } };
+}
+
+describe('a safekeeper may not go', () => {
+  const restarted = pod(3, { labels, status: { containerStatuses: [{ name: 'main', restartCount: 1 }] } });
+  test.each([
+    ['another pod is missing', [first, second], 'safekeeper 3 has no ready pod'],
+    [
+      'another pod is terminating',
+      [first, second, pod(3, { labels, metadata: { deletionTimestamp: 'now' } })],
+      'no ready pod',
+    ],
+    ['another pod has not been read', [first, second, pod(3, { labels, metadata: { uid: 'new' } })], 'no ready pod'],
+    ["another pod's container was restarted since", [first, second, restarted], 'no ready pod'],
+    ['another pod is not verified', [first, second, pod(3)], 'has not shown all its replicas'],
+  ])('while %s', (_, pods, why) => {
+    expect(objectionTo(withPods(pods), first)).toContain(why);
+  });
+
+  test('while timelines need it, or nothing is known of them', () => {
+    const answers = (maintenance: object | undefined) =>
+      [first, second].map(
+        (each) =>
+          objectionTo({ ...healthy, status: { ...healthy.status, maintenance } } as ClusterView, each) === undefined,
+      );
+    expect(answers(healthy.status.maintenance)).toEqual([true, true]);
+    expect(answers(HELD.maintenance)).toEqual([true, false]);
+    expect(answers({ ...HELD.maintenance, needed: undefined })).toEqual([false, false]);
+    expect(answers(undefined)).toEqual([false, false]);
+  });
+
+  test('with its disk while it is down, unless the others suffice', () => {
+    const pods = [down(1), second];
+    expect([false, true].map((losesDisk) => objectionTo(withPods(pods), pods[0]!, losesDisk) === undefined)).toEqual([
+      true,
+      false,
+    ]);
+  });
+});
 
 describe('the budget', () => {
   const open = { minAvailable: 2, selector: { matchLabels: { app: 'sk', ...VERIFIED } } };
   const closed = { minAvailable: 3, selector: SELECTOR };
-  const plan = (pods: Pod[], view = viewOf()) => planBudget({ ...view, pods }, SELECTOR, new Set(), true)?.spec;
+  const plan = (pods: Pod[], view = withPods(pods)) => (planBudget({ ...view, pods }, true) as BudgetPlan).spec;
 
   test('counts verified pods, and closes over all pods while one is missing or unverified', () => {
     expect(plan([first, second, third])).toEqual(open);
@@ -36,74 +89,80 @@ describe('the budget', () => {
   });
 
   test('selects the discovered pods without the permission to label', () => {
-    const view = viewOf();
-    expect(planBudget(view, SELECTOR, new Set(view.pods), false)?.spec).toEqual({
-      minAvailable: 2,
-      selector: SELECTOR,
+    expect(planBudget({ ...healthy, pods: threePods() }, false)).toMatchObject({
+      spec: { minAvailable: 2, selector: SELECTOR },
     });
   });
 });
 
-test('a pod is verified only by a scan that ended after it was found', () => {
-  const verification = new Verification();
-  const update = (scannedAtMs: number) =>
-    verification.update(viewOf(), {
-      scannedAtMs,
-      isVerified: (id) => id === 1,
-      isPaused: false,
-      conflicts: [],
-      badReplicas: () => [],
-      repairs: () => new Map(),
-      clientOf: () => undefined,
-    });
-  expect(update(1)).toEqual({ verified: new Set(), needsScan: true });
-  expect(update(1)).toEqual({ verified: new Set(), needsScan: false });
-  expect(update(2)).toEqual({ verified: new Set(['uid-1']), needsScan: false });
-});
+const workloadOf = (spec = {}, updateRevision = 'new') =>
+  ({ kind: 'StatefulSet', metadata: {}, spec: { replicas: 3, ...spec }, status: { updateRevision } }) as Workload;
+function rolling(view: ClusterView, workload: Workload, { nowMs = 0, foreign = [] as object[] } = {}) {
+  const owners = new Map(view.pods.map((each) => [each, { workload }]));
+  return {
+    ...view,
+    owners,
+    nowMs,
+    rolloutStates: rolloutStatesOf(view.pods, owners, nowMs),
+    budgets: { own: undefined, foreign },
+  } as never;
+}
+const describeStep = (planned: ReturnType<typeof planRollout>) =>
+  planned === undefined || planned.heldBy !== undefined ? 'waits' : `${planned.kind} ${planned.pod.metadata.name}`;
 
 describe('a rollout', () => {
-  const down = (id: number, spec = {}) => pod(id, { labels: GUARDED, spec, status: { conditions: [] } });
-  const step = (pods: Pod[], { current = [] as Pod[], status = viewOf().status } = {}) => {
-    const rolloutStates = new Map(
-      pods.map((each): [Pod, RolloutState] => [each, current.includes(each) ? 'Current' : 'Outdated']),
-    );
-    const planned = planRollout({ ...viewOf(), pods, status }, rolloutStates, new Set([first, second, third]), 0);
-    return planned === undefined ? 'waits' : `${planned.kind} ${planned.pod.metadata.name}`;
-  };
+  const updated = (each: Pod) => ({
+    ...each,
+    metadata: { ...each.metadata, labels: { ...each.metadata.labels, 'controller-revision-hash': 'new' } },
+  });
+  const step = (pods: Pod[], { status = healthy.status, spec = {}, ...more } = {}) =>
+    describeStep(planRollout(rolling(withPods(pods, status), workloadOf(spec), more)));
 
   test('evicts the highest pod, and none while another is missing, unverified or lacks a replica', () => {
     expect(step([first, second, third])).toBe('Evict sk-2');
     expect(step([first, second])).toBe('waits');
-    const empty = pod(3);
-    expect(step([first, second, empty], { current: [empty] })).toBe('waits');
+    expect(step([first, second, updated(pod(3))])).toBe('waits');
     expect(step([first, second, third], { status: HELD })).toBe('waits');
   });
 
   test('waits while no pod is known to be a safekeeper', () => {
     const blind = { ...viewOf(), identities: [], status: { maintenance: { allowed: true, holding: 0, heldBy: [] } } };
     const pods = [1, 2, 3].map((id) => pod(id, { labels: GUARDED, spec: { containers: [{ name: 'safekeeper' }] } }));
-    const states = new Map(pods.map((each): [Pod, RolloutState] => [each, 'Outdated']));
-    expect(planRollout({ ...blind, pods }, states, new Set(), 0)).toBeUndefined();
+    expect(describeStep(planRollout(rolling({ ...blind, pods }, workloadOf())))).toBe('waits');
   });
 
-  test("waits for the workload's minReadySeconds", async () => {
+  test("waits for the workload's minReadySeconds", () => {
     const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: '1970-01-01T00:00:00Z' }];
-    const updated = pod(3, { labels: { ...labels, 'controller-revision-hash': 'new' }, status: { conditions } });
-    const workload = { metadata: {}, spec: { replicas: 3, minReadySeconds: 30 }, status: { updateRevision: 'new' } };
-    const pods = [first, second, updated];
-    const stepAt = async (nowMs: number) => {
-      const states = await readRolloutStates({ get: async () => workload }, 'neon', pods, nowMs, AbortSignal.any([]));
-      return planRollout({ ...viewOf(), pods }, states, new Set(pods), nowMs)?.kind;
+    const pods = [first, second, updated(pod(3, { labels, status: { conditions } }))];
+    const stepAt = (nowMs: number) => step(pods, { spec: { minReadySeconds: 30 }, nowMs });
+    expect([stepAt(29_000), stepAt(31_000)]).toEqual(['waits', 'Evict sk-1']);
+  });
+
+  test('passes the budget of others, and is not stopped by one that allows nothing', () => {
+    const budget = (disruptionsAllowed: number) => ({ spec: { selector: SELECTOR }, status: { disruptionsAllowed } });
+    const steps = [[budget(1)], [budget(0)], [budget(1), budget(1)]].map((foreign) =>
+      step([first, second, third], { foreign }),
+    );
+    expect(steps).toEqual(['Evict sk-2', 'Delete sk-2', 'Delete sk-2']);
+    expect(step([first, second], { foreign: [budget(0)] })).toBe('waits');
+  });
+
+  test('is left to a StatefulSet that would bring its broken pod back in the old version', () => {
+    const spec = { updateStrategy: { type: 'RollingUpdate' } };
+    const guarded = (pods: Pod[]) => {
+      const view = rolling(withPods(pods), workloadOf(spec)) as Parameters<typeof planRollout>[0];
+      return pods.filter((each) => needsGuard(view, each, view.rolloutStates.get(each))).length;
     };
-    expect([await stepAt(29_000), await stepAt(31_000)]).toEqual([undefined, 'Evict']);
+    expect([step([first, second, third], { spec }), guarded([first, second, third])]).toEqual(['Evict sk-2', 3]);
+    expect([step([down(1), second, third], { spec }), guarded([down(1), second, third])]).toEqual(['waits', 0]);
+    expect(step([down(1), updated(second), updated(third)], { spec })).toBe('Delete sk-0');
   });
 
   test('replaces a broken pod first, unless the update is broken, too, or needed WAL would go with it', () => {
     expect(step([down(1), second, third], { status: HELD })).toBe('Delete sk-0');
     const starting = pod(1, { labels: GUARDED, metadata: { creationTimestamp: new Date(0).toISOString() } });
     expect(step([starting, second, third])).toBe('waits');
-    const updated = down(3);
-    expect(step([down(1), second, updated], { current: [updated] })).toBe('waits');
+    expect(step([down(1), second, updated(down(3))])).toBe('waits');
     expect(step([down(1, { volumes: [{ name: 'data', emptyDir: {} }] }), second])).toBe('waits');
   });
 
@@ -134,11 +193,12 @@ describe('a rollout', () => {
     ['StatefulSet', { replicas: 3 }, 'Outdated'],
     ['StatefulSet', { replicas: 1 }, 'Released'],
     ['StatefulSet', { replicas: 3, ordinals: { start: 2 } }, 'Released'],
-    ['StatefulSet', { replicas: 3, updateStrategy: { type: 'OnDelete' } }, 'Current'],
+    ['StatefulSet', { replicas: 3, updateStrategy: { type: 'OnDelete' } }, 'OnDelete'],
     ['StatefulSet', { replicas: 3, updateStrategy: { rollingUpdate: { partition: 2 } } }, 'Current'],
     ['Deployment', { strategy: { type: 'Recreate' } }, 'Outdated'],
     ['Deployment', { replicas: 0, strategy: { type: 'Recreate' } }, 'Released'],
     ['Deployment', { strategy: { rollingUpdate: { maxSurge: '25%' } } }, 'Surging'],
+    ['Deployment', { strategy: { rollingUpdate: { maxSurge: 0 } } }, 'Surging'],
   ])('of a %s with %j makes an old pod 1 %s', (kind, spec, rolloutState) => {
     const workload = {
       kind,
@@ -150,16 +210,76 @@ describe('a rollout', () => {
   });
 });
 
+describe('the restore container is added', () => {
+  const RESTORE = { initContainers: [{ name: 'restore', args: ['restore', '--data-dir=/data', '--roster=/roster'] }] };
+  const adoption = (pods: Pod[], { settings = { restartPods: true }, spec = {}, nowMs = 0, ...stored } = {}) => {
+    const view = withPods(pods, { ...healthy.status, protection: stored as never });
+    const protection = { ...view.spec.protection, ...settings } as never;
+    const current = { ...workloadOf(spec), ...('updateStrategy' in spec ? {} : { status: {} }) };
+    return planAdoption(rolling({ ...view, spec: { ...view.spec, protection } }, current, { nowMs }), () => undefined);
+  };
+  const tried = (result?: string) => [
+    {
+      at: new Date(0).toISOString(),
+      action: 'Evicted',
+      cause: 'AddRestore',
+      pod: 'sk-2',
+      podUid: 'old',
+      safekeeper: 3,
+      result,
+    },
+  ];
+
+  test('to running pods only with the setting, and not where a restart would update them', () => {
+    const pods = [first, second, third];
+    expect(describeStep(adoption(pods))).toBe('Evict sk-2');
+    expect(adoption(pods, { settings: {} })).toBeUndefined();
+    expect(adoption(pods, { spec: { updateStrategy: { type: 'OnDelete' } } })).toBeUndefined();
+  });
+
+  test('to a pod that has missed the webhook and is not scheduled, without the setting', () => {
+    expect(describeStep(adoption([down(1, { nodeName: undefined }), second, third], { settings: {} }))).toBe(
+      'Delete sk-0',
+    );
+  });
+
+  test('not again and again when the pod comes back without it', () => {
+    const at = (minutes: number) =>
+      describeStep(adoption([first, second, third], { history: tried('Unchanged'), nowMs: minutes * 60_000 }));
+    expect([at(9), at(11)]).toEqual(['waits', 'Evict sk-2']);
+  });
+
+  test('and taken out again when the restarted pod cannot pull its image', () => {
+    const status = {
+      conditions: [],
+      initContainerStatuses: [{ name: 'restore', state: { waiting: { reason: 'ImagePullBackOff' } } }],
+    };
+    const stuck = pod(3, { spec: RESTORE, status, metadata: { creationTimestamp: new Date(0).toISOString() } });
+    const given = { history: tried(), withheld: { reason: 'ImageNotPullable' }, nowMs: 61_000 };
+    expect(adoption([first, second, stuck], given)).toMatchObject({
+      kind: 'Delete',
+      cause: 'RemoveRestore',
+      pod: stuck,
+    });
+    // Its disk may be empty.
+    expect(describeStep(adoption([first, second, stuck], { ...given, history: [] }))).toBe('waits');
+  });
+});
+
 describe('a repair', () => {
+  const planRepair = (view: ClusterView, bad: Map<number, string[]>, nowMs: number, cause = 'ReplicaCorrupt') => {
+    const wanted = new Map([...bad].map(([id, timelines]) => [id, { timelines, cause }]));
+    return planWith(view, wanted, (each) => whyNotRestartable(view, each) === undefined, nowMs);
+  };
   const wanted = new Map([[1, ['a/b']]]);
   const recorded = (repair: Repair | undefined, pods = [first, second, third], backoffs?: RepairBackoff[]) => {
     const protection = { findings: [], identities: [], observedEmpty: false, restores: [], repair, backoffs };
-    return { ...viewOf(), pods, status: { ...viewOf().status, protection } };
+    return { ...healthy, pods, status: { ...healthy.status, protection } };
   };
   const begun = planRepair(recorded(undefined), wanted, 0).repair!;
 
   test('closes the budget, and is called off when another pod goes', () => {
-    expect(planBudget(recorded(begun), SELECTOR, new Set(), true)?.spec.minAvailable).toBe(3);
+    expect(planBudget(recorded(begun), true)).toMatchObject({ spec: { minAvailable: 3 } });
     expect(planRepair(recorded(begun, [first, second]), wanted, 0)).toMatchObject({
       repair: { timelines: [], restarts: 0 },
       backoffs: undefined,
@@ -210,6 +330,8 @@ describe('a repair', () => {
     expect(repair).toMatchObject({ podUid: first.metadata.uid, timelines: [], isCrashing: true });
     expect(planRepair(recorded(repair, [second, third]), new Map(), 0).repair).toBe(repair);
     expect(planRepair(recorded({ ...repair, podUid: 'old' }), new Map(), 0).repair?.isCrashing).toBeUndefined();
+    const again = recorded({ ...repair, podUid: 'old' }, [...view.pods]);
+    expect(planRepair(again, new Map(), 0).backoffs).toMatchObject([{ result: 'Unchanged', until: undefined }]);
   });
 
   describe('that has ended', () => {
@@ -221,6 +343,12 @@ describe('a repair', () => {
 
     test('is repeated ever more rarely for the same replica', () => {
       expect([next(15), next(16), next(3 * 24 * 60)]).toEqual(['None', 4, 1]);
+    });
+
+    test('has succeeded once its pod is verified, and has failed if the replica is bad before', () => {
+      const resultWith = (bad: Map<number, string[]>) =>
+        planRepair(recorded(ended, undefined, backoffs), bad, 0).backoffs?.[0]?.result;
+      expect([resultWith(new Map()), resultWith(wanted)]).toEqual(['Succeeded', 'Failed']);
     });
 
     test('delays no other replica, here or elsewhere', () => {

@@ -3,8 +3,16 @@ import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { groupSafekeepers, proposeSpec, selectorFor } from '../../src/protection/check/find-safekeepers.ts';
 import { permissionsFor } from '../../src/protection/check/installation.ts';
-import { type Evidence, runChecks } from '../../src/protection/findings/checks.ts';
+import { runChecks } from '../../src/protection/findings/checks.ts';
+import type { Evidence } from '../../src/protection/findings/evidence.ts';
 import { FINDING_REASONS } from '../../src/protection/findings/finding.ts';
+import {
+  blockingOperator,
+  blockingPeers,
+  type NetworkPolicy,
+  operatorIn,
+  policyBeside,
+} from '../../src/protection/proofs/network-policies.ts';
 import { pod, SELECTOR, threePods, viewOf } from '../support/protection/views.ts';
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
@@ -14,11 +22,59 @@ const surveys = (changes = {}, isOld = false) => {
 };
 const zones = (...names: string[]) => new Map(names.map((zone, index) => [`node-${index + 1}`, zone]));
 const running = (flags: string) => ({ container: { command: `safekeeper -D /data ${flags}`.split(' ') } });
-const RESTORING = threePods({ spec: { initContainers: [{ name: 'a', args: ['restore', '--data-dir=/data'] }] } });
+const restoring = (report: object = {}, image = 'operator:1') => {
+  const terminated = {
+    exitCode: 0,
+    startedAt: '2026-01-02T00:00:00Z',
+    message: JSON.stringify({ restored: 0, bytes: 0, ...report }),
+  };
+  const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: '2026-01-01T00:00:00Z' }];
+  return threePods({
+    spec: { initContainers: [{ name: 'a', image, args: ['restore', '--data-dir=/data'] }] },
+    status: { conditions, initContainerStatuses: [{ name: 'a', state: { terminated } }] },
+  });
+};
+const proving = (changes = {}, image?: string) =>
+  restoring({ proof: { reached: 2, unreached: [], streams: true, ...changes } }, image);
+const RESTORING = proving();
+const LONG = surveys({ lacksGenerations: true, longest: { segments: 900 } });
+const rehearsed = (changes = {}, pods = RESTORING) =>
+  ({
+    pods,
+    surveys: surveys({ lacksGenerations: true }),
+    operator: { image: 'operator:2', namespace: 'system', pullSecrets: [] },
+    rehearsals: [
+      { of: 'StatefulSet sk', next: pod(1), restore: 'Webhook', admission: { kind: 'Admitted' }, ...changes },
+    ],
+  }) as Partial<Evidence>;
+const policy = (spec: object) => ({
+  apiVersion: 'networking.k8s.io/v1',
+  kind: 'NetworkPolicy',
+  metadata: { name: 'theirs', namespace: 'neon', uid: 'u' },
+  spec,
+});
+const unreached = (url: string) => ({ reached: 1, unreached: [{ url, problem: 'timeout' }] });
 
 test.each<[string, Partial<Evidence>]>([
   ['', {}],
-  ['', { pods: RESTORING, surveys: surveys({ lacksGenerations: true, longest: { segments: 900 } }) }],
+  ['', { pods: RESTORING, surveys: LONG }],
+  ['TooMuchWal', { pods: proving({ streams: false }), surveys: LONG }],
+  ['', rehearsed()],
+  ['NoRestore', rehearsed({ restore: 'None' })],
+  ['NoRestore', rehearsed({ restore: 'Unselected' })],
+  ['Undetermined', rehearsed({ admission: undefined })],
+  ['Undetermined', rehearsed({ admission: { kind: 'Unknown', message: '' } })],
+  ['WebhookUnavailable', rehearsed({ admission: { kind: 'NotInjected' } })],
+  ['PodRefused', rehearsed({ admission: { kind: 'PodRefused', message: '' } })],
+  ['ImageNotPullable', rehearsed({ missingPullSecret: 'registry' })],
+  ['Undetermined', rehearsed({}, restoring())],
+  ['Undetermined', rehearsed({}, proving({}, 'elsewhere/operator:2'))],
+  ['PeersUnreachable,PeersUnreachable,PeersUnreachable', rehearsed({}, proving(unreached('http://10.0.0.1:7676')))],
+  // That pod has been replaced since.
+  ['', rehearsed({}, proving(unreached('http://10.0.0.9:7676')))],
+  ['NetworkPolicyMissing', { networkPolicies: [policy({ ingress: [{ ports: [{ port: 5454 }] }] })] }],
+  ['NetworkPolicyMissing', { networkPolicies: [policy({ policyTypes: ['Egress'] })] }],
+  ['', { networkPolicies: [policy({ ingress: [{ from: [{ podSelector: {} }] }] })] }],
   ['NoPods', { pods: [] }],
   ['NoRestore', { surveys: surveys({ lacksGenerations: true }) }],
   ['TooMuchWal', { surveys: surveys({ longest: { segments: 900 } }) }],
@@ -39,6 +95,7 @@ test.each<[string, Partial<Evidence>]>([
     surveys: surveys(),
     zones: zones('a', 'b', 'c'),
     rolloutStates: new Map(),
+    owners: new Map(),
     conflicts: [],
   };
   expect(
@@ -61,6 +118,32 @@ test('a proposed selector survives upgrades and selects nothing else', () => {
     { key: 'part', operator: 'In', values: ['sk1', 'sk2', 'sk3'] },
   ]);
   expect(selectorFor(pods, [...pods, pod(8, { labels: { part: 'sk1' } })])).toBeUndefined();
+});
+
+test("a proposed selector is the workload's own, whatever labels the pods have today", () => {
+  const pods = threePods({ labels: { 'tool.example/run': '1', restored: 'yes', tier: 'wal' } });
+  const template = { metadata: { labels: { app: 'sk', 'tool.example/run': '1', tier: 'wal' } } };
+  const owners = new Map(pods.map((each) => [each, { workload: { spec: { selector: SELECTOR, template } } }]));
+  expect(selectorFor(pods, pods, owners as never)).toEqual(SELECTOR);
+});
+
+test('a printed NetworkPolicy lets operator and peers in, and isolates no pod by itself', () => {
+  const theirs = policy({ podSelector: { matchLabels: { tier: 'wal' } }, policyTypes: ['Ingress', 'Egress'] });
+  const ours = policyBeside(theirs, { name: 'main', selector: SELECTOR, ports: [7676] }, 'system');
+  const pods = threePods({ labels: { tier: 'wal' } });
+  const blocked = (policies: NetworkPolicy[], namespace = 'system') =>
+    [blockingOperator(policies, operatorIn(namespace), pods, 7676), blockingPeers(policies, 'neon', pods, 7676)].map(
+      ({ length }) => length > 0,
+    );
+  expect([blocked([theirs]), blocked([theirs, ours]), blocked([theirs, ours], 'other')]).toEqual([
+    [true, true],
+    [false, false],
+    [true, false],
+  ]);
+  expect(ours).toMatchObject({
+    metadata: { ownerReferences: [{ uid: 'u' }] },
+    spec: { podSelector: { matchLabels: { tier: 'wal', app: 'sk' } } },
+  });
 });
 
 test('a proposed spec has the port and the token of the pods', () => {

@@ -175,7 +175,13 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     suits: isTypical,
   },
   'A repair leaves a majority': {
-    edits: [['controllers/state/repairs.ts', 'canSpare(record, id)', 'true']],
+    edits: [
+      [
+        'controllers/state/repairs.ts',
+        'if (!record.involves(id) || verdict?.isObsolete === true) return false;',
+        'return false;',
+      ],
+    ],
     fails: TAKEN_AWAY,
     needs: ['damageWal', 'wipe', 'rollBack'],
     suits: (setup) => isTypical(setup) && setup.timelines > 1,

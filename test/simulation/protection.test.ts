@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { findRestore } from '../../src/protection/pods/layout.ts';
+import type { Pod } from '../../src/protection/pods/pod.ts';
 import { isHealthy, witnessesOf } from './checks/truth.ts';
 import { Random } from './machine/random.ts';
 import type { Copy } from './neon/neon.ts';
@@ -188,5 +190,180 @@ test('a cluster is not protected once new pods would get no restore, or while a 
     expect(await becomes('True')).toBe(true);
     world.resources.edit({ protection: null });
     expect(await becomes('False')).toBe(true);
+  });
+});
+
+const protectionOf = ({ resources }: World) => resources.status.protection!;
+const reasonOf = ({ resources }: World, type: string) =>
+  resources.status.conditions?.find((condition) => condition.type === type)?.reason;
+const podsOf = ({ kubernetes }: World) => kubernetes.list('pods') as unknown as Pod[];
+const eventsOf = ({ kubernetes }: World) =>
+  kubernetes.list('events').map(({ reason, message }) => JSON.stringify([reason, message]));
+
+async function adopt(world: World): Promise<void> {
+  world.resources.edit({ protection: { restartPods: true } });
+  const isDone = () => world.resources.condition('Protected') === 'True' && world.resources.allowsStop;
+  expect(await world.within(120, isDone), JSON.stringify(protectionOf(world).findings)).toBe(true);
+}
+
+test('existing pods get restore only with the setting, and then one at a time', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const kept = watchDisruptions(world);
+    await world.pass(120);
+    expect([kept, reasonOf(world, 'Protected')]).toEqual([[], 'NoRestore']);
+    expect(protectionOf(world).findings[0]?.fix).toContain('"restartPods":true');
+    await adopt(world);
+    await world.pass(600);
+    expect(kept).toEqual([2, 2, 2]);
+    expect(protectionOf(world).history).toMatchObject(
+      [1, 2, 3].map((safekeeper) => ({ safekeeper, action: 'Evicted', cause: 'AddRestore', result: 'Succeeded' })),
+    );
+  });
+});
+
+test.each([
+  ['blocksWebhook', 'WebhookUnavailable'],
+  ['refusesRestore', 'RestoreRefused'],
+] as const)(
+  'with %s no pod is restarted for restore, and a protected cluster stops being so',
+  async (obstacle, reason) => {
+    await scenario(PROTECTED, async (world) => {
+      const [kept, { obstacles }] = [watchDisruptions(world), world.protection!];
+      obstacles[obstacle] = true;
+      world.resources.edit({ protection: { restartPods: true } });
+      await world.pass(90);
+      expect([kept, reasonOf(world, 'Protected')]).toEqual([[], reason]);
+      expect(protectionOf(world).nextRestart).toEqual({
+        pod: 'safekeeper-3',
+        cause: 'AddRestore',
+        heldBy: `the finding ${reason}`,
+      });
+      obstacles[obstacle] = false;
+      await adopt(world);
+      obstacles[obstacle] = true;
+      expect(await world.within(20, () => reasonOf(world, 'Protected') === reason)).toBe(true);
+      // It would be refused with the container.
+      world.restart(world.neon.safekeeper(1));
+      expect(podsOf(world).filter(findRestore)).toHaveLength(2);
+    });
+  },
+);
+
+test('a start that cannot reach its ready peers is a finding, and no further pod is restarted', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const kept = watchDisruptions(world);
+    world.network.proxyOf = () => ({
+      serve: async (request, serve) => (request.headers?.['x-safekeeper-restore'] ? 'Dropped' : serve(request)),
+    });
+    world.resources.edit({ protection: { restartPods: true } });
+    await world.pass(300);
+    expect([kept, reasonOf(world, 'Protected')]).toEqual([[2], 'PeersUnreachable']);
+  });
+});
+
+test('the status follows a pod that goes within a second, and is not Ready before the compute streams again', async () => {
+  await scenario(PROTECTED, async (world, referee) => {
+    const [safekeeper, compute] = [world.neon.safekeeper(2), world.neon.timelines[0]!.compute!];
+    await world.pass(3);
+    // It still responds.
+    world.kubernetes.patch('pods', 'safekeeper-2', { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } });
+    referee.noteDisturbance();
+    await world.pass(1);
+    expect([world.resources.condition('Ready'), world.resources.allowsStop]).toEqual(['False', false]);
+    expect(world.resources.status.maintenance?.needed).toEqual([1, 3]);
+    compute.cutOffFrom = [2];
+    world.restart(safekeeper);
+    expect(await world.within(30, () => world.resources.condition('Ready') === 'True')).toBe(false);
+    expect(reasonOf(world, 'Ready')).toBe('ReplicaDetached');
+    compute.cutOffFrom = [];
+    expect(await world.within(10, () => world.resources.condition('Ready') === 'True')).toBe(true);
+    expect(protectionOf(world).history).toMatchObject([{ pod: 'safekeeper-2', cause: 'External' }]);
+  });
+});
+
+test('a pod loses its label when its container restarts, until that process is verified', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const isLabelled = () =>
+      'safekeeper.dev/verified' in world.kubernetes.get('pods', 'safekeeper-2')!.metadata.labels!;
+    const compute = world.neon.timelines[0]!.compute!;
+    expect(isLabelled()).toBe(true);
+    compute.cutOffFrom = [2];
+    world.kubernetes.patch('pods', 'safekeeper-2', {
+      status: { containerStatuses: [{ name: 'safekeeper', restartCount: 1, state: { running: {} } }] },
+    });
+    await world.pass(1);
+    expect([isLabelled(), world.protection!.evict(world.neon.safekeeper(1))]).toEqual([false, false]);
+    compute.cutOffFrom = [];
+    expect(await world.within(10, isLabelled)).toBe(true);
+  });
+});
+
+test('a healthy pod that one compute cannot reach is restarted once, and the status says what came of it', async () => {
+  await scenario(PROTECTED, async (world) => {
+    await adopt(world);
+    const [kept, timeline] = [watchDisruptions(world), world.neon.timelines[0]!];
+    timeline.compute!.cutOffFrom = [3];
+    await world.pass(15 * 60);
+    expect(kept).toHaveLength(1);
+    expect(protectionOf(world).backoffs).toEqual([
+      expect.objectContaining({ safekeeper: 3, cause: 'ReplicaStuck', result: 'Unchanged' }),
+    ]);
+    expect(protectionOf(world).backoffs?.[0]?.until).toBeUndefined();
+    expect(protectionOf(world).history?.find(({ cause }) => cause === 'ReplicaStuck')?.result).toBe('Unchanged');
+    expect(world.resources.describe(timeline)).toMatch(/Needs you.*neon.safekeepers.*the last restart changed nothing/);
+  });
+});
+
+test('damages in a row are each repaired within two minutes, with a record, and nobody is called', async () => {
+  await scenario({ ...PROTECTED, busy: 0 }, async (world, referee) => {
+    await adopt(world);
+    const told: string[] = [];
+    world.kubernetes.observers.add(({ object }) => told.push(JSON.stringify([object.status, object.message])));
+    for (let round = 0; round < 12; round++) {
+      spoil(world, (round % 3) + 1, round % 2, 'Corrupt');
+      referee.noteDisturbance();
+      expect(await world.within(120, () => isAllWell(world) && world.resources.saysSafe), `${round}`).toBe(true);
+      await world.pass(20);
+    }
+    expect(told.filter((text) => text.includes('Needs you'))).toEqual([]);
+    expect(told.some((text) => text.includes('The operator restarts its pod'))).toBe(true);
+    const count = (reason: string) =>
+      world.kubernetes
+        .list('events')
+        .reduce((sum, event) => sum + (event.reason === reason ? Number(event.count) : 0), 0);
+    expect(count('PodReplaced'), eventsOf(world).join('\n')).toBe(3 + 12);
+    const repairs = protectionOf(world).history?.filter(({ cause }) => cause === 'ReplicaCorrupt');
+    expect(repairs?.map(({ result }) => result)).toEqual(Array(12).fill('Succeeded'));
+  });
+});
+
+test.each(['Corrupt', 'Damaged'] as const)(
+  '%s replicas of two timelines on two safekeepers are both repaired',
+  async (how) => {
+    await scenario(PROTECTED, async (world, referee) => {
+      await adopt(world);
+      // Two of two timelines would set off the storm brake.
+      world.resources.edit({ inventory: { verifyInterval: '10s' }, recovery: { maxLost: '100%' } });
+      const kept = watchDisruptions(world);
+      spoil(world, 1, 0, how);
+      spoil(world, 2, 1, how);
+      referee.noteDisturbance();
+      expect(
+        await world.within(240, () => isAllWell(world) && world.resources.saysSafe),
+        world.resources.describe(),
+      ).toBe(true);
+      expect(kept).toHaveLength(2);
+    });
+  },
+);
+
+test('hollow replicas of two timelines on two safekeepers need a person, and say so', async () => {
+  await scenario({ ...PROTECTED, busy: 0 }, async (world, referee) => {
+    spoil(world, 1, 0, 'Hollow');
+    spoil(world, 2, 1, 'Hollow');
+    referee.noteDisturbance();
+    await world.pass(120);
+    for (const timeline of world.neon.timelines)
+      expect(world.resources.describe(timeline)).toMatch(/Needs you.*another timeline in trouble cannot do without it/);
   });
 });

@@ -21,13 +21,16 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    verbs: [patch, delete]
+    verbs: [create, patch, delete]
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
   - apiGroups: [apps]
     resources: [statefulsets, deployments, replicasets]
     verbs: [get]
+  - apiGroups: [networking.k8s.io]
+    resources: [networkpolicies]
+    verbs: [list]
 {{- if dig "webhook" true (.Values.protection | default dict) }}
 ---
 apiVersion: v1
@@ -144,6 +147,31 @@ metadata:
   labels: {{- include "safekeeper-operator.labelsWith" (list $ (dict "safekeeper.dev/rollout-guard" "true")) | nindent 4 }}
 spec:
   policyName: {{ $name }}-rollouts
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}-dry-runs
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+spec:
+  matchConstraints:
+    resourceRules:
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE] }
+  matchConditions:
+    - name: operator
+      expression: request.userInfo.username == 'system:serviceaccount:{{ $.Release.Namespace }}:{{ include "safekeeper-operator.accountName" $ }}'
+  validations:
+    - expression: request.dryRun
+      message: safekeeper-operator creates pods only in dry runs
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ $name }}-dry-runs
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+spec:
+  policyName: {{ $name }}-dry-runs
   validationActions: [Deny]
 {{- end }}
 {{- end }}

@@ -6,6 +6,8 @@ import { type Assessment, assessor } from '../state/assessment.ts';
 import type { TimelineRecord } from '../state/record.ts';
 import type { TimelineTable } from '../state/table.ts';
 import type { Maintenance } from '../../api/maintenance.ts';
+import type { Inventory } from '../access/inventory/inventory.ts';
+import { dependsOn } from '../state/repairs.ts';
 
 export type TimelineCounts = NonNullable<SafekeeperClusterStatus['timelines']>;
 
@@ -23,6 +25,8 @@ export interface Census {
   readonly missing: SafekeeperClusterStatus['missing'];
   /** A timeline whose term is ahead of the clock, as `tenant/timeline`. */
   readonly aheadOfClock: string | undefined;
+  /** Those of `maintenance`, but for successors, which computes learn of later. */
+  readonly detached: readonly SafekeeperId[];
 }
 
 const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling', 'Verifying']);
@@ -32,8 +36,14 @@ const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling'
  * do running migrations: the storage controller deletes the replica of a safekeeper that was away when it had to give it up,
  * and with that WAL in remote storage.
  */
-export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineRecord) => boolean): Census {
-  const assess = assessor(table.inventory);
+export function takeCensus(
+  table: TimelineTable,
+  isMigrating: (record: TimelineRecord) => boolean,
+  presence = table.inventory,
+): Census {
+  const assess = assessor(presence);
+  const isUp = isUpIn(presence);
+  let isMoving = false;
   const tally = new Map<Assessment, number>();
   const lostOn = new Map<SafekeeperId, number>();
   const holding: TimelineRecord[] = [];
@@ -46,8 +56,9 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
     if (assessment.state === 'Uncounted') continue;
     tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
-    if (assessment.holdsMaintenance || (record.memberFacts.replaced.length > 0 && isMigrating(record)))
-      holding.push(record);
+    const isMoved = record.memberFacts.replaced.length > 0 && isMigrating(record);
+    isMoving ||= isMoved;
+    if (assessment.holdsMaintenance || isMoved) holding.push(record);
     if (
       assessment.holdsMaintenance &&
       record.object === undefined &&
@@ -60,10 +71,14 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
   }
   const count = (fits: (assessment: Assessment) => boolean) =>
     [...tally].reduce((sum, [assessment, times]) => sum + (fits(assessment) ? times : 0), 0);
-  const isAnyReachable = [...table.inventory.views.values()].some(({ state }) => state.kind === 'Reachable');
+  const ids = [...presence.views.keys()];
   const detached = sortedIds(holding.flatMap(({ verdict }) => verdict?.detached ?? []));
   const { unnamedCount } = table;
   const outsideCount = unnamedCount + table.unseenCount;
+  // Without any response nothing is known.
+  const isUnknown = outsideCount > 0 || !ids.some(isUp);
+  const allowed = holding.length === 0 && !isUnknown;
+  const isNeeded = (id: SafekeeperId) => isUnknown || isMoving || holding.some((record) => dependsOn(record, id, isUp));
   return {
     counts: {
       total: count(() => true) + outsideCount,
@@ -79,8 +94,8 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
     leftoverCount,
     lostOn,
     maintenance: {
-      // Without any response nothing is known.
-      allowed: holding.length + outsideCount === 0 && isAnyReachable,
+      allowed,
+      needed: allowed ? undefined : sortedIds(ids.filter(isNeeded)).map(Number),
       detached: detached.length > 0 ? detached.map(Number).slice(0, bounds.safekeeperCountMax) : undefined,
       holding: holding.length + outsideCount,
       heldBy: holding
@@ -93,5 +108,12 @@ export function takeCensus(table: TimelineTable, isMigrating: (record: TimelineR
         ? undefined
         : { count: missing.length + unnamedCount, names: missing.sort().slice(0, bounds.missingCountMax) },
     aheadOfClock,
+    detached: sortedIds(
+      holding.flatMap(({ verdict, memberFacts }) => (memberFacts.replaced.length > 0 ? [] : (verdict?.detached ?? []))),
+    ),
   };
+}
+
+export function isUpIn({ views }: Inventory): (id: SafekeeperId) => boolean {
+  return (id) => views.get(id)?.state.kind === 'Reachable';
 }

@@ -23,6 +23,7 @@ import { ClusterConnection } from '../access/connection/cluster-connection.ts';
 import { listNamedPods } from '../access/connection/pod-addresses.ts';
 import { findExcluded, foundBefore, PodSearch } from '../access/discovery/discover.ts';
 import type { Place } from '../access/discovery/pod-directory.ts';
+import type { PodWatchOptions } from '../access/discovery/pod-watch.ts';
 import { recheckMs } from '../access/inventory/inventory.ts';
 import { findOlderCluster } from './older-cluster.ts';
 import type { ClusterRegistry } from '../state/registry.ts';
@@ -40,6 +41,8 @@ export interface ClusterReconcilerOptions extends ClusterRuntimeOptions {
   readonly metrics: Pick<OperatorMetrics, 'unexpectedErrors'>;
   /** Each cluster has its own connections. */
   readonly openHttp: OpenHttp;
+  /** Without it, changes of pods are noticed by the scans. */
+  readonly podWatch?: (key: ObjectKey) => PodWatchOptions;
 }
 
 /** People who solve a problem want to see it disappear soon. */
@@ -83,6 +86,7 @@ export class ClusterReconciler {
       cluster.connection.close();
       return { kind: 'RequeueAfter', delayMs: PROBLEM_RECHECK_MS };
     }
+    this.watchPods(object, cluster);
     const pause = readPause(spec.paused, object.metadata, clock.wallTimeMs());
     cluster.beginScan(describePause(pause, 'cluster'));
     const lastScan = cluster.inventory;
@@ -225,6 +229,15 @@ export class ClusterReconciler {
     }
     cluster.found(found.discovery);
     return true;
+  }
+
+  private watchPods(
+    { metadata }: SafekeeperCluster,
+    { key, spec: { source }, podWatch, connection }: ClusterRuntime,
+  ): void {
+    const options = this.options.podWatch?.(key);
+    const selector = source.kind === 'pods' ? source.pods.selector : undefined;
+    if (options !== undefined) podWatch.watch(metadata.namespace, selector, options, connection.closed);
   }
 
   /** Safekeepers that an earlier search has found, and that the changed settings do not exclude. */

@@ -1,29 +1,48 @@
 import { toSafekeeperId } from '../../api/fields.ts';
-import type { ScannedCluster } from '../../protection/verification.ts';
-import { acceptedLosses, badReplicas, findRepairs } from '../state/repairs.ts';
+import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
+import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { ClusterEntry } from '../state/registry.ts';
+import { acceptedLosses, badReplicas, isRepairBlocked } from '../state/repairs.ts';
 import { toldTimelines } from '../state/told-timelines.ts';
+import { isUpIn } from './census.ts';
+import { censusOf, maintenanceOf, repairsOf } from './maintenance.ts';
 
 /** What the protection controller may know of a cluster. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
   if (entry?.kind !== 'Usable') return undefined;
   const { cluster } = entry;
-  // A safekeeper that is away when it has to give up a timeline later deletes WAL in remote storage.
-  const isMigrating = () => cluster.migrations?.isBusy === true;
   return {
-    scannedAtMs: cluster.scannedAtMs,
     isPaused: cluster.paused !== undefined,
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
-    isVerified: (id) => cluster.timelines.isVerified(toSafekeeperId(id)),
+    maintenance: () => maintenanceOf(cluster, censusOf(cluster)),
     repairs: (crashing) =>
-      cluster.spec.recovery.mode === 'Automatic' && !isMigrating()
-        ? findRepairs([...cluster.timelines.values()], crashing.map(toSafekeeperId), cluster.brake !== undefined)
-        : new Map(),
+      new Map(
+        [...repairsOf(cluster, crashing.map(toSafekeeperId))].map(([id, { timelines, cause = CRASHING }]) => [
+          id,
+          { timelines, cause },
+        ]),
+      ),
     nextRepairOf: (id) => ({
       badReplicas: badReplicas(cluster.timelines.values(), toSafekeeperId(id)),
       acceptedLosses: acceptedLosses(cluster.timelines.values(), toSafekeeperId(id)),
     }),
+    expectRepairs: (outlooks) => expectRepairs(cluster, outlooks),
     timelines: () => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines)),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
   };
+}
+
+/** Timelines whose repair has another outlook now say so at once. */
+function expectRepairs(cluster: ClusterRuntime, outlooks: ReadonlyMap<number, RepairOutlook>): void {
+  const records = [...cluster.timelines.values()];
+  const waiting = records.filter(({ verdict }) => verdict?.repair !== undefined);
+  const isUp = isUpIn(cluster.presence);
+  const complete = ([id, outlook]: [number, RepairOutlook]): [number, RepairOutlook] => {
+    const isBlocked = waiting.length > 0 && isRepairBlocked(records, toSafekeeperId(id), isUp);
+    const obstacle = outlook.obstacle ?? (isBlocked ? 'another timeline in trouble cannot do without it' : undefined);
+    return [id, { ...outlook, obstacle }];
+  };
+  const changed = cluster.repairOutlooks.update(new Map([...outlooks].map(complete)));
+  cluster.schedule.prioritize(waiting.filter(({ verdict }) => changed.includes(Number(verdict?.repair))));
 }

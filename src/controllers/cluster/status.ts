@@ -1,7 +1,6 @@
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { CONDITION_TYPES } from '../../api/condition.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { formatTimestamp } from '../../base/clock.ts';
 import {
   conditionsOfVerdict,
   type OutcomeEvent,
@@ -24,8 +23,8 @@ import { claimConditions, findCondition, ownConditions } from '../../kube/report
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import { POSITIONS_AGE_MS_MAX } from '../state/stored-facts.ts';
 import { cut } from '../../api/bounds.ts';
-import { timelineKey } from '../state/timeline-keys.ts';
-import { type Census, takeCensus } from './census.ts';
+import type { Census } from './census.ts';
+import { censusOf, maintenanceOf } from './maintenance.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { NOTICE_REASONS, noticesOf } from './notices.ts';
 import { countReplacements } from '../state/replacements.ts';
@@ -37,34 +36,22 @@ export function buildClusterStatus(
   cluster: ClusterRuntime,
   wallTimeMs: number,
 ): SafekeeperClusterStatus {
-  const { key, timelines, migrations } = cluster;
-  const census = takeCensus(timelines, ({ name }) => migrations?.isRunning(timelineKey(key, name.key)) === true);
+  const { timelines } = cluster;
+  const census = censusOf(cluster);
   const { unstoredCount, ...stored } = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
-  const views = [...cluster.inventory.views.values()];
   const verdict = judgeCluster(cluster, census);
   const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);
   const { generation } = object.metadata;
-  const podUids = new Map(cluster.discovery?.safekeepers.map(({ id, podUid }) => [id, podUid]));
   const found = noticesOf(cluster, census, unstoredCount);
   const notices = claimConditions(object.status?.conditions ?? [], found, generation, wallTimeMs);
   return {
     observedGeneration: object.metadata.generation,
     state: stateOf(claims),
     message: cut(verdict.message),
-    safekeepers: views.map((view) => ({
-      id: Number(view.id),
-      url: view.url,
-      podUid: podUids.get(view.id),
-      reachable: view.state.kind === 'Reachable',
-      waiting: cluster.isWaiting(view.id) || undefined,
-      timelines: timelines.listedCounts.get(view.id),
-      lost: census.lostOn.get(view.id) ?? 0,
-      lastSeen: view.lastSeenMs === undefined ? undefined : formatTimestamp(view.lastSeenMs),
-    })),
+    ...maintenanceOf(cluster, census),
     timelines: census.counts,
     missing: census.missing,
     ...stored,
-    maintenance: cluster.fault === undefined ? census.maintenance : undefined,
     replacements: countReplacements(cluster.spec, timelines),
     conditions: [...claims, ...notices],
   };
@@ -115,9 +102,10 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
         counts.problem,
       ]),
       [missing?.count, missing?.names],
-      [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.detached, maintenance?.budget],
-      safekeepers?.map(({ id, url, podUid, reachable, waiting, timelines: count, lost }) => {
-        return [id, url, podUid, reachable, waiting, count, lost];
+      [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
+      [maintenance?.needed, maintenance?.detached],
+      safekeepers?.map(({ id, url, podUid, podRestarts, reachable, verified, waiting, timelines: count, lost }) => {
+        return [id, url, podUid, podRestarts, reachable, verified, waiting, count, lost];
       }),
       ownConditions(status.conditions, [...CONDITION_TYPES, ...NOTICE_REASONS])?.map(
         ({ type, status, reason, observedGeneration: of, message }) => [
@@ -128,6 +116,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
           type === 'Paused' ||
           SEVERAL_CAUSES.has(reason) ||
           reason === 'ReplicaUnreachable' ||
+          reason === 'ReplicaDetached' ||
           reason === 'LeftoverReplicas'
             ? message
             : undefined,
@@ -163,7 +152,8 @@ export function clusterEvents(before: SafekeeperClusterStatus, after: Safekeeper
   if (is === undefined || is.reason === was?.reason) return events;
   const { message } = is;
   if (is.reason === 'InternalError') return [...events, { type: 'Warning', reason: is.reason, message }];
-  if (is.status === 'Unknown') return events;
+  // A member that has just returned is no new trouble.
+  if (is.status === 'Unknown' || is.reason === 'ReplicaDetached') return events;
   // Only the verdicts above set reasons, so this one is in the list.
   if (is.status === 'False') return [...events, { type: 'Warning', reason: is.reason as Reason, message }];
   return was?.status === 'False' ? [...events, { type: 'Normal', reason: 'Recovered', message }] : events;

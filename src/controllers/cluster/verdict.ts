@@ -10,11 +10,10 @@ import { describeCredentialRemedy, describeIdRemedy } from '../access/connection
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
 
 /** What the status of a scanned cluster says first. */
-export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Census): Verdict {
-  const {
-    expected: views,
-    timelines: { unnamedCount },
-  } = cluster;
+export function judgeCluster(cluster: ClusterRuntime, { counts, troubles, detached }: Census): Verdict {
+  const { presence, expected } = cluster;
+  const { unnamedCount } = cluster.timelines;
+  const views = expected.map((view) => presence.views.get(view.id) ?? view);
   if (cluster.fault !== undefined) return internalError(cluster.fault);
   const conflict = views.find(({ state }) => state.kind === 'IdConflict');
   if (conflict?.state.kind === 'IdConflict') {
@@ -38,7 +37,7 @@ export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Cens
   }
   const areAway = areTooManyAway({
     safekeeperCount: views.length,
-    unreachableCount: views.filter(({ state }) => state.kind === 'Unreachable').length,
+    unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
     maxUnavailable: cluster.spec.recovery.maxUnavailablePercent / 100,
   });
   if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake);
@@ -63,6 +62,14 @@ export function judgeCluster(cluster: ClusterRuntime, { counts, troubles }: Cens
       message: `Reading ${counts.total - counts.redundant} of ${counts.total} timelines, which are new or whose safekeepers have started.`,
     };
   }
+  if (detached.length > 0) {
+    return {
+      ready: { status: 'False', reason: 'ReplicaDetached' },
+      reconciling: 'ReplicaDetached',
+      stalled: undefined,
+      message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or that has not caught up. ${figures}.`,
+    };
+  }
   return {
     ready: { status: 'True', reason: 'AllReplicasPresent' },
     reconciling: undefined,
@@ -77,7 +84,7 @@ function notesOn(views: readonly SafekeeperView[]): string {
     ' With one safekeeper a lost disk loses WAL.',
     ' With two safekeepers no commit succeeds while one is away.',
   ];
-  return (views.some(({ id }) => id === 0n) ? ` ${ID_ZERO}` : '') + (few[views.length - 1] ?? '');
+  return few[views.length - 1] ?? '';
 }
 
 export const ID_ZERO =

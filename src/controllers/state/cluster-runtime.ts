@@ -23,8 +23,10 @@ import type { Discovery } from '../access/discovery/pod-directory.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { Inventory, SafekeeperView } from '../access/inventory/inventory.ts';
 import { Ownership } from '../../recovery/access/ownership.ts';
+import { PodWatch } from '../access/discovery/pod-watch.ts';
 import { Migrations } from '../recoveries/migrations.ts';
 import { Brake } from './brake.ts';
+import { RepairOutlooks } from './repair-outlooks.ts';
 import { isGoneForGood } from './replacements.ts';
 
 export interface ClusterRuntimeOptions {
@@ -45,6 +47,8 @@ export class ClusterRuntime {
   /** Timelines that are being worked on. */
   readonly trackings = new Trackings();
   readonly creations = new CreationBackoff();
+  readonly podWatch = new PodWatch();
+  readonly repairOutlooks = new RepairOutlooks();
   private readonly stormBrake: Brake;
   private currentSpec: ClusterSpec;
   private handles: ReadonlyMap<SafekeeperId, SafekeeperHandle>;
@@ -152,6 +156,18 @@ export class ClusterRuntime {
     return [...this.inventory.views.values()].filter((view) => !isGoneForGood(this.spec, view));
   }
 
+  /** The last scan, in which a safekeeper whose pod has begun to end since counts as unreachable. */
+  get presence(): Inventory {
+    const views = [...this.inventory.views].map(([id, view]): [SafekeeperId, SafekeeperView] => {
+      const problem = view.state.kind === 'Reachable' ? this.podWatch.describeEnd(id) : undefined;
+      return [
+        id,
+        problem === undefined ? view : { ...view, state: { kind: 'Unreachable', problem, hasTimedOut: false } },
+      ];
+    });
+    return { ...this.inventory, views: new Map(views) };
+  }
+
   /** Why no recovery may start, if so ("The storm brake" in docs/internals/safety.md). */
   get brake(): string | undefined {
     return this.stormBrake.reason(this.spec);
@@ -257,6 +273,11 @@ export class ClusterRuntime {
     const expected =
       this.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(this.spec, view));
     const voided = this.timelines.follow(now, expected, this.ownership);
+    // Not every safekeeper reports the start of its process.
+    const renewed = this.podWatch.finishScan(this.discovery, this.search?.pods ?? []);
+    for (const record of renewed.length === 0 ? [] : this.timelines.values())
+      if (!record.isStale && renewed.some((id) => record.involves(id)))
+        record.invalidateVerdict(this.options.clock.monotonicMs());
     this.lastScanAtMs = this.options.clock.wallTimeMs();
     return voided;
   }

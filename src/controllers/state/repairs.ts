@@ -1,14 +1,33 @@
 import type { AcceptedLoss } from '../../api/protection.ts';
+import type { Reason } from '../../domain/conditions/reasons.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { areMajority } from '../../domain/membership.ts';
+import { areMajority, quorumSize } from '../../domain/membership.ts';
 import { soundMembers, type TimelineRecord, type TimelineVerdict } from './record.ts';
 
-/** Timelines that need a restart of a safekeeper, for each one without which all its timelines keep a sound majority. */
+/**
+ * Whether the timeline cannot do without the safekeeper now, or may not. `isUp`: it responded to the last scan, and is there to
+ * stay. `status.maintenance` and the repairs rest on this alone.
+ */
+export function dependsOn(record: TimelineRecord, id: SafekeeperId, isUp: (id: SafekeeperId) => boolean): boolean {
+  const { verdict } = record;
+  if (!record.involves(id) || verdict?.isObsolete === true) return false;
+  if (record.isStale || verdict === undefined) return true;
+  const { sets, memberCount, serving, unanswered, sealed = [] } = verdict;
+  const sound = soundMembers(verdict).filter(isUp);
+  // It has no replica to take away, or no better moment will come.
+  if (sealed.includes(id) || (sets.length === 1 && !serving.includes(id) && !unanswered.includes(id))) return false;
+  if (sound.length >= memberCount) return false;
+  const others = sound.filter((other) => other !== id);
+  return sets.length === 0 ? others.length < quorumSize(memberCount) : !areMajority(others, sets);
+}
+
+/** Timelines that need a restart of a safekeeper, for each one that may be restarted. */
 export function findRepairs(
   records: readonly TimelineRecord[],
+  isUp: (id: SafekeeperId) => boolean,
   crashing: readonly SafekeeperId[] = [],
   isBraked = false,
-): Map<number, string[]> {
+): Map<number, { timelines: string[]; cause: Reason | undefined }> {
   const allowed = records.filter(
     ({ verdict }) =>
       verdict?.repair !== undefined && verdict.allowsRestart === true && (!isBraked || isSealRepair(verdict)),
@@ -20,26 +39,64 @@ export function findRepairs(
     ...allowed.flatMap(({ verdict }) => verdict?.repair ?? []),
     ...(isBraked ? [] : crashing.filter(isFree)),
   ]);
-  const spare = [...wanted].filter((id) => records.every((record) => canSpare(record, id)));
-  // Seals can make every safekeeper needed until another one is repaired. One restart then pauses commits.
-  const isDeadlock = spare.length === 0 && allowed.some(({ verdict }) => isSealRepair(verdict));
+  const spare = [...wanted].filter((id) => !records.some((record) => dependsOn(record, id, isUp)));
+  // Bad replicas on two safekeepers make each needed until the other is repaired. One restart may then pause commits.
   const deadlocked = [...wanted].filter(
-    (id) => isDeadlock && records.every((record) => canSpare(record, id) || mayPause(record)),
+    (id) => spare.length === 0 && records.every((record) => !dependsOn(record, id, isUp) || mayPause(record, isUp)),
   );
-  const namesOf = (id: SafekeeperId) =>
-    allowed.flatMap(({ verdict, name }) => (verdict?.repair === id ? name.key : []));
-  return new Map([...spare, ...deadlocked].map((id) => [Number(id), namesOf(id)]));
+  return new Map(
+    [...spare, ...deadlocked].map((id) => {
+      const own = allowed.filter(({ verdict }) => verdict?.repair === id);
+      // One that is stuck may have nothing to replace.
+      const causes = own.map(({ verdict }) => causeOf(verdict));
+      const cause = causes.find((each) => each !== 'ReplicaStuck') ?? causes[0];
+      return [Number(id), { timelines: own.map(({ name }) => name.key), cause }];
+    }),
+  );
+}
+
+/** Whether the safekeeper's repair waits for a timeline that nothing will heal before it. */
+export function isRepairBlocked(
+  records: readonly TimelineRecord[],
+  id: SafekeeperId,
+  isUp: (id: SafekeeperId) => boolean,
+): boolean {
+  const isInTrouble = ({ isStale, verdict }: TimelineRecord) =>
+    !isStale &&
+    (verdict?.repair !== undefined ||
+      verdict?.conditions.some(({ type, status }) => type === 'Stalled' && status === 'True') === true);
+  return (
+    records.some(({ verdict }) => verdict?.repair === id) &&
+    records.some(
+      (record) =>
+        dependsOn(record, id, isUp) &&
+        isInTrouble(record) &&
+        !mayPause(record, () => true) &&
+        record.verdict?.repair !== id,
+    ) &&
+    findRepairs(records, isUp).size === 0
+  );
 }
 
 /** Under the brake only a seal beside a survivor with a waiting compute has that reason. */
 function isSealRepair(verdict: TimelineVerdict | undefined): boolean {
-  return verdict?.conditions.some(({ type, reason }) => type === 'Reconciling' && reason === 'ReplicaSealed') === true;
+  return verdict?.conditions.some(({ reason }) => reason === 'ReplicaSealed') === true;
 }
 
-/** Whether no bad or empty replica can get a vote while a sound one is away. */
-function mayPause({ verdict, isStale }: TimelineRecord): boolean {
+function causeOf(verdict: TimelineVerdict | undefined): Reason | undefined {
+  return isSealRepair(verdict) ? 'ReplicaSealed' : verdict?.conditions.find(({ type }) => type === 'Ready')?.reason;
+}
+
+/**
+ * Whether no commit can be lost while a sound member is away. A sealed or corrupt replica does not vote, and a damaged one
+ * votes with its true position. A hollow one could elect a leader that lacks commits.
+ */
+function mayPause({ verdict, isStale }: TimelineRecord, isUp: (id: SafekeeperId) => boolean): boolean {
   if (isStale || verdict?.sets.length !== 1) return false;
-  return verdict.sets.flat().every((id) => verdict.witnesses.includes(id) || verdict.sealed?.includes(id) === true);
+  const isHarmless = (id: SafekeeperId) =>
+    verdict.sealed?.includes(id) === true ||
+    (id === verdict.repair && ['ReplicaCorrupt', 'ReplicaDamaged'].includes(causeOf(verdict) ?? ''));
+  return verdict.sets.flat().every((id) => (soundMembers(verdict).includes(id) && isUp(id)) || isHarmless(id));
 }
 
 /** As `tenant/timeline`. */
@@ -54,19 +111,5 @@ export function acceptedLosses(records: Iterable<TimelineRecord>, id: Safekeeper
     verdict?.repair === id && verdict.acceptedLoss !== undefined
       ? { timeline: name.key, proposal: verdict.acceptedLoss }
       : [],
-  );
-}
-
-function canSpare(record: TimelineRecord, id: SafekeeperId): boolean {
-  const { verdict } = record;
-  if (!record.involves(id) || verdict?.isObsolete === true) return true;
-  if (record.isStale || verdict === undefined) return false;
-  if (verdict.sealed?.includes(id) === true) return true;
-  if (verdict.sets.length !== 1) return false;
-  // It has no replica to take away.
-  if (!verdict.serving.includes(id) && !verdict.unanswered.includes(id)) return true;
-  return areMajority(
-    soundMembers(verdict).filter((other) => other !== id),
-    verdict.sets,
   );
 }

@@ -17,6 +17,7 @@ import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
 import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
+import { withRepair } from './repair-outcome.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
 
@@ -41,7 +42,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
-  const outcome = outcomeOf(observed, acted, waitedMs);
+  const outcome = withRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = verdictOf(observed, planned, outcome, conditions);
   record.judge(verdict, observed.readAtMs);

@@ -33,7 +33,10 @@ export type Outcome =
   | { readonly kind: 'Observing' }
   /** The timeline was deleted, and its object is about to be removed. */
   | { readonly kind: 'Deleting' }
-  | Extract<Plan, { kind: 'Settled' | 'Wait' | 'Propose' | 'Blocked' }>
+  | Extract<Plan, { kind: 'Settled' | 'Propose' }>
+  | (Omit<Extract<Plan, { kind: 'Wait' }>, 'stalled'> & { readonly stalled: Reason | undefined })
+  /** `isRepairing`: the operator restarts the safekeeper's pod, so no person is needed. */
+  | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean })
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
   | { readonly kind: 'Failed'; readonly failed: FailedAttempts }
   | { readonly kind: 'Problem'; readonly reason: ResourceProblem; readonly message: string; readonly remedy?: Remedy };
@@ -203,6 +206,7 @@ function verdictOf(outcome: Outcome): OutcomeVerdict {
       return needsYou('ReplicaLost', 'ApprovalNeeded', 'RecoveryProposed', outcome.message);
     case 'Blocked': {
       const { reason, message } = outcome;
+      if (outcome.isRepairing === true) return atRisk(reason, 'Repairing', reason, message);
       const refused = reason === 'StormBrake' || reason === 'RecoveryDisabled';
       return needsYou(refused ? 'ReplicaLost' : reason, reason, reason, message);
     }

@@ -47,6 +47,13 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Nothing, unless `spec.recovery.fencing` is Never: then stop the compute for a moment, or allow the restart of its walproposer with Always.',
     commands: WATCH,
   },
+  ReplicaDetached: {
+    todo: 'Nothing for a minute after a pod has returned: computes may have cached its old address. If it stays, check that `neon.safekeepers` of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.',
+  },
+  Repairing: {
+    todo: "Nothing. The cluster's `status.protection.history` has [each restart and its result](../guides/protection.md#repairs).",
+    commands: WATCH,
+  },
   Queued: {
     todo: 'Nothing. `spec.recovery.maxConcurrent`, `maxPerRecipient`, `maxPerDonor` and `maxRate` of the cluster limit the copies.',
   },

@@ -20,6 +20,8 @@ export const REASONS = {
   WaitingForWitnesses: 'Recovery waits for unreachable members.',
   WaitingForCompute: "Recovery waits for a moment in which it may restart the connected compute's walproposer.",
   ReplicaSealed: 'A replica is sealed, so that it does not vote; a restart of its safekeeper restores it.',
+  ReplicaDetached: 'A compute does not stream to a member, or that member has not caught up.',
+  Repairing: "The operator restarts a safekeeper's pod, whose restore container replaces the bad replica.",
   Queued: 'Recovery waits for a free slot.',
   Migrating: 'The storage controller is migrating the timeline to another safekeeper.',
   Pulling: 'A replica is being copied from the donor.',

@@ -46,6 +46,8 @@ export interface EventNote {
   readonly reason: string;
   /** One sentence; truncated to 1024 characters. */
   readonly message: string;
+  /** It records an act that cannot be seen again later. Its sender limits the rate of these. */
+  readonly isKept?: boolean;
 }
 
 export interface EventRecorderOptions {
@@ -101,8 +103,9 @@ export class EventRecorder {
     const bucket = this.buckets.get(bucketId) ?? new TokenBucket(BURST_PER_OBJECT, REFILL_MS, nowMs);
     this.buckets.set(bucketId, bucket);
     const id = [bucketId, note.type, note.reason, note.message].join('\0');
-    const isFull = this.backlog.size >= limits.eventBacklogMax && !this.backlog.has(id);
-    if (isFull || !bucket.tryTake(nowMs)) {
+    const isKept = note.isKept === true;
+    const isFull = this.backlog.size >= (isKept ? 2 : 1) * limits.eventBacklogMax && !this.backlog.has(id);
+    if (isFull || !(isKept || bucket.tryTake(nowMs))) {
       metrics.eventsSent.inc({ outcome: 'dropped' });
       return;
     }
@@ -197,7 +200,8 @@ export class EventRecorder {
         ...(uid === undefined ? {} : { uid }),
         ...(resourceVersion === undefined ? {} : { resourceVersion }),
       },
-      ...note,
+      type: note.type,
+      reason: note.reason,
       message: note.message.slice(0, limits.eventMessageCharsMax),
       source: { component },
       reportingComponent: component,

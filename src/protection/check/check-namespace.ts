@@ -3,7 +3,9 @@ import { parseClusterSpec } from '../../api/parse.ts';
 import { type Finding, PROTECTED } from '../../api/protection.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { systemClock } from '../../base/clock.ts';
-import { finding, guardUnavailable, sortFindings } from '../findings/finding.ts';
+import { listIfPossible } from '../api-calls.ts';
+import { runChecks } from '../findings/checks.ts';
+import { finding, isAccepted, sortFindings } from '../findings/finding.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
@@ -11,14 +13,25 @@ import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { LEASES } from '../../kube/leadership/lease-record.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
+import { readOwners } from '../pods/workloads.ts';
+import {
+  blockingOperator,
+  blockingPeers,
+  NETWORK_POLICIES,
+  operatorIn,
+  policyBeside,
+} from '../proofs/network-policies.ts';
 import { examine } from './examine.ts';
-import { groupSafekeepers, proposeSpec, selectorFor, TOKEN_TO_CREATE } from './find-safekeepers.ts';
+import { groupSafekeepers, proposeSpec, selectorFor, TOKEN_TO_CREATE, walPortOf } from './find-safekeepers.ts';
 import { type Installation, permissionsFor } from './installation.ts';
+import { tailor } from './tailor.ts';
 
 /** The result for a SafekeeperCluster, or for safekeepers that have none. */
 export interface Checked {
   readonly title: string;
   readonly findings: readonly Finding[];
+  /** What is worth knowing, but does not keep a disk from healing. */
+  readonly notes?: readonly string[];
   /** What has to be applied. */
   readonly manifests: readonly object[];
   /** Only of an existing cluster. */
@@ -66,17 +79,52 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
       findings: [{ reason: 'InvalidSpec', message: spec.error.message, fix: 'Correct the spec.' }],
     };
   const view = await readView(client, cluster, spec.value, signal);
-  const reported = (await isReported(scope, cluster)) ? cluster.status?.protection?.findings : undefined;
-  const findings = reported ?? [
-    {
-      reason: 'NoOperator',
-      message: 'No operator reports on this spec.',
-      fix: 'Install, start or upgrade the operator and its CRDs.',
-    },
-    ...sortFindings(await examine(client, view, signal)),
-  ];
-  const needsManifests = findings.some(({ reason }) => NEEDS_MANIFESTS.has(reason));
-  return { title, view, findings, manifests: needsManifests ? permissionsFor(installation, namespace) : [] };
+  const { source } = view.spec;
+  const reported = (await isReported(scope, cluster)) ? cluster.status?.protection : undefined;
+  const unreported = async () => {
+    const seen = source.kind === 'pods' ? await examine(client, view, source.pods, signal) : undefined;
+    const fix = 'Install, start or upgrade the operator and its CRDs.';
+    const found = seen === undefined ? [] : [...runChecks(seen.evidence), ...seen.unread];
+    return [
+      { reason: 'NoOperator', message: 'No operator reports on this spec.', fix },
+      ...sortFindings(found).filter((each) => !isAccepted(view.spec, each)),
+    ];
+  };
+  const findings = reported?.findings ?? (await unreported());
+  const has = (reasons: ReadonlySet<string>) => findings.some(({ reason }) => reasons.has(reason));
+  const { nextRestart, accepted = [] } = reported ?? {};
+  return {
+    title,
+    view,
+    findings,
+    notes: [
+      ...accepted.map(({ reason, message }) => `Accepted ${reason}: ${message}`),
+      ...(nextRestart === undefined
+        ? []
+        : [`Pod ${nextRestart.pod} waits for its restart (${nextRestart.cause}): ${nextRestart.heldBy}.`]),
+    ],
+    manifests: [
+      ...(has(NEEDS_MANIFESTS) ? permissionsFor(installation, namespace) : []),
+      ...(has(new Set(['NetworkPolicyMissing'])) ? await networkPoliciesFor(scope, view) : []),
+    ],
+  };
+}
+
+/** One beside each policy that is in the way of the operator or of `restore`. */
+async function networkPoliciesFor(
+  { client, namespace, installation, signal }: CheckedNamespace,
+  { name, spec, pods }: ClusterView,
+) {
+  if (spec.source.kind !== 'pods') return [];
+  const { selector, port } = spec.source.pods;
+  const policies = (await listIfPossible(client, NETWORK_POLICIES, namespace, signal)) ?? [];
+  const operator = operatorIn(installation.account.namespace, installation.labels);
+  const blocking = new Set([
+    ...blockingOperator(policies, operator, pods, port),
+    ...blockingPeers(policies, namespace, pods, port),
+  ]);
+  const ports = [...new Set([port, ...pods.map(walPortOf)])];
+  return [...blocking].map((policy) => policyBeside(policy, { name, selector, ports }, operator.namespace));
 }
 
 async function isReported(
@@ -93,38 +141,65 @@ async function isReported(
   );
 }
 
-async function propose(
-  { client, namespace, installation, pods: all, signal }: CheckedNamespace,
-  name: string,
-  pods: readonly Pod[],
-): Promise<Checked> {
+async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod[]): Promise<Checked> {
+  const { client, namespace, installation, signal } = scope;
   const title = `Safekeepers in namespace ${namespace}: ${namePods(pods)}`;
-  const noCluster = (fix: string) => ({ reason: 'NoCluster', message: 'No SafekeeperCluster protects them.', fix });
-  const [selector, [first]] = [selectorFor(pods, all), pods];
-  const spec =
+  const noCluster = (fix: string) => ({
+    reason: 'NoCluster',
+    message:
+      'No SafekeeperCluster protects them: without membership generations a start on an empty disk can lose commits.',
+    fix,
+  });
+  const owners = await readOwners(client, namespace, pods, signal).catch(() => undefined);
+  const [selector, [first]] = [selectorFor(pods, scope.pods, owners), pods];
+  const usual =
     selector === undefined || first === undefined
       ? undefined
       : proposeSpec(first, selector, installation.guard !== 'Unsupported');
-  const parsed = parseClusterSpec({ spec });
-  if (!parsed.ok) {
-    const fix = spec === undefined ? 'Give them a label that no other pod has.' : `Write one: ${parsed.error.message}`;
+  const parsed = parseClusterSpec({ spec: usual });
+  if (!parsed.ok || parsed.value.source.kind !== 'pods') {
+    const fix =
+      parsed.ok || usual === undefined
+        ? 'Give them a label that no other pod has.'
+        : `Write one: ${parsed.error.message}`;
     return { title, manifests: [], findings: [noCluster(fix)] };
   }
-  const findings = await examine(
-    client,
-    { name, namespace, spec: { ...parsed.value, protection: undefined }, status: {}, identities: [], pods },
-    signal,
-  );
-  if (installation.guard === 'Unsupported') findings.push(guardUnavailable('Unsupported'));
-  if (spec?.auth?.tokenSecretRef === TOKEN_TO_CREATE) {
+  const view = { name, namespace, spec: parsed.value, status: {}, identities: [], pods };
+  const { evidence, unread } = await examine(client, view, parsed.value.source.pods, signal);
+  const { image, account, pullSecrets = [], guard } = installation;
+  const operator = image === undefined ? undefined : { image, namespace: account.namespace, pullSecrets };
+  const tailorings = await tailor(client, { ...evidence, operator }, signal);
+  const protection = tailorings.reduce((all, { settings }) => ({ ...all, ...settings }), { ...usual?.protection });
+  // The printed spec mends these.
+  const isMended = ({ reason }: Finding) =>
+    reason === 'NoRestore' || protection.acceptedFindings?.some((each) => each === reason) === true;
+  const findings = [
+    ...runChecks({ ...evidence, guard: guard === 'Unsupported' ? guard : undefined }).filter((each) => !isMended(each)),
+    ...tailorings.flatMap((each) => each.finding ?? []),
+    ...unread,
+  ];
+  if (usual?.auth?.tokenSecretRef === TOKEN_TO_CREATE) {
     const fix = `Run \`kubectl create secret generic ${TOKEN_TO_CREATE.name} -n ${namespace} --from-file=token\` with a token of the scope safekeeperdata.`;
     findings.push(finding('Undetermined', 'Cannot determine which Secret has a token for the operator.', fix));
   }
-  const apply = `${installation.image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into \`kubectl apply -f -\`.`;
-  const cluster = { apiVersion: API_VERSION, kind: CLUSTER_RESOURCE.kind, metadata: { name, namespace }, spec };
+  const policies = await networkPoliciesFor(scope, view);
+  const apply = `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into \`kubectl apply -f -\`. The operator then restarts the pods, one at a time.`;
+  const cluster = {
+    apiVersion: API_VERSION,
+    kind: CLUSTER_RESOURCE.kind,
+    metadata: { name, namespace },
+    spec: { ...usual, protection },
+  };
   return {
     title,
     findings: [noCluster(apply), ...sortFindings(findings)],
-    manifests: [...permissionsFor(installation, namespace), cluster],
+    notes: [
+      ...tailorings.flatMap(({ note }) => note ?? []),
+      ...policies.map(
+        ({ metadata }) =>
+          `NetworkPolicy ${metadata.name} lets the operator and the restore container reach the safekeepers.`,
+      ),
+    ],
+    manifests: [...permissionsFor(installation, namespace), ...policies, cluster],
   };
 }

@@ -3,10 +3,11 @@ import type { PodDiscovery } from '../../api/discovery.ts';
 import type { Finding } from '../../api/protection.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { startDeadline } from '../../base/deadline.ts';
-import { DISRUPTION_BUDGETS, selectsAny } from '../disruptions/budget.ts';
-import { readRolloutStates } from '../disruptions/workloads.ts';
-import { runChecks } from '../findings/checks.ts';
-import { finding, foreignBudget } from '../findings/finding.ts';
+import { listIfPossible } from '../api-calls.ts';
+import { budgetName, DISRUPTION_BUDGETS, selects } from '../disruptions/budget.ts';
+import { rolloutStatesOf } from '../disruptions/rollout-state.ts';
+import type { Evidence } from '../findings/evidence.ts';
+import { finding } from '../findings/finding.ts';
 import { survey } from '../findings/survey.ts';
 import { readZones } from '../findings/zones.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
@@ -17,24 +18,23 @@ import { KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { resourcePath } from '../../kube/object.ts';
 import { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
-import { listIfPossible } from './installation.ts';
+import { readOwners } from '../pods/workloads.ts';
 
 const SURVEY_TIMEOUT_MS = 5_000;
 const SURVEY_CONCURRENCY = 8;
 
-/** The findings about a cluster that no operator reports on. Safekeepers are read through the API server, without a token. */
-export async function examine(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<Finding[]> {
-  const {
-    pods,
-    namespace,
-    name,
-    spec: { source },
-  } = view;
-  if (source.kind === 'static') return [];
+/** What can be seen of a cluster that no operator reports on, and what cannot. Safekeepers are read through the API server, without a token. */
+export async function examine(
+  client: KubeClient,
+  view: ClusterView,
+  discovery: PodDiscovery,
+  signal: AbortSignal,
+): Promise<{ readonly evidence: Evidence; readonly unread: Finding[] }> {
+  const { pods, namespace, name } = view;
   const responses = await mapBounded(pods, SURVEY_CONCURRENCY, async (pod) => {
     using deadline = startDeadline(SURVEY_TIMEOUT_MS, 'reading a safekeeper', signal);
     const safekeeper = new SafekeeperClient({
-      http: podProxy(client, pod, source.pods),
+      http: podProxy(client, pod, discovery),
       url: `http://${pod.metadata.name}`,
     });
     const status = await safekeeper.nodeStatus(deadline.signal).catch(() => undefined);
@@ -46,27 +46,34 @@ export async function examine(client: KubeClient, view: ClusterView, signal: Abo
   const surveys = new Map(status.safekeepers.map(({ id, found }) => [id, found]));
   const identities = learnIdentities(view.identities, status, pods, (id) => surveys.get(id)?.dataDirectory);
   const zones = await readZones(client, pods, signal);
-  const rolloutStates = await readRolloutStates(client, namespace, pods, Date.now(), signal).catch(() => undefined);
+  const owners = await readOwners(client, namespace, pods, signal).catch(() => undefined);
   const budgets = await listIfPossible(client, DISRUPTION_BUDGETS, namespace, signal);
   const foreign = budgets?.filter(
-    (budget) => budget.metadata.name !== `${name}-safekeepers` && selectsAny(budget, pods),
+    (budget) => budget.metadata.name !== budgetName(name) && pods.some((pod) => selects(budget, pod)),
   );
-  const unread = (what: string) => [
-    finding('Undetermined', `Cannot read the ${what}.`, 'Check with the permission to read them.'),
+  const nowMs = Date.now();
+  const evidence: Evidence = {
+    ...view,
+    status,
+    identities,
+    surveys,
+    zones,
+    nowMs,
+    owners: owners ?? new Map(),
+    rolloutStates: owners === undefined ? new Map() : rolloutStatesOf(pods, owners, nowMs),
+    budgets: foreign === undefined ? undefined : { own: undefined, foreign },
+    conflicts: [],
+  };
+  const unread = [
+    ...(budgets === undefined ? ['PodDisruptionBudgets'] : []),
+    ...(owners === undefined ? ['workloads'] : []),
   ];
-  return [
-    ...runChecks({
-      ...view,
-      status,
-      identities,
-      surveys,
-      zones,
-      rolloutStates: rolloutStates ?? new Map(),
-      conflicts: [],
-    }),
-    ...(foreign?.map(({ metadata }) => foreignBudget(metadata.name)) ?? unread('PodDisruptionBudgets')),
-    ...(rolloutStates === undefined ? unread('workloads') : []),
-  ];
+  return {
+    evidence,
+    unread: unread.map((what) =>
+      finding('Undetermined', `Cannot read the ${what}.`, 'Check with the permission to read them.'),
+    ),
+  };
 }
 
 function podProxy(client: KubeClient, { metadata }: Pod, { scheme, port }: PodDiscovery): HttpSender {

@@ -3,11 +3,13 @@ import type { SafekeeperClusterSpec } from '../../api/cluster-spec.ts';
 import { matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
 import { findSafekeeper, flagValue, hasFlag, mountOf, showsCommand, valuesOf } from '../pods/layout.ts';
 import { type Container, type Pod, workloadOf } from '../pods/pod.ts';
+import type { Owners } from '../pods/workloads.ts';
 
 const DEFAULT_PORT = 7676;
+const DEFAULT_WAL_PORT = 5454;
 /** Labels that change with a rollout or an upgrade, or that others add later. */
 const VOLATILE =
-  /hash|revision|version|chart|checksum|generation|pod-index|^(safekeeper\.dev|topology\.kubernetes\.io)\//;
+  /hash|revision|version|chart|checksum|generation|pod-index|run-id|^(velero\.io|safekeeper\.dev|topology\.kubernetes\.io)\//;
 /** For safekeepers that require a token which their pods do not have. */
 export const TOKEN_TO_CREATE = { name: 'safekeeper-operator-token', key: 'token' };
 
@@ -28,10 +30,36 @@ export function groupSafekeepers(pods: readonly Pod[]): Pod[][] {
   return [...groups.values()];
 }
 
-/** A selector for exactly these among `all` pods; undefined when their labels allow none. */
-export function selectorFor(pods: readonly Pod[], all: readonly Pod[]): PodSelector | undefined {
+/**
+ * A selector for exactly these among `all` pods, and for their successors; undefined when their labels allow none. A workload's
+ * own selector cannot change, and its template is at least what the next pod gets.
+ */
+export function selectorFor(
+  pods: readonly Pod[],
+  all: readonly Pod[],
+  owners: Owners = new Map(),
+): PodSelector | undefined {
+  const inSelector = (pod: Pod, key: string) => {
+    const { matchLabels = {}, matchExpressions = [] } = owners.get(pod)?.workload.spec.selector ?? {};
+    return key in matchLabels || matchExpressions.some((each) => each.key === key && each.operator === 'In');
+  };
+  const isLasting = (pod: Pod, key: string) => {
+    const template = owners.get(pod)?.workload.spec.template;
+    return (
+      inSelector(pod, key) ||
+      (!VOLATILE.test(key) && (template === undefined || key in (template.metadata?.labels ?? {})))
+    );
+  };
+  return selectorBy(pods, all, inSelector) ?? selectorBy(pods, all, isLasting);
+}
+
+function selectorBy(
+  pods: readonly Pod[],
+  all: readonly Pod[],
+  isUsable: (pod: Pod, key: string) => boolean,
+): PodSelector | undefined {
   const shared = Object.keys(pods[0]?.metadata.labels ?? {})
-    .filter((key) => !VOLATILE.test(key) && pods.every(({ metadata }) => metadata.labels?.[key] !== undefined))
+    .filter((key) => pods.every((pod) => isUsable(pod, key) && pod.metadata.labels?.[key] !== undefined))
     .map((key) => ({ key, values: [...new Set(pods.map(({ metadata }) => metadata.labels?.[key] ?? ''))] }));
   const equal = shared.filter(({ values }) => values.length === 1);
   const common =
@@ -68,8 +96,15 @@ export function proposeSpec(pod: Pod, selector: PodSelector, guardRollouts: bool
     discovery: { pods: { selector, port, ...(scheme === 'https' ? secure : {}) } },
     auth: tokenSecretRef === undefined ? undefined : { tokenSecretRef },
     tls: caSecretRef === undefined ? undefined : { caSecretRef },
-    protection: { injectRestore: true, guardRollouts },
+    protection: { injectRestore: true, restartPods: true, guardRollouts },
   };
+}
+
+/** Where computes and the restore container stream WAL. */
+export function walPortOf(pod: Pod): number {
+  const container = findSafekeeper(pod) ?? { name: '' };
+  const listened = flagValue(container, '-l|--listen-pg') ?? valuesOf(container, '-l|--listen-pg').join();
+  return Number(/:(\d+)$/.exec(listened)?.[1] ?? DEFAULT_WAL_PORT);
 }
 
 /** The key of a Secret that is mounted as the file of a flag. */

@@ -1,10 +1,16 @@
 import { MANAGED_BY } from '../../api/names.ts';
-import { guardPolicy, type GuardPolicyState, readGuardPolicy } from '../disruptions/guard-policy.ts';
-import { workloadType } from '../disruptions/workloads.ts';
+import {
+  dryRunPolicy,
+  guardPolicy,
+  type GuardPolicyState,
+  type Manifest,
+  readGuardPolicy,
+} from '../disruptions/guard-policy.ts';
+import { workloadType } from '../pods/workloads.ts';
 import { flagValue, hasFlag } from '../pods/layout.ts';
-import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { KubeObject, ObjectName, ResourceType } from '../../kube/object.ts';
+import type { ObjectMeta, ObjectName } from '../../kube/object.ts';
+import { listIfPossible } from '../api-calls.ts';
 
 /** The operator that manages a namespace. Where none is found, the one that deploy/ would install. */
 export interface Installation {
@@ -13,37 +19,11 @@ export interface Installation {
   /** Undefined when no operator was found. */
   readonly image: string | undefined;
   readonly guard: GuardPolicyState;
-}
-
-/** All objects of a type; undefined when they may not be listed, or the API server does not know the type. */
-export async function listIfPossible<T extends KubeObject>(
-  client: KubeClient,
-  type: ResourceType<T>,
-  namespace: string | undefined,
-  signal: AbortSignal,
-): Promise<T[] | undefined> {
-  try {
-    return await listAll(client, type, namespace, signal);
-  } catch (error) {
-    if (isApiError(error, 'Forbidden') || isApiError(error, 'NotFound')) return undefined;
-    throw error;
-  }
-}
-
-export async function listAll<T extends KubeObject>(
-  client: KubeClient,
-  type: ResourceType<T>,
-  namespace: string | undefined,
-  signal: AbortSignal,
-): Promise<T[]> {
-  const all: T[] = [];
-  let token: string | undefined;
-  do {
-    const { items, metadata } = await client.list(type, namespace === undefined ? {} : { namespace }, token, signal);
-    all.push(...items);
-    token = metadata.continue;
-  } while (token !== undefined && token !== '');
-  return all;
+  readonly pullSecrets?: readonly string[];
+  /** Of its pods. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** Helm's annotations, if it belongs to a release. */
+  readonly release?: Readonly<Record<string, string>> | undefined;
 }
 
 export async function findInstallation(
@@ -54,17 +34,32 @@ export async function findInstallation(
   const guard = await readGuardPolicy(client, signal).catch((): GuardPolicyState => 'Missing');
   for (const { metadata, spec } of (await listIfPossible(client, workloadType('Deployment'), undefined, signal)) ??
     []) {
-    const { containers, serviceAccountName = 'default' } = spec.template.spec;
+    const { containers, serviceAccountName = 'default', imagePullSecrets = [] } = spec.template.spec;
     const operator = containers.find((each) => each.args?.[0] === 'operator' && hasFlag(each, '--health-listen'));
     if (operator === undefined || (flagValue(operator, '--namespace|-n') ?? namespace) !== namespace) continue;
     const account = { namespace: metadata.namespace ?? '', name: serviceAccountName };
-    return { name: metadata.name, account, image: operator.image, guard };
+    const pullSecrets = imagePullSecrets.map(({ name }) => name);
+    const { labels } = spec.template.metadata ?? {};
+    return {
+      name: metadata.name,
+      account,
+      image: operator.image,
+      guard,
+      pullSecrets,
+      labels,
+      release: releaseOf(metadata),
+    };
   }
   return { name: MANAGED_BY, account: { namespace: MANAGED_BY, name: MANAGED_BY }, image: undefined, guard };
 }
 
+function releaseOf({ annotations = {} }: ObjectMeta): Installation['release'] {
+  const entries = Object.entries(annotations).filter(([key]) => key.startsWith('meta.helm.sh/release-'));
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
 /** What an administrator applies so that the operator may protect the pods of a namespace, as in deploy/protection. */
-export function permissionsFor({ name, account, guard }: Installation, namespace: string): object[] {
+export function permissionsFor({ name, account, guard, release }: Installation, namespace: string): Manifest[] {
   const apiGroup = 'rbac.authorization.k8s.io';
   const binding = (kind: string, role: string, scope: object) => ({
     apiVersion: `${apiGroup}/v1`,
@@ -73,9 +68,17 @@ export function permissionsFor({ name, account, guard }: Installation, namespace
     roleRef: { apiGroup, kind: 'ClusterRole', name: role },
     subjects: [{ kind: 'ServiceAccount', ...account }],
   });
-  return [
+  const manifests = [
     binding('RoleBinding', `${name}-pods`, { namespace }),
     binding('ClusterRoleBinding', `${name}-admission`, {}),
-    ...(guard === 'Unsupported' ? [] : guardPolicy(`${name}-rollouts`, account)),
+    ...(guard === 'Unsupported'
+      ? []
+      : [...guardPolicy(`${name}-rollouts`, account), ...dryRunPolicy(`${name}-dry-runs`, account)]),
   ];
+  if (release === undefined) return manifests;
+  // The chart has the same objects. With these marks Helm takes them over, instead of refusing the upgrade.
+  return manifests.map(({ apiVersion, kind, metadata, ...rest }: Manifest) => {
+    const labels = { ...metadata.labels, 'app.kubernetes.io/managed-by': 'Helm' };
+    return { apiVersion, kind, metadata: { ...metadata, labels, annotations: release }, ...rest };
+  });
 }

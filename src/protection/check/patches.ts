@@ -1,6 +1,6 @@
 import { Failure } from '../../base/failure.ts';
 import { shellWord } from '../../base/text.ts';
-import { workloadType } from '../disruptions/workloads.ts';
+import { workloadType } from '../pods/workloads.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
 import { workloadOf } from '../pods/pod.ts';

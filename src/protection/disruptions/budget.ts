@@ -4,11 +4,13 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import { matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
+import { unlessMissing } from '../api-calls.ts';
 import type { Pod } from '../pods/pod.ts';
 import type { BudgetPlan } from './budget-plan.ts';
 
 export interface PodDisruptionBudget extends KubeObject {
   readonly spec?: { readonly minAvailable?: number | string; readonly selector?: PodSelector };
+  readonly status?: { readonly disruptionsAllowed?: number };
 }
 
 export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
@@ -19,48 +21,59 @@ export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
   namespaced: true,
 };
 
-/** Names of the cluster's own budget, or of another one that is in its way. */
-export interface BudgetState {
-  readonly own?: string;
-  readonly foreign?: string;
+/** The cluster's own budget, and others that are in its way. */
+export interface Budgets {
+  readonly own: PodDisruptionBudget | undefined;
+  readonly foreign: readonly PodDisruptionBudget[];
 }
 
 /** On the budget: why it allows no eviction. `kubectl describe pdb` shows it. */
 const HELD_BY = 'safekeeper.dev/held-by';
 const FIELD_MANAGER = 'safekeeper-operator-budget';
 
-export function selectsAny({ spec }: PodDisruptionBudget, pods: readonly Pod[]): boolean {
-  return pods.some(({ metadata }) => matchesSelector(spec?.selector, metadata.labels ?? {}));
+export function budgetName(cluster: string): string {
+  return `${cluster}-safekeepers`;
 }
 
-/** Changes the budget in place. Kubernetes evicts no pod that two budgets select, so ours gives way to another one. */
-export async function applyBudget(
-  client: Pick<KubeClient, 'apply' | 'delete' | 'list'>,
-  { apiVersion, kind, metadata: { name: owner, namespace, uid = '' } }: SafekeeperCluster,
-  plan: BudgetPlan | 'Keep' | 'Remove',
+export function selects({ spec }: PodDisruptionBudget, { metadata }: Pod): boolean {
+  return matchesSelector(spec?.selector, metadata.labels ?? {});
+}
+
+export function sortBudgets(
+  { metadata }: KubeObject,
+  all: readonly PodDisruptionBudget[],
   pods: readonly Pod[],
-  signal: AbortSignal,
-): Promise<BudgetState> {
-  const name = `${owner}-safekeepers`;
-  const { items } = await client.list(DISRUPTION_BUDGETS, { namespace }, undefined, signal);
-  const ours = items.find(
-    ({ metadata }) => metadata.name === name && metadata.ownerReferences?.some((each) => each.uid === uid) === true,
+): Budgets {
+  const hasOurName = (budget: PodDisruptionBudget) => budget.metadata.name === budgetName(metadata.name);
+  const own = all.find(
+    (budget) => hasOurName(budget) && budget.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid) === true,
   );
-  const foreign = items.find((item) => item !== ours && (item.metadata.name === name || selectsAny(item, pods)));
-  if (plan === 'Remove' || foreign !== undefined) {
-    if (ours !== undefined) await client.delete(DISRUPTION_BUDGETS, ours.metadata, {}, signal);
-    return foreign === undefined ? {} : { foreign: foreign.metadata.name };
+  const isInTheWay = (budget: PodDisruptionBudget) => hasOurName(budget) || pods.some((pod) => selects(budget, pod));
+  return { own, foreign: all.filter((budget) => budget !== own && isInTheWay(budget)) };
+}
+
+/** Changes the budget in place. Returns whether it has written. */
+export async function applyBudget(
+  client: Pick<KubeClient, 'apply' | 'delete'>,
+  { apiVersion, kind, metadata: { name: owner, namespace, uid = '' } }: SafekeeperCluster,
+  own: PodDisruptionBudget | undefined,
+  plan: BudgetPlan | 'Keep' | 'Remove',
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (plan === 'Remove' && own !== undefined) {
+    await unlessMissing(client.delete(DISRUPTION_BUDGETS, own.metadata, {}, signal));
+    return true;
   }
-  if (plan === 'Keep') return ours === undefined ? {} : { own: name };
+  if (plan === 'Remove' || plan === 'Keep') return false;
   const { spec, heldBy } = plan;
-  if (semanticEqual(ours?.spec, spec) && ours?.metadata.annotations?.[HELD_BY] === heldBy) return { own: name };
+  if (semanticEqual(own?.spec, spec) && own?.metadata.annotations?.[HELD_BY] === heldBy) return false;
   const metadata = {
-    name,
+    name: budgetName(owner),
     namespace,
     labels: { [labels.managedBy]: MANAGED_BY },
     ...(heldBy === undefined ? {} : { annotations: { [HELD_BY]: heldBy } }),
     ownerReferences: [{ apiVersion, kind, name: owner, uid, controller: true }],
   };
   await client.apply(DISRUPTION_BUDGETS, { metadata, spec }, { fieldManager: FIELD_MANAGER, force: true }, signal);
-  return { own: name };
+  return true;
 }

@@ -1,7 +1,9 @@
 import { podMarks } from '../../api/protection.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { ObjectName, ResourceType } from '../../kube/object.ts';
+import type { KubeObject, ObjectMeta, ObjectName, ResourceType } from '../../kube/object.ts';
 import { unlessMissing } from '../api-calls.ts';
+
+export type Manifest = KubeObject & Readonly<Record<string, unknown>>;
 
 export type GuardPolicyState = 'Installed' | 'Missing' | 'Unsupported';
 
@@ -33,12 +35,7 @@ export async function readGuardPolicy(
  * The policy that leaves the deletion of guarded pods to the operator. It holds only while the operator's service account
  * may evict them, so one that is left behind after uninstalling blocks nothing.
  */
-export function guardPolicy(name: string, account: Required<ObjectName>): object[] {
-  const common = (kind: string) => ({
-    apiVersion: `${BINDINGS.group}/v1`,
-    kind,
-    metadata: { name, labels: { [LABEL]: 'true' } },
-  });
+export function guardPolicy(name: string, account: Required<ObjectName>): Manifest[] {
   const allowed = [
     'has(oldObject.metadata.deletionTimestamp)',
     "namespaceObject.status.phase == 'Terminating'",
@@ -62,8 +59,28 @@ export function guardPolicy(name: string, account: Required<ObjectName>): object
       },
     ],
   };
+  return denying({ name, labels: { [LABEL]: 'true' } }, spec);
+}
+
+/** RBAC cannot limit the permission to create pods to dry runs, which is all that the operator needs. */
+export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
+  const user = `system:serviceaccount:${account.namespace}:${account.name}`;
+  return denying(
+    { name },
+    {
+      matchConstraints: {
+        resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
+      },
+      matchConditions: [{ name: 'operator', expression: `request.userInfo.username == '${user}'` }],
+      validations: [{ expression: 'request.dryRun', message: 'safekeeper-operator creates pods only in dry runs' }],
+    },
+  );
+}
+
+function denying(metadata: Pick<ObjectMeta, 'name' | 'labels'>, spec: object): Manifest[] {
+  const apiVersion = `${BINDINGS.group}/v1`;
   return [
-    { ...common('ValidatingAdmissionPolicy'), spec },
-    { ...common(BINDINGS.kind), spec: { policyName: name, validationActions: ['Deny'] } },
+    { apiVersion, kind: 'ValidatingAdmissionPolicy', metadata, spec },
+    { apiVersion, kind: BINDINGS.kind, metadata, spec: { policyName: metadata.name, validationActions: ['Deny'] } },
   ];
 }

@@ -2,51 +2,50 @@ import { podMarks } from '../../api/protection.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { ObjectName } from '../../kube/object.ts';
-import type { ClusterView } from '../pods/cluster-view.ts';
+import { type ClusterView, isLabelled, isVerified, wasVerified } from '../pods/cluster-view.ts';
 import { readsRoster } from '../pods/layout.ts';
-import { type Pod, PODS } from '../pods/pod.ts';
+import { type Pod, PODS, restartsOf } from '../pods/pod.ts';
 import { rosterFor } from '../pods/roster.ts';
-import { needsGuard } from './rollout-plan.ts';
-import type { RolloutState } from './workloads.ts';
+import { needsGuard, type RolloutState } from './rollout-state.ts';
 
 /** Null removes one. */
-type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
+export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
-/** The labels and annotations that a pod should have. A pod stays verified: trouble closes the budget instead. */
-export function marksFor(
-  view: ClusterView,
-  pod: Pod,
-  isVerified: boolean,
-  rolloutState: RolloutState | undefined,
-): Marks {
+/** The labels and annotations that a pod should have. A process stays verified: trouble closes the budget instead. */
+export function marksFor(view: ClusterView, pod: Pod, rolloutState: RolloutState | undefined): Marks {
   const { source } = view.spec;
   if (source.kind !== 'pods') return { labels: {}, annotations: {} };
   const isGuarded = needsGuard(view, pod, rolloutState);
+  const isProven = wasVerified(view, pod) || (isVerified(view, pod) && (source.disruptionBudget || isGuarded));
+  const isOurs = isProven || isLabelled(view, pod, 'verified');
   return {
     labels: {
-      ...(isVerified && (source.disruptionBudget || isGuarded) ? { [podMarks.verified]: view.name } : {}),
+      ...(isOurs ? { [podMarks.verified]: isProven ? view.name : null } : {}),
       [podMarks.guarded]: isGuarded ? view.name : null,
     },
-    annotations: readsRoster(pod) ? { [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) } : {},
+    annotations: {
+      ...(isOurs ? { [podMarks.verifiedAfter]: isProven && restartsOf(pod) > 0 ? `${restartsOf(pod)}` : null } : {}),
+      ...(readsRoster(pod) ? { [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) } : {}),
+    },
   };
 }
 
-/** Returns the pod as it is afterwards. Its successor of the same name is never changed. */
+/** A successor of the same name is never changed. */
 export async function mark(
   client: Pick<KubeClient, 'mergePatch'>,
   pod: Pod,
   marks: Marks,
   signal: AbortSignal,
-): Promise<Pod> {
+): Promise<void> {
   const { metadata } = pod;
   const has = (part: keyof Marks) =>
     Object.entries(marks[part]).every(([key, value]) => (metadata[part]?.[key] ?? null) === value);
-  if (has('labels') && has('annotations')) return pod;
+  if (has('labels') && has('annotations')) return;
   try {
-    return await client.mergePatch(PODS, metadata, { metadata: { uid: metadata.uid, ...marks } }, signal);
+    await client.mergePatch(PODS, metadata, { metadata: { uid: metadata.uid, ...marks } }, signal);
   } catch (error) {
     const isSuccessor = isApiError(error, 'Invalid') && error.message.includes('metadata.uid');
-    if (isSuccessor || isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return pod;
+    if (isSuccessor || isApiError(error, 'NotFound') || isApiError(error, 'Conflict')) return;
     throw error;
   }
 }

@@ -7,70 +7,104 @@ import {
   type RepairBackoff,
 } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
-import { type ClusterView, entryOf, idOf } from '../pods/cluster-view.ts';
+import { type ClusterView, entryOf, idOf, isVerified, neededIds, podAfter } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore, findSafekeeper, isPersistent, readsRoster } from '../pods/layout.ts';
-import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
-import { isLabelled, isUnderWay, neededIds, podToRepair } from './budget-plan.ts';
+import { hasTemplate, isTerminating, type Pod } from '../pods/pod.ts';
+import { absentIds, isUnderWay, objectionTo, podToRepair } from './may-go.ts';
 
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 const CRASHES_MIN = 2;
+export const CRASHING = 'Crashing';
+/** With these no file is known to be bad, so a restart is a guess. One that has not helped is not repeated. */
+const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
 
 export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;
+/** By safekeeper. Of a crashing one no timeline is known. */
+export type WantedRepairs = ReadonlyMap<number, { readonly timelines: readonly string[]; readonly cause: string }>;
 
 /**
- * The cluster's one repair as it should be recorded now. `wanted` has the timelines of each safekeeper that may be
- * restarted. Only a safekeeper whose same replicas are bad again has to wait.
+ * The cluster's one repair, and what came of earlier ones, as it should be recorded now. `wanted` has the safekeepers that
+ * their timelines can spare, and `mayBegin` says whether the pod's successor would repair anything.
  */
-export function planRepair(view: ClusterView, wanted: ReadonlyMap<number, readonly string[]>, nowMs: number): Repairs {
+export function planRepair(
+  view: ClusterView,
+  wanted: WantedRepairs,
+  mayBegin: (pod: Pod) => boolean,
+  nowMs: number,
+): Repairs {
   const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
-  // After a step of the clock a time may be far in the future.
-  const backoffs = stored.filter(({ until }) => Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS);
+  const backoffs = stored
+    // After a step of the clock a time may be far in the future.
+    .filter(({ until }) => until === undefined || Math.abs(nowMs - Date.parse(until)) <= PAUSE_MAX_MS)
+    .map((backoff) => withResult(view, backoff, wanted, nowMs));
   const result = (repair: Repair | undefined, all = backoffs) => ({
     repair,
     backoffs: all.length > 0 ? all : undefined,
   });
-  const othersThan = (id: number) => backoffs.filter(({ safekeeper }) => safekeeper !== id);
+  const mayRestart = (pod: Pod) =>
+    mayBegin(pod) &&
+    !isTerminating(pod) &&
+    objectionTo(view, pod) === undefined &&
+    // They are its witnesses.
+    absentIds(view, idOf(view, pod)).length === 0;
   if (last !== undefined && isUnderWay(last)) {
-    const repair = advanceRepair(view, last, wanted.has(last.safekeeper));
-    // Only a restart that took place, and had its witnesses, delays the next one.
-    if (isUnderWay(repair) || podToRepair(view) !== undefined || !doOthersServe(view, last.safekeeper))
-      return result(repair);
-    return result(
-      repair,
-      [...othersThan(last.safekeeper), backoffAfter(last, nowMs)].slice(-bounds.safekeeperCountMax),
-    );
+    const { safekeeper, podUid, restarts } = last;
+    const ended = { ...last, timelines: [], isCrashing: undefined };
+    const [pod, next] = [podToRepair(view), podAfter(view, safekeeper, podUid)];
+    if (pod !== undefined)
+      return result(
+        wanted.has(safekeeper) && mayRestart(pod) ? last : { ...ended, restarts: Math.max(0, restarts - 1) },
+      );
+    const crashesAgain = next !== undefined && last.isCrashing === true && isCrashing(next);
+    const isBack = next !== undefined && entryOf(view, next)?.reachable === true;
+    if (!isBack && !crashesAgain && neededIds(view).includes(safekeeper)) return result(last);
+    // Only a restart that had its witnesses delays the next one.
+    if (absentIds(view, safekeeper).length > 0) return result(ended);
+    const backoff = { ...backoffAfter(last, nowMs), ...(crashesAgain ? UNCHANGED : {}) };
+    const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
+    return result(ended, [...others, backoff].slice(-bounds.safekeeperCountMax));
   }
-  for (const [safekeeper, names] of wanted) {
-    const timelines = names.toSorted().slice(0, REPAIR_TIMELINES_MAX);
-    const earlier = backoffs.find((each) => each.safekeeper === safekeeper);
-    const isRepeated = timelines.slice(0, BAD_REPLICAS_MAX).every((name) => earlier?.timelines.includes(name) === true);
-    const repeats = isRepeated ? earlier : undefined;
-    if (repeats !== undefined && nowMs < Date.parse(repeats.until)) continue;
-    const podUid = view.pods.find((pod) => entryOf(view, pod)?.id === safekeeper && mayRestart(view, pod))?.metadata
-      .uid;
+  for (const [safekeeper, { timelines: names, cause }] of wanted) {
+    const earlier = backoffs.find((each) => each.safekeeper === safekeeper && isSameTrouble(each, names));
+    if (earlier !== undefined && !(nowMs >= Date.parse(earlier.until ?? ''))) continue;
+    const podUid = view.pods.find((pod) => entryOf(view, pod)?.id === safekeeper && mayRestart(pod))?.metadata.uid;
     if (podUid === undefined) continue;
-    const [isCrashing, restarts] = [names.length === 0 || undefined, (repeats?.restarts ?? 0) + 1];
-    return result({ safekeeper, podUid, timelines, isCrashing, restarts, decidedAt: formatTimestamp(nowMs) });
+    const timelines = names.toSorted().slice(0, REPAIR_TIMELINES_MAX);
+    const [isCrashing, restarts] = [names.length === 0 || undefined, (earlier?.restarts ?? 0) + 1];
+    return result({ safekeeper, podUid, timelines, isCrashing, cause, restarts, decidedAt: formatTimestamp(nowMs) });
   }
   return result(last);
 }
 
-function backoffAfter({ safekeeper, timelines, restarts }: Repair, nowMs: number): RepairBackoff {
-  const until = formatTimestamp(nowMs + Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1)));
-  return { safekeeper, timelines: timelines.slice(0, BAD_REPLICAS_MAX), restarts, until };
+const UNCHANGED = { result: 'Unchanged', until: undefined } as const;
+
+function isSameTrouble({ timelines }: RepairBackoff, names: readonly string[]): boolean {
+  const first = names.toSorted().slice(0, BAD_REPLICAS_MAX);
+  return first.length === 0 ? timelines.length === 0 : first.every((name) => timelines.includes(name));
 }
 
-function advanceRepair(view: ClusterView, repair: Repair, isWanted: boolean): Repair {
-  const pod = podToRepair(view);
-  const ended = { ...repair, timelines: [], isCrashing: undefined };
-  if (pod !== undefined)
-    return isWanted && mayRestart(view, pod) ? repair : { ...ended, restarts: Math.max(0, repair.restarts - 1) };
-  const isBack = view.pods.some(
-    (each) => idOf(view, each) === repair.safekeeper && entryOf(view, each)?.reachable === true && !isTerminating(each),
-  );
-  return isBack || !neededIds(view).includes(repair.safekeeper) ? ended : repair;
+function backoffAfter({ safekeeper, timelines, cause, restarts }: Repair, nowMs: number): RepairBackoff {
+  const until = formatTimestamp(nowMs + Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1)));
+  return { safekeeper, timelines: timelines.slice(0, BAD_REPLICAS_MAX), cause, restarts, until };
+}
+
+/** A repair has succeeded once its pod is verified. If the same replicas are bad before that, it has not. */
+function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
+  const { safekeeper, result, until } = backoff;
+  const again = wanted.get(safekeeper);
+  if (again !== undefined && isSameTrouble(backoff, again.timelines)) {
+    if (result === 'Succeeded') return backoff;
+    if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
+      return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
+    // The pause gives a compute the time to come back.
+    return result === undefined && nowMs < Date.parse(until ?? '') ? backoff : { ...backoff, ...UNCHANGED };
+  }
+  if (!view.pods.some((pod) => idOf(view, pod) === safekeeper && isVerified(view, pod))) return backoff;
+  // The compute that cannot reach it may only be suspended.
+  if (result === 'Unchanged') return { ...backoff, until: until ?? formatTimestamp(nowMs + PAUSE_MAX_MS) };
+  return { ...backoff, result: result ?? 'Succeeded' };
 }
 
 /**
@@ -80,29 +114,22 @@ function advanceRepair(view: ClusterView, repair: Repair, isWanted: boolean): Re
 export function crashingIds(view: ClusterView): number[] {
   return view.pods.flatMap((pod) => {
     const entry = entryOf(view, pod);
-    const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
-    const { restartCount = 0, state, lastState } = container ?? {};
-    const { exitCode = 0 } = state?.terminated ?? lastState?.terminated ?? {};
-    // Waiting for an image is no crash, and is how a person stops a safekeeper.
-    const isDown = state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff';
-    const isCrashing = restartCount >= CRASHES_MIN && isDown && exitCode !== 0;
-    return isCrashing && entry?.reachable === false && isLabelled(view, pod, 'verified') ? entry.id : [];
+    return entry?.reachable === false && isCrashing(pod) ? entry.id : [];
   });
 }
 
-/** Whether the pod comes back, with its disk and a `restore` that reads the roster, and all others still serve. */
-export function mayRestart(view: ClusterView, pod: Pod): boolean {
-  return (
-    !isTerminating(pod) &&
-    ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '') &&
-    isPersistent(layoutOf(pod, view.identities)) &&
-    (findRestore(pod) === undefined || readsRoster(pod)) &&
-    doOthersServe(view, idOf(view, pod))
-  );
+function isCrashing(pod: Pod): boolean {
+  const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
+  const { restartCount = 0, state, lastState } = container ?? {};
+  const { exitCode = 0 } = state?.terminated ?? lastState?.terminated ?? {};
+  // Waiting for an image is no crash, and is how a person stops a safekeeper.
+  const isDown = state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff';
+  return restartCount >= CRASHES_MIN && isDown && exitCode !== 0;
 }
 
-function doOthersServe(view: ClusterView, ownId: number | undefined): boolean {
-  const serves = (id: number) =>
-    view.pods.some((each) => entryOf(view, each)?.id === id && isReady(each) && !isTerminating(each));
-  return neededIds(view).every((id) => id === ownId || serves(id));
+/** Why the operator never restarts this pod on its own: it has to come back, with its disk. */
+export function whyNotRestartable(view: ClusterView, pod: Pod): string | undefined {
+  if (!hasTemplate(pod)) return 'it has no StatefulSet or Deployment';
+  if (!isPersistent(layoutOf(pod, view.identities))) return 'its data is on no persistent volume';
+  return findRestore(pod) === undefined || readsRoster(pod) ? undefined : 'its restore container reads no roster';
 }

@@ -1,64 +1,85 @@
-import { type ClusterView, idOf, isReplaced } from '../pods/cluster-view.ts';
+import {
+  type ClusterView,
+  idOf,
+  isLabelled,
+  isReplaced,
+  isVerified,
+  neededIds,
+  wasVerified,
+} from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { isPersistent, restoreState } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
-import { isLabelled, neededIds } from './budget-plan.ts';
-import type { RolloutState } from './workloads.ts';
+import type { Owners } from '../pods/workloads.ts';
+import { type Budgets, selects } from './budget.ts';
+import { absentIds, objectionTo, objectionToAny } from './may-go.ts';
+import { inOrderOfRestart, type Restart } from './restart.ts';
+import { comesBackOutdated, type RolloutStates, STARTING_MS } from './rollout-state.ts';
 
-/** An eviction passes the budget, which is the only lock against drains. A pod that serves no quorum is deleted. */
-export interface RolloutStep {
-  readonly kind: 'Evict' | 'Delete';
-  readonly pod: Pod;
+export interface RolloutView extends ClusterView {
+  readonly owners: Owners;
+  readonly rolloutStates: RolloutStates;
+  readonly budgets: Budgets | undefined;
+  readonly nowMs: number;
 }
 
-/** For so long after its creation, or after its `restore`, a pod is starting, not broken. */
-const STARTING_MS = 60_000;
-
-/** When the guard is turned off it stays on outdated pods, whose controllers would otherwise delete them together. */
-export function needsGuard(view: ClusterView, pod: Pod, rolloutState: RolloutState | undefined): boolean {
-  if (rolloutState === undefined) return isLabelled(view, pod, 'guarded');
-  if (rolloutState === 'Released' || rolloutState === 'Surging') return false;
-  return (
-    view.spec.protection?.guardRollouts === true || (isLabelled(view, pod, 'guarded') && rolloutState !== 'Current')
+/** The outdated pod whose turn it is, if any. */
+export function planRollout(view: RolloutView): Restart | undefined {
+  const { rolloutStates, owners } = view;
+  const pods = podsInUse(view);
+  const outdated = inOrderOfRestart(
+    pods.filter(
+      (pod) => rolloutStates.get(pod) === 'Outdated' && isLabelled(view, pod, 'guarded') && !isTerminating(pod),
+    ),
   );
-}
-
-/** The one outdated pod that may be replaced now, if any. `verified` are the pods that have all their replicas now. */
-export function planRollout(
-  view: ClusterView,
-  rolloutStates: ReadonlyMap<Pod, RolloutState>,
-  verified: ReadonlySet<Pod>,
-  nowMs: number,
-): RolloutStep | undefined {
-  const pods = view.pods.filter((pod) => isReady(pod) || !isReplaced(view, idOf(view, pod)));
-  if (pods.some(isTerminating)) return undefined;
-  // From the highest ordinal down, as a StatefulSet does.
-  const outdated = pods
-    .filter((pod) => rolloutStates.get(pod) === 'Outdated' && isLabelled(view, pod, 'guarded'))
-    .toSorted((a, b) => b.metadata.name.localeCompare(a.metadata.name, 'en', { numeric: true }));
-  const healthy = new Set(pods.filter((pod) => isReady(pod) && verified.has(pod)).map((pod) => idOf(view, pod)));
-  const unhealthy = neededIds(view).filter((id) => !healthy.has(id));
-  const areOthersHealthy = (pod: Pod) => healthy.size > 0 && unhealthy.every((id) => id === idOf(view, pod));
   const isUpdated = (pod: Pod) => ['Current', 'Unproven'].includes(rolloutStates.get(pod) ?? '');
   const isUpdateFailing = (pod: Pod) =>
     pods.some((other) => !isReady(other) && isUpdated(other) && workloadOf(other)?.name === workloadOf(pod)?.name);
   // The update may be its repair, and its controller does not get to it while others are refused.
-  const isBroken = (pod: Pod) => {
-    if (Math.abs(nowMs - startedAtMs(pod)) < STARTING_MS) return false;
-    const keepsDisk = isPersistent(layoutOf(pod, view.identities));
-    if (isReady(pod))
-      return keepsDisk && !verified.has(pod) && !isLabelled(view, pod, 'verified') && areOthersHealthy(pod);
-    return restoreState(pod)?.running === undefined && (keepsDisk || areOthersHealthy(pod));
+  const broken = outdated.find(
+    (pod) => isBroken(view, pod) && !isUpdateFailing(pod) && !comesBackOutdated(pod, owners, rolloutStates),
+  );
+  if (broken !== undefined && !pods.some(isTerminating))
+    return { kind: 'Delete', cause: 'Rollout', pod: broken, heldBy: objectionTo(view, broken) };
+  const pod = outdated.find(isReady);
+  if (pod === undefined) return undefined;
+  // The workload's own controller ignores budgets. One of others that allows no eviction must not stop its rollout.
+  const [budget, second] = view.budgets?.foreign.filter((each) => selects(each, pod)) ?? [];
+  const isEvictable = budget === undefined || (second === undefined && (budget.status?.disruptionsAllowed ?? 0) > 0);
+  return { kind: isEvictable ? 'Evict' : 'Delete', cause: 'Rollout', pod, heldBy: whyNoTurn(view) };
+}
+
+/** Why no healthy pod is replaced now. Beyond what a drain waits for, the previous step must have proved itself. */
+export function whyNoTurn(view: RolloutView): string | undefined {
+  const pods = podsInUse(view);
+  const about = (fits: (pod: Pod) => boolean, what: string) => {
+    const pod = pods.find(fits);
+    return pod === undefined ? undefined : `pod ${pod.metadata.name} ${what}`;
   };
-  const candidates = outdated.filter((pod) => !isUpdateFailing(pod));
-  const broken = candidates.find(isBroken);
-  if (broken !== undefined) return { kind: 'Delete', pod: broken };
-  const pod = candidates.find(isReady);
-  const isSafe =
-    view.status.maintenance?.allowed === true &&
-    unhealthy.length === 0 &&
-    pods.every((each) => idOf(view, each) !== undefined && rolloutStates.get(each) !== 'Unproven');
-  return pod !== undefined && isSafe ? { kind: 'Evict', pod } : undefined;
+  const isNeeded = (pod: Pod) => neededIds(view).some((id) => id === idOf(view, pod));
+  return (
+    objectionToAny(view) ??
+    about(isTerminating, 'is terminating') ??
+    about((pod) => idOf(view, pod) === undefined, 'has not responded') ??
+    about((pod) => !isReady(pod) && view.rolloutStates.get(pod) !== 'Outdated', 'is not ready') ??
+    about((pod) => isNeeded(pod) && !isVerified(view, pod), 'lacks a replica or a compute') ??
+    about((pod) => view.rolloutStates.get(pod) === 'Unproven', 'has not been ready for minReadySeconds')
+  );
+}
+
+/** That of a replaced safekeeper waits for good. */
+function podsInUse(view: ClusterView): Pod[] {
+  return view.pods.filter((pod) => isReady(pod) || !isReplaced(view, idOf(view, pod)));
+}
+
+function isBroken(view: RolloutView, pod: Pod): boolean {
+  if (Math.abs(view.nowMs - startedAtMs(pod)) < STARTING_MS) return false;
+  const keepsDisk = isPersistent(layoutOf(pod, view.identities));
+  if (!isReady(pod)) return restoreState(pod)?.running === undefined;
+  const others = podsInUse(view).filter((other) => other !== pod);
+  const areOthersHealthy =
+    absentIds(view, idOf(view, pod)).length === 0 && others.some((other) => isVerified(view, other));
+  return keepsDisk && !isVerified(view, pod) && !wasVerified(view, pod) && areOthersHealthy;
 }
 
 function startedAtMs(pod: Pod): number {

@@ -1,56 +1,56 @@
+import { formatSelector } from '../../api/pod-selection.ts';
 import type { Finding } from '../../api/protection.ts';
-import { parseRestoreReport } from '../../api/roster.ts';
 import { limits } from '../../base/limits.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
-import { formatSelector } from '../../api/pod-selection.ts';
-import { neededIds } from '../disruptions/budget-plan.ts';
-import type { RolloutState } from '../disruptions/workloads.ts';
-import { type ClusterView, idOf, isReplaced, memberSetsOf } from '../pods/cluster-view.ts';
+import { idOf, isReplaced, memberSetsOf, neededIds, needsPermission } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
-import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreState, showsCommand } from '../pods/layout.ts';
+import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreReport, showsCommand } from '../pods/layout.ts';
 import { isTerminating, namePods, type Pod } from '../pods/pod.ts';
-import { finding } from './finding.ts';
-import type { Survey } from './survey.ts';
-import type { Zones } from './zones.ts';
-
-export interface Evidence extends ClusterView {
-  readonly surveys: ReadonlyMap<number, Survey>;
-  readonly zones: Zones;
-  readonly rolloutStates: ReadonlyMap<Pod, RolloutState>;
-  /** They have a restore container, but their successors would have none. */
-  readonly losingRestore?: readonly Pod[] | undefined;
-  /** Addresses that respond with the same id, for people. */
-  readonly conflicts: readonly string[];
-}
+import type { Evidence } from './evidence.ts';
+import { applyManifests, finding, findingFor, isAccepted, setting } from './finding.ts';
+import { checkNextPods } from './next-pods.ts';
 
 /** Leaves time to act before safekeepers refuse a copy. */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
-const SPREAD = 'Spread the pods with topologySpreadConstraints or podAntiAffinity.';
 
 /** Why a lost disk might not be healed. The operator and `check` judge alike. */
 export function runChecks(all: Evidence): Finding[] {
-  const { source } = all.spec;
-  if (source.kind === 'pods' && all.pods.length === 0) {
-    const message = `The selector ${formatSelector(source.pods.selector)} matches no pod in namespace ${all.namespace}.`;
-    return [finding('NoPods', message, 'Correct spec.discovery.pods.selector.')];
-  }
   const evidence = { ...all, pods: all.pods.filter((pod) => !isTerminating(pod) && !isReplaced(all, idOf(all, pod))) };
-  return [
+  const hasNoPods = all.spec.source.kind === 'pods' && all.pods.length === 0;
+  const ofPods = [
     checkIds,
     checkAbsence,
     checkVolumes,
-    checkRestoreContainer,
-    checkRestoreReports,
     checkPeerTokens,
     checkWalLength,
     checkRollouts,
     checkSpread,
     checkVersions,
-  ].flatMap((check) => check(evidence));
+  ];
+  return [checkPermission, checkBudgets, checkNextPods, ...(hasNoPods ? [checkSelector] : ofPods)].flatMap((check) =>
+    check(evidence),
+  );
 }
 
-function findingFor(pods: readonly Pod[], describe: (names: string) => Finding): Finding[] {
-  return pods.length === 0 ? [] : [describe(namePods(pods))];
+function checkSelector({ spec: { source }, namespace }: Evidence): Finding[] {
+  if (source.kind !== 'pods') return [];
+  const message = `The selector ${formatSelector(source.pods.selector)} matches no pod in namespace ${namespace}.`;
+  return [finding('NoPods', message, 'Correct spec.discovery.pods.selector.')];
+}
+
+function checkPermission(evidence: Evidence): Finding[] {
+  if (evidence.mayChange !== false || !needsPermission(evidence)) return [];
+  const message = `The operator has no permission to change pods in namespace ${evidence.namespace}, and leaves them as they are.`;
+  return [finding('PermissionMissing', message, applyManifests(evidence))];
+}
+
+function checkBudgets({ budgets, spec: { source } }: Evidence): Finding[] {
+  const [first] = budgets?.foreign ?? [];
+  if (first === undefined || source.kind !== 'pods') return [];
+  const message =
+    `PodDisruptionBudget ${first.metadata.name} takes the place of the operator's, and counts a ready pod with an empty disk as healthy. ` +
+    'The operator repairs no pod. Where that budget allows no eviction, a rollout deletes its pods, as their controller would.';
+  return [finding('ForeignBudget', message, 'Turn it off in the chart or operator that creates it.')];
 }
 
 function checkIds(evidence: Evidence): Finding[] {
@@ -86,7 +86,7 @@ function checkVolumes({ pods, identities }: Evidence): Finding[] {
         finding(
           'DataVolumeUnknown',
           `Cannot determine the data volume of ${names}.`,
-          'Name the container safekeeper, and give it --datadir with an absolute path.',
+          'Name the container safekeeper, give it --datadir with an absolute path, and define the variables of a subPathExpr directly in its env.',
         ),
     ),
     ...findingFor(
@@ -101,29 +101,6 @@ function checkVolumes({ pods, identities }: Evidence): Finding[] {
   ];
 }
 
-function checkRestoreContainer({ pods, losingRestore = [], spec, surveys, namespace }: Evidence): Finding[] {
-  const read = [...surveys.values()].flatMap(({ timelines }) =>
-    timelines !== undefined && timelines.count > 0 ? timelines : [],
-  );
-  if (read.length > 0 && read.every(({ lacksGenerations }) => !lacksGenerations)) return [];
-  if (spec.source.kind === 'static') {
-    const message =
-      'Cannot check whether safekeepers that are listed by URL run restore at startup. Timelines without membership generations need it.';
-    return [finding('Undetermined', message, 'Use spec.discovery for safekeepers in pods.')];
-  }
-  const fix =
-    spec.protection?.injectRestore === true
-      ? `New pods get it: run \`kubectl safekeepers repair -n ${namespace} POD\` for one after the other.`
-      : 'Set spec.protection.injectRestore, or run what `kubectl safekeepers check --patch` prints.';
-  const why = read.length > 0 ? 'timelines have no membership generations' : 'membership generations were not seen';
-  const lacking = pods.filter((pod) => findRestore(pod) === undefined);
-  const describe = (what: string) =>
-    finding('NoRestore', `${what}, and ${why}: a start on an empty disk can lose commits.`, fix);
-  return lacking.length > 0
-    ? findingFor(lacking, (names) => describe(`There is no restore container in ${names}`))
-    : findingFor(losingRestore, (names) => describe(`The successors of ${names} would have no restore container`));
-}
-
 /** Findings are about pods, and would vanish with them. */
 function checkAbsence(evidence: Evidence): Finding[] {
   const hasPod = (id: number) =>
@@ -131,17 +108,6 @@ function checkAbsence(evidence: Evidence): Finding[] {
   const absent = evidence.spec.source.kind === 'pods' ? neededIds(evidence).filter((id) => !hasPod(id)) : [];
   const message = `Safekeeper ${absent.join(' and ')} has no scheduled pod that could be checked.`;
   return absent.length === 0 ? [] : [finding('Undetermined', message, 'Bring it back.')];
-}
-
-function checkRestoreReports({ pods }: Evidence): Finding[] {
-  return pods
-    .flatMap((pod) => {
-      const { problem } = parseRestoreReport(restoreState(pod)?.terminated?.message ?? '') ?? {};
-      if (problem === undefined) return [];
-      const message = `The restore container of ${namePods([pod])} could not refill its disk: ${problem}.`;
-      return finding('RestoreMisconfigured', message, 'Correct that, and delete the pod.');
-    })
-    .slice(0, USUAL_MEMBER_COUNT);
 }
 
 function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
@@ -172,30 +138,55 @@ function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
   ];
 }
 
-function checkWalLength({ surveys, pods, spec: { source } }: Evidence): Finding[] {
-  // Over plain connections `restore` streams WAL of any length.
-  if (source.kind === 'pods' && source.pods.scheme === 'HTTP' && pods.every((pod) => findRestore(pod) !== undefined))
-    return [];
+function checkWalLength(evidence: Evidence): Finding[] {
+  const { surveys, pods, namespace } = evidence;
   const long = [...surveys.values()]
     .map(({ timelines }) => timelines?.longest)
     .find((each) => (each?.segments ?? 0) > SEGMENTS_WARNING);
-  if (long === undefined) return [];
+  const proofs = pods.flatMap((pod) => restoreReport(pod)?.proof ?? []);
+  const problem = proofs.find(({ streamProblem }) => streamProblem !== undefined)?.streamProblem;
+  const hasRestore = pods.every((pod) => findRestore(pod) !== undefined);
+  // A stream has no such limit.
+  if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver lacks, and safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
-  return [
-    finding('TooMuchWal', message, 'Give the safekeepers --remote-storage, or set spec.protection.injectRestore.'),
-  ];
+  const stream = hasRestore
+    ? `let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}, and show that with \`kubectl safekeepers repair -n ${namespace} POD\``
+    : `give each pod the restore container: ${setting(evidence, { injectRestore: true, restartPods: true })}`;
+  return [finding('TooMuchWal', message, `Give the safekeepers --remote-storage, or ${stream}.`)];
 }
 
-function checkRollouts({ pods, rolloutStates }: Evidence): Finding[] {
-  return findingFor(
-    pods.filter((pod) => rolloutStates.get(pod) === 'Surging'),
-    (names) =>
+function checkRollouts(evidence: Evidence): Finding[] {
+  const { pods, rolloutStates, guard, spec } = evidence;
+  if (guard === 'Missing')
+    return [
       finding(
         'GuardUnavailable',
-        `Rollouts of ${names} are not guarded: the Deployment may run several pods.`,
+        'Rollouts are not guarded: the admission policy is not installed.',
+        applyManifests(evidence),
+      ),
+    ];
+  if (guard === 'Unsupported') {
+    const fix = 'Upgrade Kubernetes, or turn spec.protection.guardRollouts off.';
+    return [finding('GuardUnavailable', 'Rollouts are not guarded: that needs Kubernetes 1.30.', fix)];
+  }
+  if (spec.protection?.guardRollouts !== true) return [];
+  const inState = (state: string) => pods.filter((pod) => rolloutStates.get(pod) === state);
+  return [
+    ...findingFor(inState('Surging'), (names) =>
+      finding(
+        'GuardUnavailable',
+        `Rollouts of ${names} are not guarded: the Deployment may run several pods, even with maxSurge 0.`,
         'Give each Deployment one replica and the strategy Recreate.',
       ),
-  );
+    ),
+    ...findingFor(inState('Deadlocked'), (names) =>
+      finding(
+        'GuardUnavailable',
+        `The rollout of ${names} is left to their StatefulSet: without a rollingUpdate block it would bring a broken pod back in the old version.`,
+        'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet.',
+      ),
+    ),
+  ];
 }
 
 function checkSpread(evidence: Evidence): Finding[] {
@@ -206,7 +197,7 @@ function checkSpread(evidence: Evidence): Finding[] {
       finding(
         'MajorityOnOneNode',
         `${node.names} run on the same node, ${node.place}, whose loss breaks the quorum.`,
-        SPREAD,
+        spreadOrAccept(evidence, 'MajorityOnOneNode'),
       ),
     ];
   const zone = findMajority(evidence, ({ spec }) => zones.get(spec.nodeName ?? ''));
@@ -215,13 +206,19 @@ function checkSpread(evidence: Evidence): Finding[] {
       finding(
         'MajorityInOneZone',
         `${zone.names} run in the same zone, ${zone.place}, whose loss breaks the quorum.`,
-        SPREAD,
+        spreadOrAccept(evidence, 'MajorityInOneZone'),
       ),
     ];
+  if (isAccepted(evidence.spec, { reason: 'MajorityInOneZone' })) return [];
   return findingFor(
     pods.filter(({ spec }) => spec.nodeName !== undefined && !zones.has(spec.nodeName)),
     (names) => finding('Undetermined', `Cannot determine the zones of ${names}.`, 'Grant the permission to get nodes.'),
   );
+}
+
+function spreadOrAccept(evidence: Evidence, reason: string): string {
+  const acceptedFindings = [...new Set([...(evidence.spec.protection?.acceptedFindings ?? []), reason])];
+  return `Spread the pods with topologySpreadConstraints or podAntiAffinity, or accept it: ${setting(evidence, { acceptedFindings })}.`;
 }
 
 /** Where the members are not known, any two safekeepers may be two of a timeline's three. */

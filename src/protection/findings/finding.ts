@@ -1,16 +1,24 @@
-import { type Finding, PROTECTED } from '../../api/protection.ts';
+import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import { type Finding, PROTECTED, type ProtectionStatus } from '../../api/protection.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { cut } from '../../api/bounds.ts';
+import type { ClusterView } from '../pods/cluster-view.ts';
+import { namePods, type Pod } from '../pods/pod.ts';
 
 /** Causes come before what follows from them. docs/guides/protection.md explains each. */
 export const FINDING_REASONS = [
   'NoPods',
   'EqualIds',
   'PermissionMissing',
+  'NetworkPolicyMissing',
   'WebhookUnavailable',
+  'PodRefused',
+  'RestoreRefused',
+  'ImageNotPullable',
   'DataVolumeUnknown',
   'NoPersistentVolume',
   'RestoreMisconfigured',
+  'PeersUnreachable',
   'NoRestore',
   'TooFewSafekeepers',
   'NoPeerToken',
@@ -23,21 +31,41 @@ export const FINDING_REASONS = [
   'Undetermined',
 ] as const;
 
-export const APPLY_MANIFESTS = 'Apply the manifests that `kubectl safekeepers check` prints.';
+export function applyManifests({ namespace }: Pick<ClusterView, 'namespace'>): string {
+  return `Run \`kubectl safekeepers check -n ${namespace} | kubectl apply -f -\`.`;
+}
+
+/** The command that changes `spec.protection`, in backticks. */
+export function setting({ name, namespace }: Pick<ClusterView, 'name' | 'namespace'>, protection: object): string {
+  return `\`kubectl patch skc ${name} -n ${namespace} --type=merge -p '${JSON.stringify({ spec: { protection } })}'\``;
+}
 
 export function finding(reason: (typeof FINDING_REASONS)[number], message: string, fix: string): Finding {
   return { reason, message: cut(message.charAt(0).toUpperCase() + message.slice(1)), fix: cut(fix) };
+}
+
+export function findingFor(pods: readonly Pod[], describe: (names: string) => Finding): Finding[] {
+  return pods.length === 0 ? [] : [describe(namePods(pods))];
+}
+
+export function isAccepted({ protection }: ClusterSpec, { reason }: Pick<Finding, 'reason'>): boolean {
+  return protection?.acceptedFindings?.some((accepted) => accepted === reason) === true;
 }
 
 export function sortFindings(findings: readonly Finding[]): Finding[] {
   return FINDING_REASONS.flatMap((reason) => findings.filter((each) => each.reason === reason));
 }
 
-/** `findings` are sorted. */
-export function protectedCondition(findings: readonly Finding[]): ConditionClaim {
+/** The findings are sorted. */
+export function protectedCondition({
+  findings,
+  accepted = [],
+}: Pick<ProtectionStatus, 'findings' | 'accepted'>): ConditionClaim {
   const [first] = findings;
+  const note =
+    accepted.length === 0 ? '' : ` Accepted: ${[...new Set(accepted.map(({ reason }) => reason))].join(', ')}.`;
   if (first === undefined)
-    return { type: PROTECTED, status: 'True', reason: 'LossWouldHeal', message: 'A lost disk would be healed.' };
+    return { type: PROTECTED, status: 'True', reason: 'LossWouldHeal', message: `A lost disk would be healed.${note}` };
   const message = cut(`${findings.map((each) => each.message).join(' ')} Run \`kubectl safekeepers check\`.`);
   return {
     type: PROTECTED,
@@ -45,30 +73,4 @@ export function protectedCondition(findings: readonly Finding[]): ConditionClaim
     reason: first.reason,
     message,
   };
-}
-
-export function foreignBudget(name: string): Finding {
-  return finding(
-    'ForeignBudget',
-    `PodDisruptionBudget ${name} takes the place of the operator's, and counts a ready pod with an empty disk as healthy.`,
-    'Turn it off in the chart or operator that creates it.',
-  );
-}
-
-export function guardUnavailable(state: 'Missing' | 'Unsupported'): Finding {
-  return state === 'Missing'
-    ? finding('GuardUnavailable', 'Rollouts are not guarded: the admission policy is not installed.', APPLY_MANIFESTS)
-    : finding(
-        'GuardUnavailable',
-        'Rollouts are not guarded: that needs Kubernetes 1.30.',
-        'Upgrade Kubernetes, or turn spec.protection.guardRollouts off.',
-      );
-}
-
-export function podPermissionMissing(namespace: string): Finding {
-  return finding(
-    'PermissionMissing',
-    `The operator has no permission to change pods in namespace ${namespace}, and leaves them as they are.`,
-    `Run \`kubectl safekeepers check -n ${namespace} | kubectl apply -f -\`.`,
-  );
 }

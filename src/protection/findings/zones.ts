@@ -7,8 +7,8 @@ import type { Pod } from '../pods/pod.ts';
 /** By node; undefined for a node without a zone. Nodes that may not be read are absent. */
 export type Zones = ReadonlyMap<string, string | undefined>;
 
-const NODES: ResourceType = { group: '', version: 'v1', plural: 'nodes', kind: 'Node', namespaced: false };
-const ZONE = 'topology.kubernetes.io/zone';
+export const NODES: ResourceType = { group: '', version: 'v1', plural: 'nodes', kind: 'Node', namespaced: false };
+export const ZONE = 'topology.kubernetes.io/zone';
 
 export async function readZones(
   client: Pick<KubeClient, 'get'>,

@@ -1,11 +1,11 @@
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { toSafekeeperId } from '../../api/fields.ts';
-import type { Identity } from '../../api/protection.ts';
+import { type Identity, podMarks } from '../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { identify } from './identities.ts';
-import { findRestore } from './layout.ts';
-import type { Pod } from './pod.ts';
+import { findRestore, readsRoster } from './layout.ts';
+import { isTerminating, type Pod, restartsOf } from './pod.ts';
 
 /** What all decisions about a cluster's pods are based on. */
 export interface ClusterView {
@@ -35,6 +35,54 @@ export function entryOf({ status }: ClusterView, { metadata }: Pod) {
 
 export function isReplaced({ spec }: ClusterView, id: number | undefined): boolean {
   return id !== undefined && spec.replace.has(toSafekeeperId(id));
+}
+
+/** Whether the operator has to change the pods. */
+export function needsPermission({ spec: { protection }, pods }: ClusterView): boolean {
+  return protection?.injectRestore === true || protection?.guardRollouts === true || pods.some(readsRoster);
+}
+
+/** The safekeepers that timelines depend on: not those that were replaced, drained or never used. */
+export function neededIds(view: ClusterView): number[] {
+  const { safekeepers = [] } = view.status;
+  const hasSpares = safekeepers.length > USUAL_MEMBER_COUNT;
+  const isNeeded = (id: number) => {
+    const { reachable = false, timelines, lost = 0 } = safekeepers.find((each) => each.id === id) ?? {};
+    return !(isReplaced(view, id) && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
+  };
+  // A successor that has never responded has no identity yet.
+  const successors = [...view.spec.replace.values()].map(Number);
+  return [...new Set([...[...view.identities, ...safekeepers].map(({ id }) => id), ...successors])].filter(isNeeded);
+}
+
+/** Whether the pod is there to stay, and what the status says of its safekeeper was read from its present process. */
+export function isServing(view: ClusterView, pod: Pod): boolean {
+  const entry = entryOf(view, pod);
+  // It may respond, but Services no longer lead to it.
+  const isUnready = pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status !== 'True') === true;
+  return entry?.reachable === true && (entry.podRestarts ?? 0) === restartsOf(pod) && !isUnready && !isTerminating(pod);
+}
+
+/** Whether its safekeeper has all its replicas now, and each compute streams to it. */
+export function isVerified(view: ClusterView, pod: Pod): boolean {
+  return isServing(view, pod) && entryOf(view, pod)?.verified === true;
+}
+
+/** Whether its label says that the present process has been verified. */
+export function wasVerified(view: ClusterView, pod: Pod): boolean {
+  const restarts = Number(pod.metadata.annotations?.[podMarks.verifiedAfter] ?? 0);
+  return isLabelled(view, pod, 'verified') && restarts === restartsOf(pod);
+}
+
+export function isLabelled({ name }: ClusterView, pod: Pod, mark: 'verified' | 'guarded'): boolean {
+  return pod.metadata.labels?.[podMarks[mark]] === name;
+}
+
+/** The pod that has come after this one of the safekeeper, if any. */
+export function podAfter(view: ClusterView, id: number | undefined, uid: string | undefined): Pod | undefined {
+  return view.pods.find(
+    (pod) => id !== undefined && idOf(view, pod) === id && pod.metadata.uid !== uid && !isTerminating(pod),
+  );
 }
 
 /** Whether nothing suggests that there ever was a timeline. A pod without `restore` may be older than the cluster object. */

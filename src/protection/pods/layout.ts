@@ -1,5 +1,7 @@
 import { posix } from 'node:path';
+import { parseRestoreReport, type RestoreReport } from '../../api/roster.ts';
 import { err, ok, type Result } from '../../base/result.ts';
+import { IMAGE_REASONS } from '../../kube/pod-trouble.ts';
 import type { Container, Pod, Volume, VolumeMount } from './pod.ts';
 
 // What a pod's spec says about its safekeeper. What a shell computes is unknown.
@@ -73,6 +75,16 @@ export function mountOf({ volumeMounts = [] }: Container, path: string): VolumeM
     .toSorted((a, b) => b.mountPath.length - a.mountPath.length)[0];
 }
 
+export function subPathVariables({ subPathExpr = '' }: VolumeMount): string[] {
+  return [...subPathExpr.matchAll(/\$\(([^)]+)\)/g)].map(([, name = '']) => name);
+}
+
+/** Whether a copy of the variable alone would give another container the same value. */
+function isDefinedDirectly({ env = [] }: Container, name: string): boolean {
+  const variable = env.findLast((each) => each.name === name);
+  return variable !== undefined && variable.value?.includes('$(') !== true;
+}
+
 /** `reported` is the data directory that a running safekeeper has named. */
 export function readLayout(pod: Pod, reported: string | undefined): Result<Layout, LayoutProblem> {
   const container = findSafekeeper(pod);
@@ -83,7 +95,11 @@ export function readLayout(pod: Pod, reported: string | undefined): Result<Layou
   for (const dataDirectory of directories) {
     const mount = mountOf(container, dataDirectory);
     const volume = pod.spec.volumes?.find(({ name }) => name === mount?.name);
-    if (mount !== undefined) return ok({ container, dataDirectory, mount, volume });
+    if (mount === undefined) continue;
+    const hidden = subPathVariables(mount).find((name) => !isDefinedDirectly(container, name));
+    if (hidden === undefined) return ok({ container, dataDirectory, mount, volume });
+    const message = `subPathExpr uses ${hidden}, which comes from envFrom or from other variables`;
+    return err({ reason: 'DataVolumeUnknown', message });
   }
   return directories.length === 0
     ? err({ reason: 'DataVolumeUnknown', message: 'the command line does not name the data directory' })
@@ -105,6 +121,14 @@ export function findRestore({ spec }: Pod): Container | undefined {
 export function restoreState(pod: Pod) {
   const container = findRestore(pod);
   return pod.status?.initContainerStatuses?.find(({ name }) => name === container?.name)?.state;
+}
+
+export function restoreReport(pod: Pod): RestoreReport | undefined {
+  return parseRestoreReport(restoreState(pod)?.terminated?.message ?? '');
+}
+
+export function cannotPullRestore(pod: Pod): boolean {
+  return IMAGE_REASONS.includes(restoreState(pod)?.waiting?.reason ?? '');
 }
 
 export function readsRoster(pod: Pod): boolean {

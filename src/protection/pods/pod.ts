@@ -47,6 +47,7 @@ export interface Pod extends PodWithStatus {
     readonly nodeName?: string;
     readonly subdomain?: string;
     readonly serviceAccountName?: string;
+    readonly imagePullSecrets?: ReadonlyArray<{ readonly name: string }>;
     readonly containers: readonly Container[];
     readonly initContainers?: readonly Container[];
     readonly volumes?: readonly Volume[];
@@ -56,12 +57,11 @@ export interface Pod extends PodWithStatus {
 
 export const PODS = CORE_PODS as ResourceType<Pod>;
 
-export function isTerminating({ metadata }: Pod): boolean {
-  return metadata.deletionTimestamp !== undefined;
-}
+export { isReady, isTerminating, restartsOf } from '../../kube/core-objects.ts';
 
-export function isReady({ status }: Pod): boolean {
-  return status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
+/** Since when the pod has been ready, or not; NaN when the kubelet has not said. */
+export function readinessChangedAtMs({ status }: Pod): number {
+  return Date.parse(status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '');
 }
 
 export function hasEnded({ status }: Pod): boolean {
@@ -76,6 +76,11 @@ export function workloadOf({ metadata }: Pod): { readonly kind: string; readonly
   const suffix = `-${metadata.labels?.['pod-template-hash']}`;
   if (owner.kind !== 'ReplicaSet' || !owner.name.endsWith(suffix)) return owner;
   return { kind: 'Deployment', name: owner.name.slice(0, -suffix.length) };
+}
+
+/** Whether a controller creates it again, from a template that can be read. */
+export function hasTemplate(pod: Pod): boolean {
+  return ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '');
 }
 
 /** What a pod has in common with its successor. */

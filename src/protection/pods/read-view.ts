@@ -7,7 +7,7 @@ import { formatSelector } from '../../api/pod-selection.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { hasEnded, type Pod, PODS } from './pod.ts';
 
-/** The cluster with its current pods, which one that lists its safekeepers does not have. */
+/** The cluster with its current pods, which one that lists its safekeepers does not have. Never from a cache. */
 export async function readView(
   client: Pick<KubeClient, 'list'>,
   { metadata: { name, namespace }, status = {} }: SafekeeperCluster,

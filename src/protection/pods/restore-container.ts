@@ -3,30 +3,33 @@ import { podMarks } from '../../api/protection.ts';
 import { ok, type Result } from '../../base/result.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { layoutOf, learnedFor } from './identities.ts';
-import type { LayoutProblem } from './layout.ts';
+import { type LayoutProblem, subPathVariables } from './layout.ts';
 import type { Container, Pod, SecurityContext, Volume } from './pod.ts';
 
 /** What a pod gets, from the webhook or from a printed patch. */
 export interface Injection {
   readonly container: Container;
   readonly volume: Volume;
+  /** Those that the pod does not have yet. */
+  readonly imagePullSecrets: ReadonlyArray<{ readonly name: string }>;
 }
 
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
 /** The user `neon` of Neon's image. */
-const NEON_USER = 1000;
+export const NEON_USER = 1000;
 
 /** `image` is the operator's own: the author of a SafekeeperCluster chooses neither image nor command. */
 export function injectionFor(view: ClusterView, pod: Pod, image: string): Result<Injection, LayoutProblem> {
   const layout = layoutOf(pod, view.identities);
   if (!layout.ok) return layout;
   const { container: main, dataDirectory, mount } = layout.value;
+  const { protection } = view.spec;
   const credentials = credentialsOf(view.spec);
   const isTaken = [...pod.spec.containers, ...(pod.spec.initContainers ?? [])].some(({ name }) => name === 'restore');
   const name = isTaken ? 'safekeeper-restore' : 'restore';
   const fields = { POD_NAME: 'metadata.name', POD_NAMESPACE: 'metadata.namespace', POD_IP: 'status.podIP' };
-  const inherited = main.env?.filter((each) => mount.subPathExpr?.includes(`$(${each.name})`) === true) ?? [];
+  const inherited = main.env?.filter((each) => subPathVariables(mount).includes(each.name)) ?? [];
   const own = Object.entries(fields).map(([key, fieldPath]) => ({ name: key, valueFrom: { fieldRef: { fieldPath } } }));
   const container: Container = {
     name,
@@ -48,11 +51,14 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
     volumeMounts: [mount, { name: VOLUME, mountPath: MOUNT_PATH, readOnly: true }],
     // Those of the safekeeper pass the same quotas and policies, and reserve nothing more.
     resources: main.resources ?? {},
-    securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user')),
+    securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),
   };
   const roster = { path: 'roster', fieldRef: { fieldPath: `metadata.annotations['${podMarks.roster}']` } };
   const sources = [{ downwardAPI: { items: [roster] } }, ...credentials.map(({ source }) => source)];
-  return ok({ container, volume: { name: VOLUME, projected: { sources } } });
+  const isNew = (secret: { readonly name: string }) =>
+    pod.spec.imagePullSecrets?.some((each) => each.name === secret.name) !== true;
+  const imagePullSecrets = protection?.imagePullSecrets?.filter(isNew) ?? [];
+  return ok({ container, volume: { name: VOLUME, projected: { sources } }, imagePullSecrets });
 }
 
 function flagsOf({ source, recovery, storageController }: ClusterSpec): string[] {
@@ -83,8 +89,8 @@ function credentialsOf({ tokenSecretRef, tls, storageController }: ClusterSpec) 
 }
 
 /**
- * The safekeeper must be able to write the restored files. Where the pod leaves the user to the image and the kubelet has
- * not reported it, the container starts as root if it may, and takes the user from the volume.
+ * The safekeeper must be able to write the restored files. Where the pod leaves the user to the image, and neither the
+ * kubelet nor the spec names it, the container starts as root if it may, and takes the user from the volume.
  */
 function securityContextOf(
   { spec }: Pod,
@@ -98,11 +104,34 @@ function securityContextOf(
   return { ...own, runAsUser: reported ?? (capabilities?.drop === undefined ? 0 : NEON_USER) };
 }
 
-/** JSON Patch for a pod, or below `root` for a pod template. The container runs last, after those that prepare the volume. */
-export function injectionPatch(spec: Pod['spec'], { container, volume }: Injection, root = ''): object[] {
-  const append = (list: 'initContainers' | 'volumes', value: object) =>
+/** The container runs last, after those that prepare the volume. */
+function additionsOf({ container, volume, imagePullSecrets }: Injection) {
+  const lists = { initContainers: [container], volumes: [volume], imagePullSecrets };
+  return (Object.entries(lists) as Array<[keyof typeof lists, readonly object[]]>).filter(
+    ([, added]) => added.length > 0,
+  );
+}
+
+/** JSON Patch for a pod, or below `root` for a pod template. */
+export function injectionPatch(spec: Pod['spec'], injection: Injection, root = ''): object[] {
+  return additionsOf(injection).flatMap(([list, added]): object[] =>
     spec[list] === undefined
-      ? { op: 'add', path: `${root}/spec/${list}`, value: [value] }
-      : { op: 'add', path: `${root}/spec/${list}/-`, value };
-  return [append('initContainers', container), append('volumes', volume)];
+      ? [{ op: 'add', path: `${root}/spec/${list}`, value: added }]
+      : added.map((value) => ({ op: 'add', path: `${root}/spec/${list}/-`, value })),
+  );
+}
+
+/** The pod after that patch. */
+export function withInjection(pod: Pod, injection: Injection): Pod {
+  const lists = additionsOf(injection).map(([list, added]) => [list, [...(pod.spec[list] ?? []), ...added]] as const);
+  return { ...pod, spec: { ...pod.spec, ...Object.fromEntries(lists) } };
+}
+
+export function withoutInjection(spec: Pod['spec']): Pod['spec'] {
+  const isInjected = ({ volumeMounts = [] }: Container) => volumeMounts.some(({ name }) => name === VOLUME);
+  return {
+    ...spec,
+    initContainers: spec.initContainers?.filter((container) => !isInjected(container)) ?? [],
+    volumes: spec.volumes?.filter(({ name }) => name !== VOLUME) ?? [],
+  };
 }

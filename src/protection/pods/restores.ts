@@ -1,15 +1,14 @@
 import { bounds } from '../../api/bounds.ts';
 import type { QuarantineEntry, RestoreEntry } from '../../api/protection.ts';
-import { parseRestoreReport } from '../../api/roster.ts';
-import { restoreState } from './layout.ts';
+import { restoreReport, restoreState } from './layout.ts';
 import type { Pod } from './pod.ts';
 
 /** Adds what `restore` containers report in their pods' statuses. Entries of `before` keep their identity. */
 export function updateRestores(before: readonly RestoreEntry[], pods: readonly Pod[]): RestoreEntry[] {
   const added = pods.flatMap((pod) => {
     const { name } = pod.metadata;
-    const { message = '', finishedAt } = restoreState(pod)?.terminated ?? {};
-    const report = parseRestoreReport(message);
+    const { finishedAt } = restoreState(pod)?.terminated ?? {};
+    const report = restoreReport(pod);
     if (report === undefined || report.restored === 0 || typeof finishedAt !== 'string') return [];
     if (before.some((entry) => entry.pod === name && entry.finishedAt === finishedAt)) return [];
     return { pod: name, finishedAt, timelines: report.restored, bytes: report.bytes };
@@ -22,7 +21,7 @@ export function updateRestores(before: readonly RestoreEntry[], pods: readonly P
 /** What the disks of these pods keep in quarantine; undefined when none does. */
 export function quarantinesOf(pods: readonly Pod[]): QuarantineEntry[] | undefined {
   const entries = pods.flatMap((pod) => {
-    const quarantine = parseRestoreReport(restoreState(pod)?.terminated?.message ?? '')?.quarantine;
+    const quarantine = restoreReport(pod)?.quarantine;
     return quarantine === undefined ? [] : { pod: pod.metadata.name, ...quarantine };
   });
   return entries.length === 0 ? undefined : entries.slice(0, bounds.safekeeperCountMax);

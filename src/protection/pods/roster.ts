@@ -14,12 +14,6 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
   const holderCount = identities.filter(({ hadTimelines }) => hadTimelines === true).length;
   // With fewer holders the operator may have come after a loss.
   const hasAllHolders = holderCount >= USUAL_MEMBER_COUNT;
-  const addressOf = (other: Pod | undefined): RosterPeer => {
-    if (other === undefined) return {};
-    // Only certificates need names.
-    if (discovery.scheme === 'HTTP') return { url: urlOf(other, namespace, { ...discovery, host: undefined }) };
-    return { url: urlOf(other, namespace, discovery), ip: other.status?.podIP };
-  };
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
@@ -27,11 +21,17 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
     const other = others.find((each) => idOf(view, each) === id);
     // The previous pod of this safekeeper is listed, because it must have ended.
     if (id === ownId && other === undefined) return [];
-    return [{ id, ...addressOf(other), isSpare: id === ownId || (hasAllHolders && hadTimelines === false) }];
+    return [
+      {
+        id,
+        ...addressOf(other, namespace, discovery),
+        isSpare: id === ownId || (hasAllHolders && hadTimelines === false),
+      },
+    ];
   });
   const unknown = others
     .filter((other) => identities.every(({ id }) => id !== idOf(view, other)))
-    .map((other) => ({ id: idOf(view, other), ...addressOf(other), isSpare: hasAllHolders }));
+    .map((other) => ({ id: idOf(view, other), ...addressOf(other, namespace, discovery), isSpare: hasAllHolders }));
   return {
     id: ownId,
     namespace,
@@ -51,4 +51,12 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
     timelines: status.protection?.timelines?.groups,
     serverName: spec.tls?.serverName,
   };
+}
+
+/** Where other pods reach it. */
+export function addressOf(pod: Pod | undefined, namespace: string, discovery: PodDiscovery): RosterPeer {
+  if (pod === undefined) return {};
+  // Only certificates need names.
+  if (discovery.scheme === 'HTTP') return { url: urlOf(pod, namespace, { ...discovery, host: undefined }) };
+  return { url: urlOf(pod, namespace, discovery), ip: pod.status?.podIP };
 }

@@ -10,16 +10,26 @@ export interface PodMutation {
   /** JSON Patch. */
   readonly patch: readonly object[];
   readonly warning?: string;
+  /** Only of a dry run that has asked for it. */
+  readonly refusal?: string;
 }
+
+/** What the operator asks of the webhook in its dry runs: to inject although that is withheld, not to, or to show that it was called. */
+export type DryRunOrder = 'Inject' | 'Skip' | 'Echo';
+
+export const ECHO = 'safekeeper-operator has received this dry run';
 
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /** What happens to a pod that is being created. No pod is refused. */
-export function admit(view: ClusterView, pod: Pod, image: string): PodMutation {
+export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false): PodMutation {
   const { source, protection } = view.spec;
   const { labels = {}, annotations } = pod.metadata;
   if (source.kind !== 'pods' || protection?.injectRestore !== true || !matchesSelector(source.pods.selector, labels))
     return UNCHANGED;
+  const order = isDryRun ? annotations?.[podMarks.dryRun] : undefined;
+  if (order === 'Skip') return UNCHANGED;
+  if (order === 'Echo') return { patch: [], refusal: ECHO };
   const value = { ...annotations, [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) };
   const marks = [
     { op: 'add', path: '/metadata/annotations', value },
@@ -29,6 +39,12 @@ export function admit(view: ClusterView, pod: Pod, image: string): PodMutation {
       : []),
   ];
   if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : UNCHANGED;
+  const withheld = order === 'Inject' ? undefined : view.status.protection?.withheld;
+  if (withheld !== undefined)
+    return {
+      patch: [],
+      warning: `The pod gets no restore container, which would keep it from starting (${withheld.reason}).`,
+    };
   const injection = injectionFor(view, pod, image);
   if (!injection.ok) return { patch: [], warning: `The pod gets no restore container: ${injection.error.message}.` };
   return { patch: [...marks, ...injectionPatch(pod.spec, injection.value)] };

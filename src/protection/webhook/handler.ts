@@ -52,13 +52,13 @@ async function review({ client, image }: HandlerOptions, turns: Semaphore, messa
   deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
   using _turn = await turns.acquire(deadline.signal);
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
-  const { uid, namespace, object: pod } = isRecord(body) && isRecord(body['request']) ? body['request'] : {};
+  const { uid, namespace, dryRun, object: pod } = isRecord(body) && isRecord(body['request']) ? body['request'] : {};
   if (at === undefined || namespace !== at.namespace || !isPod(pod)) throw new Failure('BadReview', EXPECTED);
   const object = await unlessMissing(client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, deadline.signal));
   const spec = parseClusterSpec(object);
-  const { patch, warning } =
+  const { patch, warning, refusal } =
     object !== undefined && spec.ok
-      ? admit(await readView(client, object, spec.value, deadline.signal), pod, image)
+      ? admit(await readView(client, object, spec.value, deadline.signal), pod, image, dryRun === true)
       : UNCHANGED;
   const encoded = { patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') };
   return {
@@ -66,7 +66,8 @@ async function review({ client, image }: HandlerOptions, turns: Semaphore, messa
     kind: 'AdmissionReview',
     response: {
       uid,
-      allowed: true,
+      allowed: refusal === undefined,
+      status: refusal === undefined ? undefined : { message: refusal },
       ...(patch.length > 0 ? encoded : {}),
       warnings: warning === undefined ? undefined : [warning],
     },

@@ -9,6 +9,16 @@ export interface WebhookEndpoint {
   readonly service: { readonly namespace: string; readonly name: string; readonly port: number };
   /** PEM. Throws why the webhook is not served. */
   caBundle(): string;
+  /** Both are undefined while it is not served. */
+  readonly operator: OperatorImage | undefined;
+  readonly certificateExpiresAtMs: number | undefined;
+}
+
+/** The image that the webhook injects, and what the operator's own pod has pulled it with. */
+export interface OperatorImage {
+  readonly image: string;
+  readonly namespace: string;
+  readonly pullSecrets: readonly string[];
 }
 
 interface Configuration extends KubeObject {
@@ -16,7 +26,7 @@ interface Configuration extends KubeObject {
 }
 
 type Client = Pick<KubeClient, 'get' | 'replace'>;
-type Wanted = Pick<ProtectionSettings, 'failurePolicy'> & { readonly selector: PodSelector };
+export type WebhookEntry = Pick<ProtectionSettings, 'failurePolicy'> & { readonly selector: PodSelector };
 type ClusterName = Required<ObjectName>;
 
 export const WEBHOOK_TIMEOUT_SECONDS = 5;
@@ -51,7 +61,7 @@ export async function register(
   client: Client,
   endpoint: WebhookEndpoint,
   cluster: ClusterName,
-  wanted: Wanted | undefined,
+  wanted: WebhookEntry | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   const path = pathOf(cluster);
@@ -66,7 +76,7 @@ export async function register(
   await client.replace(CONFIGURATIONS, { ...configuration, webhooks: changed }, signal);
 }
 
-function entryFor(endpoint: WebhookEndpoint, { namespace, name }: ClusterName, wanted: Wanted) {
+function entryFor(endpoint: WebhookEndpoint, { namespace, name }: ClusterName, wanted: WebhookEntry) {
   return {
     name: `${name}.${namespace}.safekeeper.dev`,
     clientConfig: {

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.ts';
 import { describeError, Failure } from '../../base/failure.ts';
@@ -7,7 +8,7 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { PODS } from '../pods/pod.ts';
 import { ensureCertificate, type WebhookCertificate } from './certificate.ts';
 import { admissionHandler } from './handler.ts';
-import type { WebhookEndpoint } from './registration.ts';
+import type { OperatorImage, WebhookEndpoint } from './registration.ts';
 
 export interface WebhookOptions {
   readonly client: KubeClient;
@@ -21,6 +22,8 @@ export interface WebhookOptions {
 }
 
 const RELOAD_MS = 10_000;
+/** A pod gets its signal while its endpoint is still being removed. A call that it refused would cost a pod its `restore`. */
+const LINGER_MS = 5_000;
 const CLOSE_GRACE_MS = 2_000;
 /** Each may hold a whole pod in memory. */
 const CONNECTIONS_MAX = 64;
@@ -28,6 +31,7 @@ const CONNECTIONS_MAX = 64;
 /** The webhook of one replica, leading or not. While it cannot start the operator heals as it does without one. */
 export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
   readonly service: WebhookEndpoint['service'];
+  operator: OperatorImage | undefined;
   private readonly options: WebhookOptions;
   private readonly stop = new AbortController();
   private readonly running: Promise<void>;
@@ -46,6 +50,10 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     return this.server === undefined && this.problem === undefined;
   }
 
+  get certificateExpiresAtMs(): number | undefined {
+    return this.certificate === undefined ? undefined : Date.parse(new X509Certificate(this.certificate.cert).validTo);
+  }
+
   caBundle(): string {
     if (this.server !== undefined && this.certificate !== undefined) return this.certificate.ca;
     throw new Failure('WebhookUnavailable', this.problem ?? 'it is starting');
@@ -54,6 +62,7 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.stop.abort();
     await this.running;
+    if (this.server !== undefined) await this.options.clock.sleep(LINGER_MS, new AbortController().signal);
     await this.server?.close(CLOSE_GRACE_MS);
   }
 
@@ -79,6 +88,8 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     const current = async () => this.certificate ?? certificate;
     const address = { host, port: service.port, connectionsMax: CONNECTIONS_MAX, tls: { current, refresh: current } };
     this.server = await listen(admissionHandler({ client, image, log }), address);
+    const pullSecrets = spec.imagePullSecrets?.map(({ name }) => name) ?? [];
+    this.operator = { image, namespace: service.namespace, pullSecrets };
     log.info({ url: this.server.url, image }, 'Serving the webhook');
   }
 }

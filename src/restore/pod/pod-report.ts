@@ -5,6 +5,7 @@ import { nodeFileSystem } from '../../disk/node-file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import { measureQuarantine } from '../quarantine.ts';
 import { readSafekeeperId } from '../../transfer/timelines/safekeeper-identity.ts';
+import { type ProofOptions, RefillProof } from './pod-proof.ts';
 
 /** The kubelet cuts a termination message at 4 KiB, or earlier in pods with many containers. */
 const PROBLEM_LENGTH_MAX = 500;
@@ -15,6 +16,7 @@ export class PodReport {
   private readonly log: Logger;
   private problem: string | undefined;
   private sealed: RestoreReport['sealed'];
+  private proof: RestoreReport['proof'];
 
   constructor(log: Logger) {
     this.log = log;
@@ -24,6 +26,12 @@ export class PodReport {
     this.log.warn({ problem }, 'this command could not refill the disk after a loss');
     this.problem ??= problem.slice(0, PROBLEM_LENGTH_MAX);
   };
+
+  /** Tries the peers until the result is disposed. */
+  prove(options: Omit<ProofOptions, 'onProblem'>): AsyncDisposable {
+    const proof = new RefillProof({ ...options, onProblem: this.addProblem });
+    return { [Symbol.asyncDispose]: async () => void (this.proof = (await proof.finish()) ?? this.proof) };
+  }
 
   setSealed(ids: readonly TenantTimelineId[], isManaged: boolean): void {
     const timelines = ids.slice(0, SEALS_NAMED_MAX).map(({ timelineId }) => timelineId);
@@ -38,9 +46,20 @@ export class PodReport {
 
   /** The kubelet copies the file into the pod's status. Outside of a pod there is none. */
   async write(dataDirectory: string, restored: number, bytes = 0): Promise<void> {
-    if (process.env['POD_NAME'] === undefined || process.env['KUBERNETES_SERVICE_HOST'] === undefined) return;
+    if (!isInPod()) return;
     const quarantine = await measureQuarantine(nodeFileSystem, dataDirectory).catch(() => undefined);
-    const report: RestoreReport = { restored, bytes, quarantine, sealed: this.sealed, problem: this.problem };
+    const report: RestoreReport = {
+      restored,
+      bytes,
+      quarantine,
+      sealed: this.sealed,
+      proof: this.proof,
+      problem: this.problem,
+    };
     await writeFile('/dev/termination-log', JSON.stringify(report), { flag: 'r+' }).catch(() => undefined);
   }
+}
+
+export function isInPod(): boolean {
+  return process.env['POD_NAME'] !== undefined && process.env['KUBERNETES_SERVICE_HOST'] !== undefined;
 }

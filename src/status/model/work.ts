@@ -21,8 +21,10 @@ const WAITS_FOR: Readonly<Record<string, string>> = {
   WaitingForCompute: 'the compute',
   Migrating: 'the storage controller',
   ReplicaSealed: 'the restart of a pod',
+  Repairing: 'the restart of a pod',
+  ReplicaDetached: 'a compute to stream to every member',
   Observing: 'the first check',
-} satisfies Record<WaitReason | 'Observing', string>;
+} satisfies Record<WaitReason | 'Observing' | 'Repairing' | 'ReplicaDetached', string>;
 
 /** What is being done, and until when? */
 export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {

@@ -54,7 +54,10 @@ test('a budget of somebody else for the same pods is left alone, because Kuberne
   world.kubernetes.put(BUDGETS, other('pageserver', 'pageserver'));
   world.kubernetes.put(BUDGETS, other('safekeeper', 'safekeeper'));
   await untilNames(world, 'pageserver', 'safekeeper');
-  await world.untilCluster('it has none', ({ status }) => status?.maintenance?.budget === undefined);
+  await world.untilCluster(
+    'it has none',
+    ({ status }) => status?.protection !== undefined && status.maintenance?.budget === undefined,
+  );
   expect(findingsOf(world)).toContain('ForeignBudget');
 
   world.kubernetes.delete(BUDGETS, 'safekeeper');

@@ -11,6 +11,7 @@ function summaryTaking(passMs) {
   const cluster = {
     key: KEY,
     inventory: { views: new Map() },
+    presence: { views: new Map() },
     spec: {
       inventory: { timelines: 'All' },
       recovery: { maxUnavailablePercent: 50 },

@@ -10,6 +10,9 @@ import { describeReplicas, hasAllData, hasLeftovers, isHealthy, revenantsOf } fr
 /** WAL files are read in every sixth round, and what is missing is read again. */
 export const SCRUB_S = 7 * ROUND_S;
 
+/** The next pod is tried every 15 s. */
+const PROOF_S = SCAN_S + 15;
+
 const DATA_LOSS: ReadonlySet<unknown> = new Set(['QuorumLost', 'AllReplicasLost', 'ReplicaHollow', 'ReplicaDamaged']);
 
 /** Compares what the operator says with the truth, all the time. */
@@ -42,6 +45,10 @@ export class Reports {
     if (knowledge.watched('safe with a revenant', hasRevenant && resources.saysSafe) > SCAN_S) {
       yield { kind: '"Safe" while a replaced safekeeper runs', detail: resources.describe() };
     }
+
+    const isOverrated = resources.condition('Protected') === 'True' && world.protection?.wouldHeal === false;
+    if (knowledge.watched('protected in vain', isOverrated) > PROOF_S)
+      yield { kind: '"Protected" is untrue', detail: JSON.stringify(world.protection?.obstacles) };
 
     const isCalm =
       knowledge.watched(
@@ -80,9 +87,9 @@ export class Reports {
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
-      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed replicas.
+      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
       const isRepair = world.resources.status.protection?.repair?.safekeeper === id;
-      if (isRepair && lacking.every((other) => world.neon.safekeeper(other).seals.has(timeline))) continue;
+      if (isRepair && lacking.every((other) => votesHonestlyOrNever(world.neon.safekeeper(other), timeline))) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
       yield {
@@ -193,6 +200,15 @@ export class Reports {
       .map((peer) => neon.safekeeper(peer).replica(timeline)?.horizon ?? 0);
     return replica.log.end >= Math.max(this.knowledge.of(timeline).committed, ...horizons);
   }
+}
+
+function votesHonestlyOrNever(safekeeper: Safekeeper, timeline: Timeline): boolean {
+  const replica = safekeeper.disk.get(timeline);
+  return (
+    safekeeper.seals.has(timeline) ||
+    replica?.isCorrupt === true ||
+    (replica?.damage !== undefined && !safekeeper.isRolledBack(timeline))
+  );
 }
 
 function isOut({ process, partition }: Safekeeper): boolean {

@@ -35,7 +35,7 @@ export class Pods {
       metadata: { name, labels: POD_LABELS },
       spec: { nodeName: `node-${ordinal}`, containers: [{ name: 'safekeeper' }] },
     });
-    const status = { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false) };
+    const status = { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false, this.kubernetes) };
     this.kubernetes.put('pods', { ...pod, status: { ...status, ...initStatus(pod, { running: {} }) } });
     return `http://${podIP}:7676`;
   }
@@ -45,8 +45,12 @@ export class Pods {
   }
 
   endInitContainer(ordinal: number, message: string): void {
-    const terminated = { exitCode: 0, message, finishedAt: new Date(this.kubernetes.time.wallMs).toISOString() };
-    const status = initStatus(this.kubernetes.get('pods', nameOf(ordinal))!, { terminated });
+    const pod = this.kubernetes.get('pods', nameOf(ordinal))!;
+    const [startedAt, finishedAt] = [
+      pod.metadata.creationTimestamp,
+      new Date(this.kubernetes.time.wallMs).toISOString(),
+    ];
+    const status = initStatus(pod, { terminated: { exitCode: 0, message, startedAt, finishedAt } });
     this.kubernetes.patch('pods', nameOf(ordinal), { status });
   }
 
@@ -54,7 +58,7 @@ export class Pods {
     for (const pod of this.kubernetes.list('pods')) {
       const responds = this.probes.get(pod.metadata.name)?.();
       if (responds === undefined || responds === isReady(pod)) continue;
-      this.kubernetes.patch('pods', pod.metadata.name, { status: readiness(responds) });
+      this.kubernetes.patch('pods', pod.metadata.name, { status: readiness(responds, this.kubernetes) });
     }
   }
 }
@@ -71,8 +75,9 @@ function nameOf(ordinal: number): string {
   return `safekeeper-${ordinal}`;
 }
 
-function readiness(responds: boolean) {
-  return { conditions: [{ type: 'Ready', status: responds ? 'True' : 'False' }] };
+function readiness(responds: boolean, { time }: Kubernetes) {
+  const lastTransitionTime = new Date(time.wallMs).toISOString();
+  return { conditions: [{ type: 'Ready', status: responds ? 'True' : 'False', lastTransitionTime }] };
 }
 
 function initStatus({ spec }: Stored, state: object) {

@@ -8,7 +8,12 @@ import { NAMESPACE } from '../machine/kubernetes.ts';
 import { type Host, loggerOf } from './host.ts';
 
 export const KUBERNETES_URL = 'http://kubernetes.invalid';
-export const WEBHOOK = { service: { namespace: NAMESPACE, name: 'webhook', port: 9443 }, caBundle: () => 'CA' };
+export const WEBHOOK = {
+  service: { namespace: NAMESPACE, name: 'webhook', port: 9443 },
+  caBundle: () => 'CA',
+  operator: { image: 'operator', namespace: NAMESPACE, pullSecrets: [] },
+  certificateExpiresAtMs: undefined,
+};
 
 const ACCESS = fixedAccess({ server: KUBERNETES_URL, namespace: NAMESPACE, headers: {}, tls: { verify: true } });
 

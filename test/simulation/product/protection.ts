@@ -1,11 +1,12 @@
 import jsonPatch, { type Operation } from 'fast-json-patch';
 import { clusterSpecSchema } from '../../../src/api/cluster-spec.ts';
 import { podMarks } from '../../../src/api/protection.ts';
+import { findRestore } from '../../../src/protection/pods/layout.ts';
 import { isReady, type Pod } from '../../../src/protection/pods/pod.ts';
 import { admit } from '../../../src/protection/webhook/admit.ts';
 import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
 import { json, type Reply, type Request } from '../machine/network.ts';
-import { allowsEviction } from '../machine/pods.ts';
+import { allowsEviction, POD_LABELS } from '../machine/pods.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
 import { WEBHOOK } from './operator.ts';
@@ -14,9 +15,12 @@ import type { RestoreFlags } from './restore.ts';
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
 const POD_PATH = /\/pods\/safekeeper-(\d+)(\/eviction)?$/;
 const RECREATE_S = 4;
+const CONTAINER = { name: 'safekeeper', args: ['-D', '/data'], volumeMounts: [{ name: 'data', mountPath: '/data' }] };
 
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
 export class Protection {
+  /** What comes between the operator and the next pod. */
+  readonly obstacles = { blocksWebhook: false, refusesRestore: false };
   private readonly world: World;
   private revision = 0;
 
@@ -43,8 +47,14 @@ export class Protection {
   }
 
   changeTemplate(): void {
-    const template = { metadata: { annotations: { revision: `${++this.revision}` } }, spec: { containers: [] } };
-    const spec = { replicas: 5, ordinals: { start: 1 }, template };
+    const metadata = { labels: POD_LABELS, annotations: { revision: `${++this.revision}` } };
+    const template = { metadata, spec: { containers: [CONTAINER] } };
+    const spec = {
+      replicas: 5,
+      ordinals: { start: 1 },
+      template,
+      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+    };
     const status = { observedGeneration: this.revision, updateRevision: `${this.revision}` };
     this.world.kubernetes.put('statefulsets', {
       apiVersion: SET.apiVersion,
@@ -57,12 +67,6 @@ export class Protection {
 
   /** Makes it a pod of the set, and passes it through the webhook if that is up. */
   readonly admit = ({ metadata, spec, ...type }: Stored): Stored => {
-    const { operator, kubernetes, resources } = this.world;
-    const container = {
-      name: 'safekeeper',
-      args: ['-D', '/data'],
-      volumeMounts: [{ name: 'data', mountPath: '/data' }],
-    };
     const pod = {
       ...type,
       metadata: {
@@ -72,11 +76,29 @@ export class Protection {
       },
       spec: {
         ...(spec as object),
-        containers: [container],
+        containers: [CONTAINER],
         volumes: [{ name: 'data', persistentVolumeClaim: { claimName: metadata.name } }],
       },
     };
-    if (!operator.isRunning) return pod;
+    return this.mutate(pod);
+  };
+
+  /** Whether a pod that is created now would get a `restore` that can refill its disk. */
+  get wouldHeal(): boolean {
+    const next = this.admit({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'safekeeper-1', labels: POD_LABELS } });
+    return findRestore(next as unknown as Pod) !== undefined && !this.obstacles.refusesRestore;
+  }
+
+  private dryRun(sent: Stored): Reply {
+    const pod = this.mutate(sent, true);
+    const isRefused = this.obstacles.refusesRestore && findRestore(pod as unknown as Pod) !== undefined;
+    return isRefused ? json({ reason: 'Forbidden', message: 'no init containers' }, 403) : json(pod, 201);
+  }
+
+  private mutate(pod: Stored, isDryRun = false): Stored {
+    const { operator, kubernetes, resources } = this.world;
+    const isRegistered = JSON.stringify(kubernetes.list('mutatingwebhookconfigurations')).includes('/inject/');
+    if (!operator.isRunning || !isRegistered || this.obstacles.blocksWebhook) return pod;
     const view = {
       name: 'main',
       namespace: NAMESPACE,
@@ -85,8 +107,8 @@ export class Protection {
       identities: resources.status.protection?.identities ?? [],
       pods: kubernetes.list('pods') as unknown as Pod[],
     };
-    return jsonPatch.applyPatch(pod, admit(view, pod, 'operator').patch as Operation[]).newDocument;
-  };
+    return jsonPatch.applyPatch(pod, admit(view, pod, 'operator', isDryRun).patch as Operation[]).newDocument;
+  }
 
   /** As the eviction API decides. A local volume stays behind. */
   evict(safekeeper: Safekeeper, keepsDisk = true): boolean {
@@ -105,6 +127,8 @@ export class Protection {
   /** The API server, with what follows from evictions and deletions of pods. */
   readonly serve = (request: Request): Reply => {
     const { kubernetes, neon } = this.world;
+    if (kubernetes.isUp && new URLSearchParams(request.query).has('dryRun'))
+      return this.dryRun(JSON.parse(request.body!));
     const [, id, isEviction] = POD_PATH.exec(request.path) ?? [];
     if (id === undefined || !kubernetes.isUp || request.method === 'PATCH') return kubernetes.serve(request);
     const safekeeper = neon.safekeeper(Number(id));

@@ -6,6 +6,7 @@ import { looksHollow } from '../../../src/domain/start/peer-hints.ts';
 import type { HttpClient } from '../../../src/http/client.ts';
 import type { Faults } from '../../../src/restore/disk-check.ts';
 import { followRoster, type FollowRosterOptions } from '../../../src/restore/follow-roster.ts';
+import { RefillProof } from '../../../src/restore/pod/pod-proof.ts';
 import { restore, type RestoreResult } from '../../../src/restore/restore.ts';
 import type { RestoreOptions } from '../../../src/restore/restore-options.ts';
 import type { StoppedSafekeeper } from '../../../src/restore/stopped-safekeeper.ts';
@@ -119,9 +120,19 @@ export class Restore {
         id: undefined,
         hasPeerFlags: false,
         connect: async () => options.http,
-        restore: (placement, signal) => (
-          options.tally.restart(), restore({ ...options, ...placement.options }, signal, own)
-        ),
+        restore: async (placement, signal) => {
+          const placed = { ...options, ...placement.options };
+          // A proxy may refuse it.
+          const onProblem = (problem: string) => (this.report = { ...this.report, problem });
+          const proof = new RefillProof({ ...placed, ownId: placed.safekeeperId, onProblem });
+          options.tally.restart();
+          try {
+            return await restore(placed, signal, own);
+          } finally {
+            const found = await proof.finish();
+            this.report = { ...this.report, proof: found ?? this.report.proof };
+          }
+        },
         onProblem: (problem) => this.host.onBug(problem),
       },
       killed,

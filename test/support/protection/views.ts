@@ -51,6 +51,7 @@ export function viewOf(pods = threePods(), spec: object = {}): ClusterView {
     url: '',
     podUid: metadata.uid,
     reachable: true,
+    verified: metadata.labels?.['safekeeper.dev/verified'] !== undefined,
     timelines: index < 3 ? 2 : 0,
   }));
   const status = { safekeepers, maintenance: { allowed: true, holding: 0, heldBy: [] } };

@@ -1,7 +1,7 @@
 import { bounds } from '../../../api/bounds.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
-import { type Pod, PODS } from '../../../kube/core-objects.ts';
+import { isTerminating, type Pod, PODS, restartsOf } from '../../../kube/core-objects.ts';
 import { podTrouble } from '../../../kube/pod-trouble.ts';
 import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
 import { podMarks } from '../../../api/protection.ts';
@@ -16,6 +16,9 @@ export interface SafekeeperPod {
   /** Why its safekeeper does not run, if that is known. */
   readonly trouble?: string | undefined;
   readonly ip?: string | undefined;
+  /** Of its containers. */
+  readonly restarts?: number;
+  readonly isTerminating?: boolean;
   /** Id of its safekeeper, while its last init container runs and the pod has a roster. */
   readonly waitingId?: number | undefined;
   /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
@@ -54,6 +57,8 @@ export async function listPods(
         uid,
         url,
         ip,
+        restarts: restartsOf(pod),
+        isTerminating: isTerminating(pod),
         trouble: podTrouble(pod),
         waitingId: waitingIdOf(pod),
         sealed: sealedBy(pod),

@@ -1,0 +1,98 @@
+import { formatSelector, type PodSelector } from '../../../api/pod-selection.ts';
+import type { SafekeeperId } from '../../../domain/ids.ts';
+import { isReady, isTerminating, type Pod, PODS, restartsOf } from '../../../kube/core-objects.ts';
+import type { KubeClient } from '../../../kube/kube-client.ts';
+import type { Runtime } from '../../../kube/runtime.ts';
+import { Reflector } from '../../../kube/watching/reflector.ts';
+import type { Change } from '../../../kube/watching/store.ts';
+import type { Discovery } from './pod-directory.ts';
+import type { SafekeeperPod } from './pods.ts';
+
+/** One run of a safekeeper in a pod. */
+export interface PodRun {
+  readonly uid: string;
+  readonly restarts: number;
+}
+
+/** `Ended`: a run has. `Ready`: a pod has become ready, or stopped being so. `Other`: rosters or findings may change. */
+export type PodChange = 'Ended' | 'Ready' | 'Other';
+
+export interface PodWatchOptions {
+  readonly client: KubeClient;
+  readonly runtime: Runtime;
+  readonly onChange: (change: PodChange) => void;
+}
+
+/**
+ * Knows which run of a pod each safekeeper's last scan is about, and hears at once when that run ends. It relies only on facts
+ * that never become untrue again, so a watch that lags or is forbidden makes it slower, not wrong.
+ */
+export class PodWatch {
+  private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
+  /** By UID, the runs that have ended: all up to this number of restarts. */
+  private readonly ended = new Map<string, number>();
+  private watching: { readonly selector: string; readonly stop: AbortController } | undefined;
+
+  runOf(id: SafekeeperId): PodRun | undefined {
+    return this.scanned.get(id);
+  }
+
+  /** Why the last scan of the safekeeper says nothing about the future, if so. */
+  describeEnd(id: SafekeeperId): string | undefined {
+    const run = this.scanned.get(id);
+    const last = this.ended.get(run?.uid ?? '') ?? -1;
+    if (run === undefined || last < run.restarts) return undefined;
+    return last === Infinity ? 'its pod was deleted' : 'its container was restarted';
+  }
+
+  /** Call it with the pods that a scan has read, when it has ended. Returns the safekeepers that are in another run now. */
+  finishScan(discovery: Discovery | undefined, pods: readonly SafekeeperPod[]): SafekeeperId[] {
+    const before = this.scanned;
+    const runOf = (uid: string) => ({ uid, restarts: pods.find((pod) => pod.uid === uid)?.restarts ?? 0 });
+    this.scanned = new Map(
+      discovery?.safekeepers.flatMap(({ id, podUid }) => (podUid === undefined ? [] : [[id, runOf(podUid)]])),
+    );
+    for (const { uid, isTerminating: isEnding } of pods) if (isEnding === true) this.ended.set(uid, Infinity);
+    for (const uid of this.ended.keys()) if (pods.every((pod) => pod.uid !== uid)) this.ended.delete(uid);
+    const isOther = (id: SafekeeperId, { uid, restarts }: PodRun) =>
+      before.get(id)?.uid !== uid || (before.get(id)?.restarts ?? 0) < restarts;
+    return [...this.scanned].flatMap(([id, run]) => (before.has(id) && isOther(id, run) ? [id] : []));
+  }
+
+  /** Watches these pods instead of any others, until `closed`. */
+  watch(namespace: string, of: PodSelector | undefined, options: PodWatchOptions, closed: AbortSignal): void {
+    const selector = of === undefined ? undefined : formatSelector(of);
+    if (selector === this.watching?.selector) return;
+    this.watching?.stop.abort();
+    this.watching = selector === undefined ? undefined : { selector, stop: new AbortController() };
+    if (this.watching === undefined) return;
+    const { client, runtime, onChange } = options;
+    const selection = { namespace, labelSelector: this.watching.selector };
+    const reflector = new Reflector<Pod>({ client, runtime, type: PODS, selection, transform: withoutSpec });
+    reflector.store.subscribe((change) => {
+      const kind = this.take(change);
+      if (kind !== undefined) onChange(kind);
+    });
+    void reflector.run(AbortSignal.any([closed, this.watching.stop.signal]));
+  }
+
+  private take(change: Change<Pod>): PodChange | undefined {
+    const { object: pod } = change;
+    const { uid = '' } = pod.metadata;
+    // A pod that loses a label of the selector is reported as deleted, too. The next scan forgets that.
+    const last = change.kind === 'Deleted' || isTerminating(pod) ? Infinity : restartsOf(pod) - 1;
+    const isFirstSight = change.kind === 'Added' && last < Infinity;
+    if (last > (this.ended.get(uid) ?? -1)) {
+      this.ended.set(uid, last);
+      if (!isFirstSight) return 'Ended';
+    }
+    if (change.kind !== 'Updated') return change.kind === 'Added' && change.listed ? undefined : 'Other';
+    if (isReady(pod) !== isReady(change.previous)) return 'Ready';
+    const stateOf = ({ status }: Pod) => JSON.stringify([status?.podIP, status?.initContainerStatuses]);
+    return stateOf(pod) === stateOf(change.previous) ? undefined : 'Other';
+  }
+}
+
+function withoutSpec({ apiVersion, kind, metadata, status = {} }: Pod): Pod {
+  return { apiVersion, kind, metadata: { ...metadata, annotations: {}, managedFields: [] }, status };
+}

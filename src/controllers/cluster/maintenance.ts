@@ -1,0 +1,49 @@
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { findRepairs } from '../state/repairs.ts';
+import { timelineKey } from '../state/timeline-keys.ts';
+import { type Census, isUpIn, takeCensus } from './census.ts';
+
+export function censusOf({ key, timelines, migrations, presence }: ClusterRuntime): Census {
+  return takeCensus(timelines, ({ name }) => migrations?.isRunning(timelineKey(key, name.key)) === true, presence);
+}
+
+/** The safekeepers that the operator may restart now, with what for. */
+export function repairsOf(
+  cluster: ClusterRuntime,
+  crashing: readonly SafekeeperId[] = [],
+): ReturnType<typeof findRepairs> {
+  // A safekeeper that is away when it has to give up a timeline later deletes WAL in remote storage.
+  if (cluster.spec.recovery.mode !== 'Automatic' || cluster.migrations?.isBusy === true) return new Map();
+  return findRepairs([...cluster.timelines.values()], isUpIn(cluster.presence), crashing, cluster.brake !== undefined);
+}
+
+/** The parts of the status that say which safekeeper may go, and which process of which pod that is about. */
+export function maintenanceOf(
+  cluster: ClusterRuntime,
+  census: Census,
+): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
+  const { timelines, podWatch } = cluster;
+  const { maintenance } = census;
+  const repairs = maintenance.allowed ? undefined : repairsOf(cluster);
+  return {
+    safekeepers: [...cluster.presence.views.values()].map(({ id, url, state, lastSeenMs }) => ({
+      id: Number(id),
+      url,
+      podUid: podWatch.runOf(id)?.uid,
+      podRestarts: podWatch.runOf(id)?.restarts === 0 ? undefined : podWatch.runOf(id)?.restarts,
+      reachable: state.kind === 'Reachable',
+      verified: (state.kind === 'Reachable' && timelines.isVerified(id)) || undefined,
+      waiting: cluster.isWaiting(id) || undefined,
+      timelines: timelines.listedCounts.get(id),
+      lost: census.lostOn.get(id) ?? 0,
+      lastSeen: lastSeenMs === undefined ? undefined : formatTimestamp(lastSeenMs),
+    })),
+    maintenance:
+      cluster.fault === undefined
+        ? { ...maintenance, needed: maintenance.needed?.filter((id) => repairs?.has(id) !== true) }
+        : undefined,
+  };
+}

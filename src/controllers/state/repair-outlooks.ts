@@ -1,0 +1,20 @@
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { RepairOutlook } from '../../protection/scanned-cluster.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
+
+/** What the protection controller will do about bad replicas, so that a timeline asks for a person only when one is needed. */
+export class RepairOutlooks {
+  private outlooks: ReadonlyMap<number, RepairOutlook> = new Map();
+
+  /** A safekeeper without a pod has no obstacle yet. */
+  of(id: SafekeeperId): RepairOutlook {
+    return this.outlooks.get(Number(id)) ?? { obstacle: undefined, backoff: undefined };
+  }
+
+  /** Returns the safekeepers whose outlook has changed. */
+  update(outlooks: ReadonlyMap<number, RepairOutlook>): number[] {
+    const changed = [...outlooks].filter(([id, outlook]) => !semanticEqual(outlook, this.outlooks.get(id)));
+    this.outlooks = outlooks;
+    return changed.map(([id]) => id);
+  }
+}

@@ -1,0 +1,62 @@
+import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
+import type { Planned } from '../../domain/recovery/recovery-plan.ts';
+import { repairTarget } from '../../domain/replicas/repair.ts';
+import type { ReconcileContext } from './steps.ts';
+
+const FAILURES_MAX = 3;
+
+/**
+ * The plan of a timeline with a bad replica advises a person, because it knows nothing of pods. This says instead whether the
+ * operator restarts the pod, when, and what came of the last time.
+ */
+export function withRepair(
+  { cluster, record, clock }: ReconcileContext,
+  planned: Planned,
+  outcome: Outcome,
+  mayRestart: boolean,
+): Outcome {
+  const id = outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined;
+  const isAutomatic =
+    mayRestart && cluster.spec.protection?.injectRestore === true && cluster.spec.recovery.mode === 'Automatic';
+  if (id === undefined || !isAutomatic || (outcome.kind !== 'Blocked' && outcome.kind !== 'Wait')) return outcome;
+  const isSealed = outcome.reason === 'ReplicaSealed';
+  // Only a person knows why a seal is not the operator's, or when to release the brake.
+  if (isSealed ? outcome.kind === 'Blocked' : cluster.brake !== undefined) return outcome;
+  const { obstacle, backoff } = cluster.repairOutlooks.of(id);
+  const isRepeat =
+    backoff !== undefined &&
+    (backoff.timelines.includes(record.name.key) || backoff.timelines.length === BAD_REPLICAS_MAX);
+  const last = isRepeat ? backoff : undefined;
+  const why = obstacle ?? (last?.result === 'Unchanged' ? 'the last restart changed nothing' : undefined);
+  const replica = planned.replicas.find((each) => each.id === id);
+  const isBad = replica !== undefined && ['Hollow', 'Damaged', 'Corrupt'].includes(replica.state);
+  const trouble = isBad
+    ? `Safekeeper ${id}: ${replica.message}.`
+    : `${outcome.message.split('. ', 1).join().replace(/\.$/, '')}.`;
+  if (why !== undefined) {
+    const refusal = `The operator does not restart its pod, because ${why}.`;
+    return outcome.kind === 'Wait' && isSealed
+      ? {
+          ...outcome,
+          stalled: 'ReplicaSealed',
+          message: `${trouble} ${refusal} Run "kubectl safekeepers repair ${id}".`,
+        }
+      : { ...outcome, message: `${outcome.message} ${refusal}` };
+  }
+  const when =
+    last?.until === undefined || Date.parse(last.until) <= clock.wallTimeMs()
+      ? 'as soon as the other timelines allow it'
+      : `again at ${last.until}, or run "kubectl safekeepers repair ${id}"`;
+  const message = `${trouble} The operator restarts its pod ${when}.`;
+  // From the third failure in a row on, waiting is unlikely to help.
+  if (last?.result === 'Failed' && last.restarts >= FAILURES_MAX) {
+    const failed = `${message} ${last.restarts} restarts have not repaired it: see the log of its restore container.`;
+    return outcome.kind === 'Wait'
+      ? { ...outcome, stalled: outcome.stalled ?? 'ReplicaSealed', message: failed }
+      : { ...outcome, message: failed };
+  }
+  return outcome.kind === 'Wait'
+    ? { ...outcome, stalled: undefined, message }
+    : { ...outcome, isRepairing: true, message };
+}

@@ -1,0 +1,104 @@
+import type { PodEvent } from '../api/protection.ts';
+import type { Clock } from '../base/clock.ts';
+import { describeError } from '../base/failure.ts';
+import { applyBudget, budgetName } from './disruptions/budget.ts';
+import { podEvent } from './disruptions/history.ts';
+import { mark, releasePods } from './disruptions/marks.ts';
+import type { Evidence } from './findings/evidence.ts';
+import type { Observed } from './observe.ts';
+import type { Plan } from './plan.ts';
+import { Recent, recheckMs, SLOW_RECHECK_MS } from './recent.ts';
+import { type ReplaceOptions, replacePod } from './replace-pod.ts';
+import { attempt, type Round } from './round.ts';
+import type { ScannedCluster } from './scanned-cluster.ts';
+import { register, type WebhookEndpoint } from './webhook/registration.ts';
+
+export interface ApplierOptions extends ReplaceOptions {
+  readonly webhook: WebhookEndpoint | undefined;
+  readonly clock: Clock;
+}
+
+export interface Applied {
+  /** Name of the cluster's own budget, if it has one now. */
+  readonly budget: string | undefined;
+  readonly hasWrittenBudget: boolean;
+  readonly registration: Evidence['registration'];
+  readonly restart: PodEvent | undefined;
+}
+
+/** Carries out a plan. A step that fails becomes a finding, and the others still run. */
+export class Applier {
+  private readonly options: ApplierOptions;
+  private readonly registration: Recent<void>;
+  private readonly release: Recent<void>;
+
+  constructor(options: ApplierOptions) {
+    this.options = options;
+    this.registration = new Recent(options.clock);
+    this.release = new Recent(options.clock);
+  }
+
+  async apply(round: Round, observed: Observed, plan: Plan, cluster: ScannedCluster | undefined): Promise<Applied> {
+    const { client, clock } = this.options;
+    const own = observed.budgets?.own;
+    const markPods = () => attempt(round, 'label the pods', () => this.markPods(round, observed, plan));
+    // An open budget selects by a label. So it opens after pods have got that, and closes before one loses it.
+    const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
+    const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
+    const hasWrittenBudget = await attempt(round, 'manage the PodDisruptionBudget', () =>
+      applyBudget(client, round.object, own, budget, round.signal),
+    );
+    if (!opens) await markPods();
+    const registration = await this.register(round, observed, plan);
+    const { restart } = plan;
+    const isDue = restart !== undefined && restart.heldBy === undefined && hasWrittenBudget !== undefined;
+    const isReplaced =
+      isDue &&
+      cluster !== undefined &&
+      (await attempt(round, `replace pod ${restart.pod.metadata.name}`, () =>
+        replacePod(this.options, round, observed, restart, cluster),
+      )) === true;
+    const hasBudget = hasWrittenBudget === true ? plan.budget !== 'Remove' : own !== undefined;
+    return {
+      budget: hasBudget ? budgetName(observed.name) : undefined,
+      hasWrittenBudget: hasWrittenBudget !== false,
+      registration,
+      restart: isReplaced
+        ? podEvent(
+            observed,
+            restart.pod,
+            restart.kind === 'Evict' ? 'Evicted' : 'Deleted',
+            restart.cause,
+            clock.wallTimeMs(),
+          )
+        : undefined,
+    };
+  }
+
+  private async markPods({ signal }: Round, observed: Observed, { marks }: Plan): Promise<boolean> {
+    if (marks === undefined) return false;
+    const { client } = this.options;
+    for (const [pod, each] of marks) await mark(client, pod, each, signal);
+    await this.release.get(observed.generation, SLOW_RECHECK_MS, () =>
+      releasePods(client, observed, observed.pods, signal),
+    );
+    return true;
+  }
+
+  private async register(
+    { signal }: Round,
+    observed: Observed,
+    { webhook: wanted }: Plan,
+  ): Promise<Applied['registration']> {
+    const { client, webhook } = this.options;
+    if (wanted === 'Keep') return observed.registration;
+    const entry = wanted === 'Remove' ? undefined : wanted;
+    const problem =
+      webhook === undefined
+        ? 'the operator runs without --webhook'
+        : await this.registration
+            .get(entry, recheckMs(entry !== undefined), () => register(client, webhook, observed, entry, signal))
+            .then(() => undefined, describeError);
+    return entry === undefined ? undefined : { isRegistered: problem === undefined, problem };
+  }
+}

@@ -1,0 +1,72 @@
+import type { Finding, ProtectionSettings } from '../../api/protection.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { listIfPossible } from '../api-calls.ts';
+import type { Evidence } from '../findings/evidence.ts';
+import { pullSecretMissing, restoreRefused } from '../findings/next-pods.ts';
+import { NODES, ZONE } from '../findings/zones.ts';
+import type { Pod } from '../pods/pod.ts';
+import { injectionFor, NEON_USER, withInjection } from '../pods/restore-container.ts';
+import { dryRun } from '../proofs/dry-run.ts';
+import { findMissingPullSecret, neededPullSecrets } from '../proofs/image.ts';
+import { planRehearsals } from '../proofs/rehearsals.ts';
+
+/** Settings that this installation needs beyond the usual ones, and what no setting mends. */
+export interface Tailoring {
+  readonly settings?: Partial<Pick<ProtectionSettings, 'runAsUser' | 'imagePullSecrets' | 'acceptedFindings'>>;
+  /** Why, for people. */
+  readonly note?: string;
+  readonly finding?: Finding;
+}
+
+/** Finds out, before any pod is restarted, what would keep its successor from starting. It stores nothing. */
+export async function tailor(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring[]> {
+  return await Promise.all([forPolicies, forRegistry, forNodes].map((step) => step(client, evidence, signal)));
+}
+
+async function forPolicies(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
+  const { operator, owners, spec } = evidence;
+  if (operator === undefined || spec.protection === undefined) return {};
+  const tryWith = async (next: Pod, protection: ProtectionSettings) => {
+    const injection = injectionFor({ ...evidence, spec: { ...spec, protection } }, next, operator.image);
+    return await dryRun(client, injection.ok ? withInjection(next, injection.value) : next, signal);
+  };
+  for (const { of, next, restore } of planRehearsals(evidence, owners)) {
+    const first = restore === 'Webhook' ? await tryWith(next, spec.protection) : undefined;
+    if (first?.kind !== 'PodRefused' || (await dryRun(client, next, signal)).kind !== 'Admitted') continue;
+    const settings = { runAsUser: NEON_USER };
+    if ((await tryWith(next, { ...spec.protection, ...settings })).kind !== 'Admitted')
+      return { finding: restoreRefused(evidence, of, next, first.message) };
+    const note = `A policy refuses root, and the pods name no user. So runAsUser is ${NEON_USER}, as in Neon's image: change it for any other.`;
+    return { settings, note };
+  }
+  return {};
+}
+
+async function forRegistry(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
+  const { operator, pods, spec, namespace } = evidence;
+  const [first] = pods;
+  if (operator === undefined || first === undefined || spec.protection === undefined) return {};
+  const pod = { ...first, metadata: { ...first.metadata, namespace } };
+  if ((await findMissingPullSecret(client, operator, pod, undefined, signal)) === undefined) return {};
+  const settings = { imagePullSecrets: (await neededPullSecrets(client, operator, signal)).map((name) => ({ name })) };
+  const missing = await findMissingPullSecret(client, operator, pod, settings.imagePullSecrets, signal);
+  const planned = { ...evidence, spec: { ...spec, protection: { ...spec.protection, ...settings } } };
+  return missing === undefined
+    ? { settings, note: "The pods get the operator's pull secret, for its image." }
+    : { settings, finding: pullSecretMissing(planned, missing) };
+}
+
+/** No placement mends what follows from having fewer than three nodes or zones. */
+async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
+  const nodes = (await listIfPossible(client, NODES, undefined, signal)) ?? [];
+  const zones = new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[ZONE] ?? []));
+  const isFew = (count: number) => count > 0 && count < USUAL_MEMBER_COUNT;
+  const acceptedFindings = [
+    ...(isFew(nodes.length) ? (['MajorityOnOneNode'] as const) : []),
+    ...(isFew(zones.size) ? (['MajorityInOneZone'] as const) : []),
+  ];
+  if (acceptedFindings.length === 0) return {};
+  const note = `This Kubernetes has fewer than three ${isFew(nodes.length) ? 'nodes' : 'zones'}, so the loss of one may break the quorum. The spec accepts that.`;
+  return { settings: { acceptedFindings }, note };
+}

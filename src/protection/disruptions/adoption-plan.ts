@@ -1,0 +1,76 @@
+import type { PodEvent } from '../../api/protection.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import { idOf, isReplaced, podAfter } from '../pods/cluster-view.ts';
+import { cannotPullRestore, findRestore, restoreReport } from '../pods/layout.ts';
+import { isTerminating, type Pod } from '../pods/pod.ts';
+import { whyNotRestartable } from './repair-plan.ts';
+import { inOrderOfRestart, type Restart } from './restart.ts';
+import { type RolloutView, whyNoTurn } from './rollout-plan.ts';
+import { STARTING_MS } from './rollout-state.ts';
+
+// Gives `restore` to pods that exist already.
+
+const RETRY_MS = 10 * 60_000;
+const PROOF_RETRY_MS = 24 * 60 * 60_000;
+
+/** `obstacleTo` says why the pod's successor is not known to start with a working `restore`. */
+export function planAdoption(view: RolloutView, obstacleTo: (pod: Pod) => string | undefined): Restart | undefined {
+  const { protection } = view.spec;
+  if (protection?.injectRestore !== true) return undefined;
+  const stuck = stuckOnImage(view);
+  if (stuck !== undefined && view.status.protection?.withheld !== undefined)
+    return { kind: 'Delete', cause: 'RemoveRestore', pod: stuck };
+  const pods = inOrderOfRestart(
+    view.pods.filter(
+      (pod) => !isTerminating(pod) && !isReplaced(view, idOf(view, pod)) && whyNotAdopted(view, pod) === undefined,
+    ),
+  );
+  const lacking = pods.filter((pod) => findRestore(pod) === undefined);
+  // It has missed the webhook. If it waits for a volume that is gone, it would start on an empty one.
+  const unstarted = lacking.find(({ spec }) => spec.nodeName === undefined);
+  if (unstarted !== undefined)
+    return { kind: 'Delete', cause: 'AddRestore', pod: unstarted, heldBy: obstacleTo(unstarted) ?? whyNotAgain(view) };
+  if (protection.restartPods !== true) return undefined;
+  const [pod] = lacking.length > 0 || !needsProof(view) ? lacking : pods;
+  if (pod === undefined) return undefined;
+  const isRolling = [...view.rolloutStates.values()].some((state) =>
+    ['Outdated', 'Pending', 'Deadlocked'].includes(state),
+  );
+  const heldBy = obstacleTo(pod) ?? whyNotAgain(view) ?? (isRolling ? 'a rollout is under way' : whyNoTurn(view));
+  return { kind: 'Evict', cause: lacking.length > 0 ? 'AddRestore' : 'ProveRestore', pod, heldBy };
+}
+
+export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
+  const isWithheld = view.rolloutStates.get(pod) === 'OnDelete';
+  return isWithheld ? 'a restart would also update it (OnDelete)' : whyNotRestartable(view, pod);
+}
+
+/** The pod that the operator has restarted to add `restore`, if it cannot pull that image. Its disk is known to be intact. */
+export function stuckOnImage(view: RolloutView): Pod | undefined {
+  const last = lastOf(view, 'AddRestore');
+  const pod =
+    last?.action === 'Evicted' && last.result === undefined ? podAfter(view, last.safekeeper, last.podUid) : undefined;
+  const isOverdue = view.nowMs - Date.parse(pod?.metadata.creationTimestamp ?? '') >= STARTING_MS;
+  return pod !== undefined && isOverdue && cannotPullRestore(pod) ? pod : undefined;
+}
+
+/** No start has tried to reach a peer, as with the containers of an earlier release. */
+function needsProof(view: RolloutView): boolean {
+  const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;
+  return !isRecent && view.pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0);
+}
+
+function whyNotAgain(view: RolloutView): string | undefined {
+  const attempts = view.status.protection?.history?.filter(({ cause }) => cause === 'AddRestore') ?? [];
+  const failures = attempts.filter(({ result }) => result === 'Unchanged').length;
+  const [last] = attempts;
+  if (last?.result !== 'Unchanged') return undefined;
+  const untilMs = Date.parse(last.at) + Math.min(PROOF_RETRY_MS, RETRY_MS * 4 ** (failures - 1));
+  return view.nowMs < untilMs
+    ? `pod ${last.pod} came back without the container, so the next attempt is at ${formatTimestamp(untilMs)}`
+    : undefined;
+}
+
+function lastOf({ status }: RolloutView, cause: string): PodEvent | undefined {
+  return status.protection?.history?.find((event) => event.cause === cause);
+}

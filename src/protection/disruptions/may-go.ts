@@ -1,0 +1,78 @@
+import { describeMaintenanceBlockers } from '../../api/maintenance.ts';
+import type { Repair } from '../../api/protection.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import {
+  type ClusterView,
+  entryOf,
+  idOf,
+  isServing,
+  isVerified,
+  neededIds,
+  wasVerified,
+} from '../pods/cluster-view.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { isPersistent } from '../pods/layout.ts';
+import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
+
+// May this safekeeper go? The budget, rollouts, repairs and the plugin all ask here. The timelines' part of the answer is
+// `status.maintenance`, which counts only for the processes that it was read from. Unknown means no.
+
+/** Why the pod has to stay, for people; undefined when it may go. */
+export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): string | undefined {
+  const keepsDisk = !losesDisk && isPersistent(layoutOf(pod, view.identities));
+  // Restarting a safekeeper that is down takes nothing away.
+  if (keepsDisk && !isReady(pod) && entryOf(view, pod)?.reachable !== true) return undefined;
+  const id = idOf(view, pod);
+  if (id === undefined) return `it is not known which safekeeper pod ${pod.metadata.name} is`;
+  const { timelines, conditions } = view.status;
+  const lacksQuorum =
+    (timelines?.unavailable ?? 0) > 0 || findCondition(conditions, 'QuorumIntact')?.status === 'False';
+  if (!keepsDisk && lacksQuorum) return 'timelines have no majority, and its disk may have their last copy';
+  // A bad safekeeper must not wait for another bad one that no timeline of it depends on.
+  return objection(view, id, isVerified(view, pod));
+}
+
+/** The same for a drain, which may take any pod. */
+export function objectionToAny(view: ClusterView): string | undefined {
+  return objection(view, undefined, true);
+}
+
+function objection(view: ClusterView, id: number | undefined, awaitsVerification: boolean): string | undefined {
+  const { maintenance } = view.status;
+  const [absent] = absentIds(view, id);
+  if (absent !== undefined) return `safekeeper ${absent} has no ready pod that the operator has read`;
+  if (maintenance === undefined) return 'the operator has not read the timelines';
+  if (!maintenance.allowed && (id === undefined || maintenance.needed?.includes(id) !== false))
+    return describeMaintenanceBlockers(maintenance);
+  const repaired = podToRepair(view);
+  if (repaired !== undefined && idOf(view, repaired) !== id)
+    return `pod ${repaired.metadata.name} is about to be restarted for a repair`;
+  const isProven = (pod: Pod) => isServing(view, pod) && (isVerified(view, pod) || wasVerified(view, pod));
+  const [unverified] = awaitsVerification ? othersWithout(view, id, isProven) : [];
+  return unverified === undefined
+    ? undefined
+    : `safekeeper ${unverified} has not shown all its replicas since it started`;
+}
+
+/** The needed safekeepers, but for `id`, that do not serve. */
+export function absentIds(view: ClusterView, id: number | undefined): number[] {
+  return othersWithout(view, id, (pod) => isServing(view, pod));
+}
+
+function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Pod) => boolean): number[] {
+  return neededIds(view).filter(
+    (other) => other !== id && !view.pods.some((pod) => idOf(view, pod) === other && fits(pod)),
+  );
+}
+
+export function isUnderWay(repair: Repair | undefined): boolean {
+  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true);
+}
+
+/** The pod of the recorded repair, until it is restarted. */
+export function podToRepair({ status, pods }: ClusterView): Pod | undefined {
+  const repair = status.protection?.repair;
+  return isUnderWay(repair)
+    ? pods.find((pod) => pod.metadata.uid === repair?.podUid && !isTerminating(pod))
+    : undefined;
+}

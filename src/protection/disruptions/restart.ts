@@ -1,0 +1,17 @@
+import type { Pod } from '../pods/pod.ts';
+
+/** A pod that the operator wants to take away. */
+export interface Restart {
+  /** An eviction passes the budget, which is the only lock against drains. A pod that serves no quorum is deleted. */
+  readonly kind: 'Evict' | 'Delete';
+  /** `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or that of a repair. */
+  readonly cause: string;
+  readonly pod: Pod;
+  /** Why it has to wait, if so. */
+  readonly heldBy?: string | undefined;
+}
+
+/** From the highest ordinal down, as a StatefulSet does. */
+export function inOrderOfRestart(pods: readonly Pod[]): Pod[] {
+  return pods.toSorted((a, b) => b.metadata.name.localeCompare(a.metadata.name, 'en', { numeric: true }));
+}

@@ -1,0 +1,90 @@
+import { type ClusterView, isLabelled } from '../pods/cluster-view.ts';
+import { isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
+import type { Owners, Workload } from '../pods/workloads.ts';
+
+export type RolloutState =
+  | 'Current'
+  /** Current, but not ready for `minReadySeconds` yet. */
+  | 'Unproven'
+  | 'Outdated'
+  /** Outdated, but its workload leaves the moment to a person. */
+  | 'OnDelete'
+  /** Its controller has not read the last change. */
+  | 'Pending'
+  /** It is scaled away, or has no StatefulSet or Deployment. */
+  | 'Released'
+  /** A rollout starts a second pod beside it, also with `maxSurge: 0` while its deletion is refused. */
+  | 'Surging'
+  /** The guard cannot finish the rollout of its StatefulSet: a broken pod would come back in the old version. */
+  | 'Deadlocked';
+
+export type RolloutStates = ReadonlyMap<Pod, RolloutState>;
+
+/** For so long a pod that is not ready is starting, not broken. */
+export const STARTING_MS = 60_000;
+
+export function rolloutStatesOf(pods: readonly Pod[], owners: Owners, nowMs: number): RolloutStates {
+  const stateOf = (pod: Pod): RolloutState => {
+    const { workload, replicaSet } = owners.get(pod) ?? {};
+    const state = rolloutStateOf(pod, workload, replicaSet);
+    const isYoung = Math.abs(nowMs - readinessChangedAtMs(pod)) < (workload?.spec.minReadySeconds ?? 0) * 1_000;
+    return state === 'Current' && isYoung ? 'Unproven' : state;
+  };
+  const states = new Map(pods.map((pod) => [pod, stateOf(pod)]));
+  const isDown = (pod: Pod) => !isReady(pod) && !(Math.abs(nowMs - readinessChangedAtMs(pod)) < STARTING_MS);
+  const stuck = new Set(
+    pods.filter((pod) => isDown(pod) && comesBackOutdated(pod, owners, states)).map((pod) => owners.get(pod)?.workload),
+  );
+  return new Map(
+    [...states].map(([pod, state]) => [
+      pod,
+      state === 'Outdated' && stuck.has(owners.get(pod)?.workload) ? 'Deadlocked' : state,
+    ]),
+  );
+}
+
+/**
+ * With `type: RollingUpdate` spelled out, `rollingUpdate` gets no default. The controller then takes the old revision for as
+ * many of the lowest ordinals as there are old pods.
+ */
+export function comesBackOutdated(pod: Pod, owners: Owners, states: RolloutStates): boolean {
+  const workload = owners.get(pod)?.workload;
+  const { type, rollingUpdate } = workload?.spec.updateStrategy ?? {};
+  const isAbove = (other: Pod) => owners.get(other)?.workload === workload && ordinalOf(other) > ordinalOf(pod);
+  return (
+    type === 'RollingUpdate' &&
+    rollingUpdate === undefined &&
+    states.get(pod) === 'Outdated' &&
+    [...states].some(([other, state]) => state === 'Outdated' && isAbove(other))
+  );
+}
+
+export function rolloutStateOf(pod: Pod, workload: Workload | undefined, replicaSet?: Workload): RolloutState {
+  if (workload === undefined || workload.metadata.deletionTimestamp !== undefined) return 'Released';
+  const { replicas = 1, ordinals, updateStrategy, strategy } = workload.spec;
+  const isPending = workload.status?.observedGeneration !== workload.metadata.generation;
+  if (workload.kind === 'Deployment') {
+    if (replicas === 0 || replicaSet === undefined) return 'Released';
+    if (strategy?.type !== 'Recreate' || replicas > 1) return 'Surging';
+    if (replicaSet.spec.replicas === 0) return 'Outdated';
+    return isPending ? 'Pending' : 'Current';
+  }
+  const index = ordinalOf(pod) - (ordinals?.start ?? 0);
+  if (index < 0 || index >= replicas) return 'Released';
+  if (isPending) return 'Pending';
+  const isUpdated = pod.metadata.labels?.['controller-revision-hash'] === workload.status?.updateRevision;
+  if (isUpdated || index < (updateStrategy?.rollingUpdate?.partition ?? 0)) return 'Current';
+  return updateStrategy?.type === 'OnDelete' ? 'OnDelete' : 'Outdated';
+}
+
+function ordinalOf({ metadata }: Pod): number {
+  return Number(metadata.name.split('-').at(-1));
+}
+
+/** When the guard is turned off it stays on outdated pods, whose controllers would otherwise delete them together. */
+export function needsGuard(view: ClusterView, pod: Pod, state: RolloutState | undefined): boolean {
+  if (state === undefined) return isLabelled(view, pod, 'guarded');
+  if (state === 'Released' || state === 'Surging' || state === 'Deadlocked') return false;
+  const isRolling = state === 'Outdated' || state === 'Pending';
+  return view.spec.protection?.guardRollouts === true || (isLabelled(view, pod, 'guarded') && isRolling);
+}

@@ -1,0 +1,26 @@
+import type { ProtectionStatus } from '../../api/protection.ts';
+import type { GuardPolicyState } from '../disruptions/guard-policy.ts';
+import type { RolloutView } from '../disruptions/rollout-plan.ts';
+import type { NetworkPolicy } from '../proofs/network-policies.ts';
+import type { Rehearsal } from '../proofs/rehearsals.ts';
+import type { OperatorImage } from '../webhook/registration.ts';
+import type { Survey } from './survey.ts';
+import type { Zones } from './zones.ts';
+
+/** What the findings are drawn from. An absent part was not needed, or could not be read. */
+export interface Evidence extends RolloutView {
+  readonly surveys: ReadonlyMap<number, Survey>;
+  readonly zones: Zones;
+  /** Addresses that respond with the same id, for people. */
+  readonly conflicts: readonly string[];
+  /** Whether an administrator has allowed the operator to change the pods. */
+  readonly mayChange?: boolean | undefined;
+  readonly guard?: GuardPolicyState | undefined;
+  readonly rehearsals?: readonly Rehearsal[] | undefined;
+  readonly networkPolicies?: readonly NetworkPolicy[] | undefined;
+  readonly operator?: OperatorImage | undefined;
+  /** Of the cluster's entry in the webhook. */
+  readonly registration?: { readonly isRegistered: boolean; readonly problem: string | undefined } | undefined;
+  readonly certificateExpiresAtMs?: number | undefined;
+  readonly withheld?: ProtectionStatus['withheld'];
+}

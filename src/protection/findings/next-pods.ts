@@ -1,0 +1,241 @@
+import type { Finding } from '../../api/protection.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { whyNotAdopted } from '../disruptions/adoption-plan.ts';
+import { injectionFor, NEON_USER } from '../pods/restore-container.ts';
+import { cannotPullRestore, findRestore, restoreReport, restoreState } from '../pods/layout.ts';
+import { isReady, namePods, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
+import { addressOf } from '../pods/roster.ts';
+import { hasPulled } from '../proofs/image.ts';
+import { blockingOperator, blockingPeers, operatorIn } from '../proofs/network-policies.ts';
+import type { Rehearsal } from '../proofs/rehearsals.ts';
+import type { Evidence } from './evidence.ts';
+import { applyManifests, finding, findingFor, setting } from './finding.ts';
+
+/** Would the pod that is created now be admitted, have `restore`, pull its image, reach its peers and write its disk? */
+export function checkNextPods(evidence: Evidence): Finding[] {
+  return [checkContainer, checkRegistration, checkAdmission, checkImage, checkNetwork, checkStarts, checkProof].flatMap(
+    (check) => check(evidence),
+  );
+}
+
+/** With membership generations an empty safekeeper harms nothing, and the operator refills it. */
+function needsRestore({ surveys }: Evidence): 'NoGenerations' | 'Unknown' | 'No' {
+  const read = [...surveys.values()].flatMap(({ timelines }) =>
+    timelines !== undefined && timelines.count > 0 ? timelines : [],
+  );
+  if (read.length === 0) return 'Unknown';
+  return read.some(({ lacksGenerations }) => lacksGenerations) ? 'NoGenerations' : 'No';
+}
+
+function checkContainer(evidence: Evidence): Finding[] {
+  const { pods, rehearsals = [], spec } = evidence;
+  const need = needsRestore(evidence);
+  const unselected = rehearsals.find(({ restore }) => restore === 'Unselected');
+  if (unselected !== undefined) {
+    const message = `The next pod of ${unselected.of} would not match the selector, so the operator would neither find it nor give it a restore container.`;
+    return [
+      finding('NoRestore', message, "Use only labels of the workload's own selector in spec.discovery.pods.selector."),
+    ];
+  }
+  if (need === 'No') return [];
+  if (spec.source.kind === 'static') {
+    const message =
+      'Cannot check whether safekeepers that are listed by URL run restore at startup. Timelines without membership generations need it.';
+    return [finding('Undetermined', message, 'Use spec.discovery for safekeepers in pods.')];
+  }
+  const why =
+    need === 'NoGenerations' ? 'timelines have no membership generations' : 'membership generations were not seen';
+  const describe = (what: string, fix: string) =>
+    finding('NoRestore', `${what}, and ${why}: a start on an empty disk can lose commits.`, fix);
+  const lacking = pods.filter((pod) => findRestore(pod) === undefined);
+  if (lacking.length > 0)
+    return [describe(`There is no restore container in ${namePods(lacking)}`, adviseRestarts(evidence, lacking))];
+  const losing = rehearsals.find(({ restore }) => restore === 'None');
+  return losing === undefined
+    ? []
+    : [describe(`The next pod of ${losing.of} would have no restore container`, adviseRestarts(evidence, []))];
+}
+
+function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): string {
+  const { protection } = evidence.spec;
+  const obstacle = pods.map((pod) => whyNotAdopted(evidence, pod)).find((why) => why !== undefined);
+  if (protection?.injectRestore === true && obstacle !== undefined)
+    return `Create them again, one at a time. The operator does not, because ${obstacle}.`;
+  if (protection?.injectRestore === true && protection.restartPods === true)
+    return 'The operator restarts them, one at a time. status.protection.nextRestart says what it waits for.';
+  return `Let the operator restart them, one at a time: ${setting(evidence, { injectRestore: true, restartPods: true })}.`;
+}
+
+function checkRegistration(evidence: Evidence): Finding[] {
+  const { problem } = evidence.registration ?? {};
+  if (problem === undefined) return [];
+  const fix = `Install the operator from deploy/ or the chart. ${applyManifests(evidence)}`;
+  return [finding('WebhookUnavailable', `New pods get no restore container: ${problem}.`, fix)];
+}
+
+/** Workloads mostly fail alike, so each reason is named once. */
+function checkAdmission(evidence: Evidence): Finding[] {
+  const all = evidence.rehearsals?.flatMap((rehearsal) => judgeAdmission(evidence, rehearsal) ?? []) ?? [];
+  return all.filter(({ reason }, index) => all.findIndex((first) => first.reason === reason) === index);
+}
+
+function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal): Finding | undefined {
+  if (admission === undefined)
+    return evidence.registration?.problem === undefined
+      ? finding('Undetermined', `The next pod of ${of} has not been tried yet.`, 'Check again in a moment.')
+      : undefined;
+  switch (admission.kind) {
+    case 'Admitted':
+      return undefined;
+    case 'NotInjected':
+      return webhookNotCalled(evidence);
+    case 'PodRefused':
+      return finding(
+        'PodRefused',
+        `The API server would refuse the next pod of ${of}: ${admission.message}.`,
+        'Make the pod template and the policy agree.',
+      );
+    case 'RestoreRefused':
+      return restoreRefused(evidence, of, next, admission.message);
+    case 'Unknown': {
+      const fix = admission.isForbidden
+        ? "Upgrade the operator's ClusterRoles, which allow dry runs of pods."
+        : 'The operator tries again.';
+      return finding('Undetermined', `Cannot try the next pod of ${of}: ${admission.message}.`, fix);
+    }
+  }
+}
+
+function webhookNotCalled({ certificateExpiresAtMs = Infinity, nowMs, spec, operator }: Evidence): Finding {
+  const effect =
+    spec.protection?.failurePolicy === 'Fail' ? 'No new pod is created' : 'New pods get no restore container';
+  return certificateExpiresAtMs < nowMs
+    ? finding(
+        'WebhookUnavailable',
+        `${effect}: the webhook's certificate expired at ${formatTimestamp(certificateExpiresAtMs)}.`,
+        `Renew it in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret.`,
+      )
+    : finding(
+        'WebhookUnavailable',
+        `${effect}: the API server did not reach the webhook in a dry run.`,
+        `Let the API server reach port 9443 of the operator's pods in namespace ${operator?.namespace}. Check firewalls, NetworkPolicies, the webhook's Service and the names in its certificate.`,
+      );
+}
+
+export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusal: string): Finding {
+  const injection = injectionFor(evidence, next, '');
+  const isRoot = injection.ok && injection.value.container.securityContext?.runAsUser === 0;
+  return finding(
+    'RestoreRefused',
+    `The API server refuses the next pod of ${of} because of its restore container: ${refusal}.${withheldNote(evidence)}`,
+    isRoot
+      ? `It starts as root, because the pod names no user. Name the safekeepers' user: ${setting(evidence, { runAsUser: NEON_USER })}.`
+      : "Allow that container, with the operator's image, in the policy.",
+  );
+}
+
+function withheldNote({ withheld }: Evidence): string {
+  return withheld === undefined ? '' : ' New pods start without that container.';
+}
+
+function checkImage(evidence: Evidence): Finding[] {
+  const { pods, rehearsals = [], withheld, namespace } = evidence;
+  const secret = rehearsals.find(({ missingPullSecret }) => missingPullSecret !== undefined)?.missingPullSecret;
+  if (secret !== undefined) return [pullSecretMissing(evidence, secret)];
+  const stuck = pods.filter(cannotPullRestore);
+  const image = stuck.map(findRestore)[0]?.image ?? withheld?.image;
+  if (image === undefined) return [];
+  const message = `${stuck.length > 0 ? `${namePods(stuck)} cannot` : 'A pod could not'} pull the operator's image ${image}.${withheldNote(evidence)}`;
+  const fix = `Create a pull secret in namespace ${namespace}, and name it: ${setting(evidence, { imagePullSecrets: [{ name: 'NAME' }] })}.`;
+  return [finding('ImageNotPullable', message, stuck.length > 0 ? `${fix} Then delete the pods that wait.` : fix)];
+}
+
+export function pullSecretMissing(evidence: Evidence, name: string): Finding {
+  const { operator, namespace, spec } = evidence;
+  const copy =
+    `kubectl get secret ${name} -n ${operator?.namespace} -o jsonpath='{.data.\\.dockerconfigjson}' | base64 -d | ` +
+    `kubectl create secret docker-registry ${name} -n ${namespace} --from-file=.dockerconfigjson=/dev/stdin`;
+  const isNamed = spec.protection?.imagePullSecrets?.some((each) => each.name === name) === true;
+  const naming = isNamed ? '' : ` Then name it: ${setting(evidence, { imagePullSecrets: [{ name }] })}.`;
+  return finding(
+    'ImageNotPullable',
+    `The operator has the pull secret ${name} for its image ${operator?.image}, and the safekeepers' pods have none for it.${withheldNote(evidence)}`,
+    `Copy it: \`${copy}\`.${naming} If the image needs none, set spec.protection.imagePullSecrets to [].`,
+  );
+}
+
+/** A start shows only what was so then, and a policy may come later. */
+function checkNetwork(evidence: Evidence): Finding[] {
+  const { networkPolicies = [], pods, namespace, status, operator, spec } = evidence;
+  if (spec.source.kind !== 'pods') return [];
+  const { port } = spec.source.pods;
+  const isUnread = status.safekeepers?.some(({ reachable }) => reachable) !== true && pods.some(isReady);
+  const [forOperator] = isUnread
+    ? blockingOperator(networkPolicies, operatorIn(operator?.namespace ?? ''), pods, port)
+    : [];
+  const [forPeers] = blockingPeers(networkPolicies, namespace, pods, port);
+  const blocking = forOperator ?? forPeers;
+  if (blocking === undefined) return [];
+  const who = forOperator === undefined ? 'the restore container from its peers' : 'the operator from the safekeepers';
+  return [
+    finding(
+      'NetworkPolicyMissing',
+      `NetworkPolicy ${blocking.metadata.name} keeps ${who} (port ${port}).`,
+      applyManifests(evidence),
+    ),
+  ];
+}
+
+/** What the containers have found when their pods started. */
+function checkStarts(evidence: Evidence): Finding[] {
+  const { pods, namespace, spec } = evidence;
+  const again = (pod: Pod) => `\`kubectl safekeepers repair -n ${namespace} ${pod.metadata.name}\``;
+  const findings = pods.flatMap((pod) => {
+    const { problem, proof } = restoreReport(pod) ?? {};
+    const whose = `The restore container of ${namePods([pod])}`;
+    if (problem !== undefined)
+      return finding(
+        'RestoreMisconfigured',
+        `${whose} could not refill its disk: ${problem}.`,
+        `Correct that, and run ${again(pod)}.`,
+      );
+    const startedAtMs = Date.parse(
+      restoreState(pod)?.terminated?.startedAt ?? restoreState(pod)?.terminated?.finishedAt ?? '',
+    );
+    // A peer that was down then says nothing about the network.
+    const wasUp = (url: string) => (peer: Pod) =>
+      spec.source.kind === 'pods' &&
+      addressOf(peer, namespace, spec.source.pods).url === url &&
+      isReady(peer) &&
+      readinessChangedAtMs(peer) < startedAtMs;
+    const missed = proof?.unreached.find(({ url }) => pods.some(wasUp(url)));
+    if (missed === undefined) return [];
+    return finding(
+      'PeersUnreachable',
+      `${whose} could not reach ${missed.url}, which was ready: ${missed.problem}.`,
+      `Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports. Then run ${again(pod)}.`,
+    );
+  });
+  return findings.slice(0, USUAL_MEMBER_COUNT);
+}
+
+/** Without a finding nothing is known yet: a start has to have pulled the image and reached a peer. */
+function checkProof(evidence: Evidence): Finding[] {
+  const { pods, rehearsals = [], operator, namespace, spec } = evidence;
+  const isInjected = rehearsals.some(({ restore }) => restore === 'Webhook');
+  const usesRestore = isInjected || rehearsals.some(({ restore }) => restore === 'Template');
+  const isSaid = checkContainer(evidence).length + checkStarts(evidence).length > 0;
+  if (!usesRestore || isSaid || pods.length < 2) return [];
+  const restart = `Restart one pod: \`kubectl safekeepers repair -n ${namespace} POD\`.`;
+  if (pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0)) {
+    const fix = spec.protection?.restartPods === true ? 'The operator restarts a pod, at most once a day. ' : '';
+    return [
+      finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix + restart),
+    ];
+  }
+  if (!isInjected || operator === undefined || pods.some((pod) => hasPulled(pod, operator.image))) return [];
+  return findingFor(pods, (names) =>
+    finding('Undetermined', `None of ${names} has pulled the image ${operator.image} yet.`, restart),
+  );
+}

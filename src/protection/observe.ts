@@ -1,0 +1,171 @@
+import type { ClusterSpec } from '../api/cluster-spec.ts';
+import type { ProtectionStatus } from '../api/protection.ts';
+import type { Clock } from '../base/clock.ts';
+import type { KubeClient } from '../kube/kube-client.ts';
+import { listIfPossible, mayChangePods } from './api-calls.ts';
+import { DISRUPTION_BUDGETS, type PodDisruptionBudget, sortBudgets } from './disruptions/budget.ts';
+import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
+import { crashingIds, type WantedRepairs } from './disruptions/repair-plan.ts';
+import { rolloutStatesOf } from './disruptions/rollout-state.ts';
+import type { Evidence } from './findings/evidence.ts';
+import { Surveys } from './findings/surveys.ts';
+import { readZones, type Zones } from './findings/zones.ts';
+import { type ClusterView, isLabelled, needsPermission } from './pods/cluster-view.ts';
+import { learnIdentities } from './pods/identities.ts';
+import { readsRoster } from './pods/layout.ts';
+import { readView } from './pods/read-view.ts';
+import { type Owners, readOwners } from './pods/workloads.ts';
+import { NETWORK_POLICIES, type NetworkPolicy } from './proofs/network-policies.ts';
+import { Rehearsals } from './proofs/rehearsals.ts';
+import { Recent, recheckMs, SLOW_RECHECK_MS } from './recent.ts';
+import { attempt, type Round } from './round.ts';
+import type { ScannedCluster } from './scanned-cluster.ts';
+import type { WebhookEndpoint } from './webhook/registration.ts';
+
+export interface ObserverOptions {
+  readonly client: KubeClient;
+  readonly webhook: WebhookEndpoint | undefined;
+  readonly clock: Clock;
+  /** Ends the surveys and dry runs. */
+  readonly stop: AbortSignal;
+  readonly requestReconcile: () => void;
+}
+
+/** All that one reconcile decides on. */
+export interface Observed extends Evidence {
+  readonly generation: number | undefined;
+  /** False while the cluster is paused, or cannot be scanned. */
+  readonly mayRestart: boolean;
+  readonly wantedRepairs: WantedRepairs;
+}
+
+export const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
+
+/** Reads a cluster's pods and what surrounds them. It changes nothing. What cannot be read becomes a finding, and is unknown. */
+export class Observer {
+  private readonly options: ObserverOptions;
+  private readonly surveys: Surveys;
+  private readonly rehearsals: Rehearsals;
+  private readonly recent;
+
+  constructor(options: ObserverOptions) {
+    const { clock, requestReconcile } = options;
+    this.options = options;
+    this.surveys = new Surveys(clock, requestReconcile);
+    this.rehearsals = new Rehearsals({ ...options, onResult: requestReconcile });
+    this.recent = {
+      permission: new Recent<boolean>(clock),
+      guard: new Recent<GuardPolicyState>(clock),
+      budgets: new Recent<readonly PodDisruptionBudget[]>(clock),
+      policies: new Recent<readonly NetworkPolicy[] | undefined>(clock),
+      zones: new Recent<Zones>(clock),
+    };
+  }
+
+  /** Undefined without the pods. `registration` is what came of the last attempt to register the webhook. */
+  async observe(
+    round: Round,
+    spec: ClusterSpec,
+    cluster: ScannedCluster | undefined,
+    registration: Evidence['registration'],
+  ): Promise<Observed | undefined> {
+    const { webhook, clock } = this.options;
+    const view = await attempt(round, 'read the pods', () => this.readPods(round, spec, cluster));
+    if (view === undefined) return undefined;
+    const mayChange = await this.readPermission(round, view);
+    const isManaged =
+      mayChange === true && (needsPermission(view) || view.pods.some((pod) => isLabelled(view, pod, 'guarded')));
+    const owners = isManaged ? await this.readOwners(round, view) : undefined;
+    const operator = registration?.isRegistered === true ? webhook?.operator : undefined;
+    const nowMs = clock.wallTimeMs();
+    return {
+      ...view,
+      nowMs,
+      mayChange,
+      registration,
+      generation: round.object.metadata.generation,
+      owners: owners ?? new Map(),
+      rolloutStates: owners === undefined ? new Map() : rolloutStatesOf(view.pods, owners, nowMs),
+      rehearsals: owners === undefined ? undefined : this.rehearsals.update(view, owners, operator),
+      guard: isManaged ? await this.readGuard(round, view) : undefined,
+      budgets: await this.readBudgets(round, view),
+      networkPolicies: isManaged ? await this.readNetworkPolicies(round, view) : undefined,
+      zones: await this.readZones(round, view),
+      operator: webhook?.operator,
+      certificateExpiresAtMs: webhook?.certificateExpiresAtMs,
+      surveys: this.surveys.results,
+      conflicts: cluster?.conflicts ?? [],
+      mayRestart: cluster?.isPaused === false,
+      wantedRepairs: cluster?.repairs(crashingIds(view)) ?? new Map(),
+    };
+  }
+
+  /** After a write to the budget. */
+  forgetBudgets(): void {
+    this.recent.budgets.forget();
+  }
+
+  private async readPods(
+    { object, signal }: Round,
+    spec: ClusterSpec,
+    cluster: ScannedCluster | undefined,
+  ): Promise<ClusterView> {
+    const view = await readView(this.options.client, object, spec, signal);
+    if (cluster === undefined) return view;
+    this.surveys.startNext(view, cluster.clientOf, this.options.stop);
+    const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
+    const protection = view.status.protection ?? NOTHING_YET;
+    const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
+    const timelines = isTold ? (cluster.timelines() ?? protection.timelines) : undefined;
+    return {
+      ...view,
+      status: { ...view.status, protection: { ...protection, timelines } },
+      identities: learnIdentities(view.identities, view.status, view.pods, directoryOf, cluster.nextRepairOf),
+    };
+  }
+
+  private async readPermission(round: Round, view: ClusterView): Promise<boolean | undefined> {
+    // Only a cluster that once found pods can have labelled any.
+    if (view.spec.source.kind === 'static' && view.identities.every(({ slot }) => slot === undefined)) return false;
+    const ask = () => mayChangePods(this.options.client, view.namespace, round.signal);
+    return await attempt(round, 'check permissions', () =>
+      this.recent.permission.get(view.spec.protection, recheckMs(needsPermission(view)), ask),
+    );
+  }
+
+  private readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
+    return attempt(round, 'read the workloads', () => readOwners(this.options.client, namespace, pods, round.signal));
+  }
+
+  private async readGuard(round: Round, view: ClusterView): Promise<GuardPolicyState | undefined> {
+    if (view.spec.protection?.guardRollouts !== true && !view.pods.some((pod) => isLabelled(view, pod, 'guarded')))
+      return undefined;
+    const read = () => readGuardPolicy(this.options.client, round.signal);
+    return await attempt(round, 'look for the admission policy', () =>
+      this.recent.guard.get(undefined, recheckMs(true), read),
+    );
+  }
+
+  private async readBudgets(round: Round, { spec: { source, protection }, namespace, pods }: ClusterView) {
+    const isWanted = source.kind === 'pods' && source.disruptionBudget;
+    const list = async () =>
+      (await this.options.client.list(DISRUPTION_BUDGETS, { namespace }, undefined, round.signal)).items;
+    const read = () => this.recent.budgets.get(isWanted, recheckMs(isWanted || protection !== undefined), list);
+    const all = isWanted
+      ? await attempt(round, 'manage the PodDisruptionBudget', read)
+      : await read().catch(() => undefined);
+    return all === undefined ? undefined : sortBudgets(round.object, all, pods);
+  }
+
+  private readNetworkPolicies(round: Round, { namespace }: ClusterView) {
+    const read = () => listIfPossible(this.options.client, NETWORK_POLICIES, namespace, round.signal);
+    return attempt(round, 'read the NetworkPolicies', () => this.recent.policies.get(undefined, recheckMs(true), read));
+  }
+
+  private async readZones(round: Round, { pods }: ClusterView): Promise<Zones> {
+    const nodes = pods.map(({ spec }) => spec.nodeName);
+    const read = () =>
+      this.recent.zones.get(nodes, SLOW_RECHECK_MS, () => readZones(this.options.client, pods, round.signal));
+    return (await attempt(round, 'read the nodes', read)) ?? new Map();
+  }
+}

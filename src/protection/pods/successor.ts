@@ -1,0 +1,43 @@
+import { podMarks } from '../../api/protection.ts';
+import type { Pod } from './pod.ts';
+import { withoutInjection } from './restore-container.ts';
+import type { Workload } from './workloads.ts';
+
+/** What StatefulSets and ReplicaSets add to their templates. */
+const CONTROLLER_LABEL =
+  /^(statefulset\.kubernetes\.io\/pod-name|apps\.kubernetes\.io\/pod-index|controller-revision-hash|pod-template-hash)$/;
+const OUR_MARKS: ReadonlySet<string> = new Set(Object.values(podMarks));
+
+/** The pod that would be sent to the API server in this one's place. Without a workload it is taken to be the same again. */
+export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
+  const { name, namespace = '', labels, annotations, ownerReferences = [] } = pod.metadata;
+  const common = {
+    name,
+    namespace,
+    // To block an owner's deletion takes a permission for that owner.
+    ownerReferences: ownerReferences.map((owner) => ({ ...owner, blockOwnerDeletion: false })),
+  };
+  if (workload === undefined) {
+    const isTheirs = (key: string) => !OUR_MARKS.has(key);
+    const metadata = { ...common, labels: only(labels, isTheirs), annotations: only(annotations, isTheirs) };
+    const spec = only(withoutInjection(pod.spec), (key) => key !== 'nodeName' && key !== 'ephemeralContainers');
+    return { apiVersion: 'v1', kind: 'Pod', metadata, spec };
+  }
+  const { template, volumeClaimTemplates = [] } = workload.spec;
+  const isClaimed = (volume: { readonly name: string }) =>
+    volumeClaimTemplates.some(({ metadata }) => metadata.name === volume.name);
+  const volumes = [
+    ...(pod.spec.volumes?.filter(isClaimed) ?? []),
+    ...(template.spec.volumes?.filter((volume) => !isClaimed(volume)) ?? []),
+  ];
+  const metadata = {
+    ...common,
+    labels: { ...template.metadata?.labels, ...only(labels, (key) => CONTROLLER_LABEL.test(key)) },
+    annotations: template.metadata?.annotations ?? {},
+  };
+  return { apiVersion: 'v1', kind: 'Pod', metadata, spec: { ...template.spec, volumes } };
+}
+
+function only<Fields extends object>(fields: Fields | undefined, isKept: (key: string) => boolean): Fields {
+  return Object.fromEntries(Object.entries(fields ?? {}).filter(([key]) => isKept(key))) as Fields;
+}

@@ -1,0 +1,51 @@
+import type { PodSelector } from '../../api/pod-selection.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { KubeObject, ObjectMeta, ResourceType } from '../../kube/object.ts';
+import { unlessMissing } from '../api-calls.ts';
+import { hasTemplate, type Pod, workloadOf } from './pod.ts';
+
+export interface Workload extends KubeObject {
+  readonly spec: {
+    readonly replicas?: number;
+    readonly minReadySeconds?: number;
+    readonly selector?: PodSelector;
+    readonly ordinals?: { readonly start?: number };
+    readonly updateStrategy?: { readonly type: string; readonly rollingUpdate?: { readonly partition?: number } };
+    readonly strategy?: { readonly type: string };
+    readonly template: Pick<Pod, 'spec'> & { readonly metadata?: Pick<ObjectMeta, 'labels' | 'annotations'> };
+    readonly volumeClaimTemplates?: ReadonlyArray<{ readonly metadata: { readonly name: string } }>;
+  };
+  readonly status?: { readonly observedGeneration?: number; readonly updateRevision?: string };
+}
+
+/** The StatefulSet or Deployment of each pod that has one. */
+export type Owners = ReadonlyMap<Pod, { readonly workload: Workload; readonly replicaSet?: Workload | undefined }>;
+
+export function workloadType(kind: string): ResourceType<Workload> {
+  return { group: 'apps', version: 'v1', plural: `${kind.toLowerCase()}s`, kind, namespaced: true };
+}
+
+/** Reads each workload once. */
+export async function readOwners(
+  client: Pick<KubeClient, 'get'>,
+  namespace: string,
+  pods: readonly Pod[],
+  signal: AbortSignal,
+): Promise<Owners> {
+  const known = new Map<string, Workload | undefined>();
+  const read = async (kind: string, name: string) => {
+    const key = `${kind}/${name}`;
+    if (!known.has(key))
+      known.set(key, await unlessMissing(client.get(workloadType(kind), { namespace, name }, signal)));
+    return known.get(key);
+  };
+  const owners = new Map<Pod, { workload: Workload; replicaSet: Workload | undefined }>();
+  for (const pod of pods.filter(hasTemplate)) {
+    const { kind = '', name = '' } = workloadOf(pod) ?? {};
+    const workload = await read(kind, name);
+    const setName = `${name}-${pod.metadata.labels?.['pod-template-hash']}`;
+    const replicaSet = kind === 'Deployment' ? await read('ReplicaSet', setName) : undefined;
+    if (workload !== undefined) owners.set(pod, { workload, replicaSet });
+  }
+  return owners;
+}

@@ -1,0 +1,61 @@
+import { podMarks } from '../../api/protection.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import { KubeApiError } from '../../kube/api-error.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { findRestore } from '../pods/layout.ts';
+import { type Pod, PODS } from '../pods/pod.ts';
+import { type DryRunOrder, ECHO } from '../webhook/admit.ts';
+
+/** What the API server would make of a pod. */
+export type Admission =
+  /** `pod` is undefined when only a quota refuses it, which the pod that it replaces uses up. */
+  | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
+  /** The webhook was not called, or did not respond. */
+  | { readonly kind: 'NotInjected' }
+  /** `RestoreRefused`: it is admitted without the container. */
+  | { readonly kind: 'RestoreRefused' | 'PodRefused'; readonly message: string }
+  | { readonly kind: 'Unknown'; readonly message: string; readonly isForbidden: boolean };
+
+type Client = Pick<KubeClient, 'create'>;
+
+const NAME_LENGTH_MAX = 63;
+const SUFFIX = '-dry-run';
+
+/** Sends the pod through all admission policies and webhooks, and stores nothing. Throws only the signal's reason. */
+export async function dryRun(client: Client, pod: Pod, signal: AbortSignal, order?: DryRunOrder): Promise<Admission> {
+  const { name, annotations } = pod.metadata;
+  const metadata = {
+    ...pod.metadata,
+    // Its own name is taken.
+    name: name.slice(0, NAME_LENGTH_MAX - SUFFIX.length) + SUFFIX,
+    annotations: { ...annotations, ...(order === undefined ? {} : { [podMarks.dryRun]: order }) },
+  };
+  try {
+    return { kind: 'Admitted', pod: await client.create(PODS, { ...pod, metadata }, signal, 'All') };
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof Failure)) throw error;
+    const message = describeError(error).replace(/^POST \S+: /, '');
+    if (message.includes('exceeded quota')) return { kind: 'Admitted', pod: undefined };
+    if (/failed calling webhook "[^"]*\.safekeeper\.dev"/.test(message)) return { kind: 'NotInjected' };
+    const isForbidden = message.includes('cannot create resource "pods"');
+    const isRefusal = error instanceof KubeApiError && [400, 403, 422].includes(error.code) && !isForbidden;
+    return isRefusal || message.includes('failed calling webhook')
+      ? { kind: 'PodRefused', message }
+      : { kind: 'Unknown', message, isForbidden };
+  }
+}
+
+/** For a pod that the webhook has to give its `restore`. */
+export async function dryRunInjection(client: Client, pod: Pod, signal: AbortSignal): Promise<Admission> {
+  const result = await dryRun(client, pod, signal, 'Inject');
+  if (result.kind === 'PodRefused') {
+    const control = await dryRun(client, pod, signal, 'Skip');
+    return control.kind === 'Admitted' ? { ...result, kind: 'RestoreRefused' } : control;
+  }
+  if (result.kind !== 'Admitted') return result;
+  if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
+  // Quotas come last, and their refusal does not show what was injected.
+  const echo = await dryRun(client, pod, signal, 'Echo');
+  return echo.kind === 'PodRefused' && echo.message.includes(ECHO) ? result : { kind: 'NotInjected' };
+}

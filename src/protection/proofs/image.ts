@@ -1,0 +1,85 @@
+import type { ProtectionSettings } from '../../api/protection.ts';
+import { isRecord, parseJson } from '../../base/json.ts';
+import { isApiError } from '../../kube/api-error.ts';
+import { type Secret, SECRETS } from '../../kube/core-objects.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { findRestore, restoreState } from '../pods/layout.ts';
+import type { Pod } from '../pods/pod.ts';
+import type { OperatorImage } from '../webhook/registration.ts';
+
+type Client = Pick<KubeClient, 'get'>;
+
+/** Whether the pod has pulled this image, or another version of it. */
+export function hasPulled(pod: Pod, image: string): boolean {
+  const { running, terminated } = restoreState(pod) ?? {};
+  return (running ?? terminated) !== undefined && repositoryOf(findRestore(pod)?.image ?? '') === repositoryOf(image);
+}
+
+/** The operator's pull secrets, but for those that are known to be for other registries. */
+export async function neededPullSecrets(
+  client: Client,
+  operator: OperatorImage,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const needed: string[] = [];
+  for (const name of operator.pullSecrets) {
+    const registries = registriesIn(await readSecret(client, operator.namespace, name, signal));
+    if (registries?.includes(registryOf(operator.image)) !== false) needed.push(name);
+  }
+  return needed;
+}
+
+/** The pull secret of the operator that the pod has nothing in place of, if any. */
+export async function findMissingPullSecret(
+  client: Client,
+  operator: OperatorImage,
+  { metadata: { namespace = '' }, spec }: Pod,
+  named: ProtectionSettings['imagePullSecrets'],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const needed = named?.length === 0 ? [] : await neededPullSecrets(client, operator, signal);
+  if (needed.length === 0) return undefined;
+  const chosen = named?.map(({ name }) => name) ?? [];
+  for (const name of [...chosen, ...(spec.imagePullSecrets?.map((each) => each.name) ?? [])]) {
+    const secret = await readSecret(client, namespace, name, signal);
+    const isMeant = needed.includes(name) || chosen.includes(name);
+    if (secret !== undefined && (isMeant || registriesIn(secret)?.includes(registryOf(operator.image)) === true))
+      return undefined;
+  }
+  return needed[0];
+}
+
+/** One that may not be read is taken to be there. */
+async function readSecret(client: Client, namespace: string, name: string, signal: AbortSignal) {
+  try {
+    return await client.get(SECRETS, { namespace, name }, signal);
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return undefined;
+    if (isApiError(error, 'Forbidden')) return {};
+    throw error;
+  }
+}
+
+/** Undefined when that cannot be told. */
+function registriesIn(secret: Pick<Secret, 'data'> | undefined): string[] | undefined {
+  const { '.dockerconfigjson': current, '.dockercfg': legacy } = secret?.data ?? {};
+  try {
+    const config = parseJson(atob(current ?? legacy ?? ''));
+    const entries = current !== undefined && isRecord(config) ? config['auths'] : config;
+    const hosts = isRecord(entries)
+      ? Object.keys(entries).map((key) => registryOf(`${key.replace(/^https?:\/\//, '')}/`))
+      : [];
+    return hosts.length === 0 || hosts.some((host) => host.includes('*')) ? undefined : hosts;
+  } catch {
+    return undefined;
+  }
+}
+
+function registryOf(image: string): string {
+  const host = /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? 'docker.io';
+  return host.endsWith('.docker.io') ? 'docker.io' : host;
+}
+
+function repositoryOf(image: string): string {
+  return image.replace(/(:[^:/@]+)?(@.*)?$/, '');
+}

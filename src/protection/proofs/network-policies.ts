@@ -1,0 +1,169 @@
+import { matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
+import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import type { Pod } from '../pods/pod.ts';
+
+type Labels = Readonly<Record<string, string>>;
+export type Direction = 'Ingress' | 'Egress';
+
+interface Peer {
+  readonly podSelector?: PodSelector;
+  readonly namespaceSelector?: PodSelector;
+  readonly ipBlock?: object;
+}
+
+interface Rule {
+  readonly from?: readonly Peer[];
+  readonly to?: readonly Peer[];
+  readonly ports?: ReadonlyArray<{
+    readonly port?: number | string;
+    readonly endPort?: number;
+    readonly protocol?: string;
+  }>;
+}
+
+export interface NetworkPolicy extends KubeObject {
+  readonly spec: {
+    readonly podSelector?: PodSelector;
+    readonly policyTypes?: readonly Direction[];
+    readonly ingress?: readonly Rule[];
+    readonly egress?: readonly Rule[];
+  };
+}
+
+export const NETWORK_POLICIES: ResourceType<NetworkPolicy> = {
+  group: 'networking.k8s.io',
+  version: 'v1',
+  plural: 'networkpolicies',
+  kind: 'NetworkPolicy',
+  namespaced: true,
+};
+
+/** The other end of a connection. */
+export interface Party {
+  readonly namespace: string;
+  readonly labels: Labels;
+  /** What to assume of a rule that goes by addresses, or by labels of its namespace other than the name. */
+  readonly inDoubt: 'Allowed' | 'Refused';
+}
+
+const NAMESPACE_NAME = 'kubernetes.io/metadata.name';
+
+/** The policies that isolate the pod, unless one of them allows the connection. `port` is one of a safekeeper like `pod`. */
+export function blockingPolicies(
+  policies: readonly NetworkPolicy[],
+  direction: Direction,
+  pod: Pod,
+  party: Party,
+  port: number,
+): NetworkPolicy[] {
+  const isolating = policies.filter(
+    ({ spec: { podSelector = {}, policyTypes = ['Ingress'] } }) =>
+      policyTypes.includes(direction) && matchesSelector(podSelector, pod.metadata.labels ?? {}),
+  );
+  const names = pod.spec.containers.flatMap(({ ports = [] }) =>
+    ports.filter((each) => each.containerPort === port).map(({ name }) => name),
+  );
+  const hasPort = ({ port: first, endPort, protocol = 'TCP' }: NonNullable<Rule['ports']>[number]) =>
+    protocol === 'TCP' &&
+    (first === undefined ||
+      (typeof first === 'string' ? names.includes(first) : first <= port && port <= (endPort ?? first)));
+  const isAllowed = isolating.some(({ metadata, spec }) =>
+    ((direction === 'Ingress' ? spec.ingress : spec.egress) ?? []).some(
+      ({ from, to, ports }) =>
+        anyOf(ports, hasPort) && anyOf(from ?? to, (peer) => isParty(peer, party, metadata.namespace)),
+    ),
+  );
+  return isAllowed ? [] : isolating;
+}
+
+/** What keeps the pods from reaching each other. */
+export function blockingPeers(
+  policies: readonly NetworkPolicy[],
+  namespace: string,
+  pods: readonly Pod[],
+  port: number,
+) {
+  const blocking = pods.flatMap((pod) =>
+    pods.flatMap((peer) => {
+      const party = { namespace, labels: peer.metadata.labels ?? {}, inDoubt: 'Allowed' } as const;
+      const directions = peer === pod ? [] : (['Ingress', 'Egress'] as const);
+      return directions.flatMap((direction) => blockingPolicies(policies, direction, pod, party, port));
+    }),
+  );
+  return [...new Set(blocking)];
+}
+
+/** What may keep the operator from reaching the pods. */
+export function blockingOperator(
+  policies: readonly NetworkPolicy[],
+  operator: Party,
+  pods: readonly Pod[],
+  port: number,
+) {
+  return [...new Set(pods.flatMap((pod) => blockingPolicies(policies, 'Ingress', pod, operator, port)))];
+}
+
+/** Under every name of a Helm release its pods have this label. */
+export const OPERATOR_LABELS = { 'app.kubernetes.io/component': 'safekeeper-operator' };
+
+export function operatorIn(namespace: string, labels: Labels = OPERATOR_LABELS): Party {
+  return { namespace, labels, inDoubt: 'Refused' };
+}
+
+/**
+ * Adds what the product needs to what `blocking` allows. It selects no other pod than that policy and goes with it, because by
+ * itself it would shut the computes out.
+ */
+export function policyBeside(
+  blocking: NetworkPolicy,
+  cluster: { readonly name: string; readonly selector: PodSelector; readonly ports: readonly number[] },
+  operatorNamespace: string,
+): NetworkPolicy {
+  const { apiVersion, kind, metadata, spec } = blocking;
+  const { name, namespace = '', uid = '' } = metadata;
+  const { podSelector: theirs = {}, policyTypes = ['Ingress'] } = spec;
+  const matchLabels = { ...theirs.matchLabels, ...cluster.selector.matchLabels };
+  const matchExpressions = [...(theirs.matchExpressions ?? []), ...(cluster.selector.matchExpressions ?? [])];
+  const [peers, ports] = [{ podSelector: cluster.selector }, cluster.ports.map((port) => ({ port }))];
+  const operator = {
+    namespaceSelector: { matchLabels: { [NAMESPACE_NAME]: operatorNamespace } },
+    podSelector: { matchLabels: OPERATOR_LABELS },
+  };
+  return {
+    apiVersion,
+    kind,
+    metadata: {
+      name: `${name}-${cluster.name}-safekeepers`,
+      namespace,
+      ownerReferences: [{ apiVersion, kind, name, uid }],
+    },
+    spec: {
+      podSelector: { matchLabels, ...(matchExpressions.length === 0 ? {} : { matchExpressions }) },
+      policyTypes,
+      ...(policyTypes.includes('Ingress') ? { ingress: [{ from: [peers, operator], ports }] } : {}),
+      ...(policyTypes.includes('Egress') ? { egress: [{ to: [peers], ports }] } : {}),
+    },
+  };
+}
+
+/** An empty list allows everything. */
+function anyOf<Item>(items: readonly Item[] | undefined, fits: (item: Item) => boolean): boolean {
+  return items === undefined || items.length === 0 || items.some(fits);
+}
+
+function isParty(
+  { podSelector = {}, namespaceSelector, ipBlock }: Peer,
+  party: Party,
+  ownNamespace: string | undefined,
+): boolean {
+  if (ipBlock !== undefined) return party.inDoubt === 'Allowed';
+  if (!matchesSelector(podSelector, party.labels)) return false;
+  if (namespaceSelector === undefined) return party.namespace === ownNamespace;
+  const { matchLabels = {}, matchExpressions = [] } = namespaceSelector;
+  const isByName = [...Object.keys(matchLabels), ...matchExpressions.map(({ key }) => key)].every(
+    (key) => key === NAMESPACE_NAME,
+  );
+  return isByName
+    ? matchesSelector(namespaceSelector, { [NAMESPACE_NAME]: party.namespace })
+    : party.inDoubt === 'Allowed';
+}

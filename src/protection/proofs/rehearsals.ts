@@ -1,0 +1,133 @@
+import { matchesSelector } from '../../api/pod-selection.ts';
+import type { Clock } from '../../base/clock.ts';
+import { describeError } from '../../base/failure.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { type ClusterView, idOf, isReplaced, neededIds } from '../pods/cluster-view.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { findRestore } from '../pods/layout.ts';
+import { type Pod, workloadOf } from '../pods/pod.ts';
+import { successorOf } from '../pods/successor.ts';
+import type { Owners } from '../pods/workloads.ts';
+import type { OperatorImage } from '../webhook/registration.ts';
+import { type Admission, dryRun, dryRunInjection } from './dry-run.ts';
+import { findMissingPullSecret, hasPulled } from './image.ts';
+
+/** The pod that a workload would get now, and what would become of it. */
+export interface Rehearsal {
+  /** `StatefulSet sk`, or `Pod sk-0` for one without a template. */
+  readonly of: string;
+  readonly next: Pod;
+  /** Where its `restore` would come from. `Unselected`: it would not match the cluster's selector. */
+  readonly restore: 'Template' | 'Webhook' | 'None' | 'Unselected';
+  /** Undefined until the first dry run has ended. */
+  readonly admission?: Admission | undefined;
+  readonly missingPullSecret?: string | undefined;
+}
+
+export interface RehearsalsOptions {
+  readonly client: Pick<KubeClient, 'create' | 'get'>;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly stop: AbortSignal;
+  readonly onResult: () => void;
+}
+
+interface Entry {
+  /** All that its result depends on in our own objects. */
+  readonly input: string;
+  rehearsal: Rehearsal;
+  dueMs: number;
+  failures: number;
+}
+
+const INTERVAL_MS = 15_000;
+/** A new entry of the webhook takes a moment to reach the API servers. */
+const FIRST_RETRY_MS = 1_000;
+
+export function rehearsalName(pod: Pod, owners: Owners): string {
+  return owners.has(pod) ? `${workloadOf(pod)?.kind} ${workloadOf(pod)?.name}` : `Pod ${pod.metadata.name}`;
+}
+
+/** For each workload, without asking the API server. */
+export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
+  const { source, protection } = view.spec;
+  const pods = view.pods.filter((pod) => !isReplaced(view, idOf(view, pod)));
+  return [...new Map(pods.map((pod) => [rehearsalName(pod, owners), pod]))].map(([of, pod]): Rehearsal => {
+    const next = successorOf(pod, owners.get(pod)?.workload);
+    if (source.kind !== 'pods' || !matchesSelector(source.pods.selector, next.metadata.labels ?? {}))
+      return { of, next, restore: 'Unselected' };
+    if (findRestore(next) !== undefined) return { of, next, restore: 'Template' };
+    const isInjected = protection?.injectRestore === true && layoutOf(next, view.identities).ok;
+    return { of, next, restore: isInjected ? 'Webhook' : 'None' };
+  });
+}
+
+/** Tries the next pods again and again, beside the reconcile, so that a webhook that hangs delays no budget. */
+export class Rehearsals {
+  private readonly options: RehearsalsOptions;
+  private readonly entries = new Map<string, Entry>();
+  private isRunning = false;
+
+  constructor(options: RehearsalsOptions) {
+    this.options = options;
+  }
+
+  /** Returns what is known now, and begins what is due. `operator` is undefined while its webhook is not registered. */
+  update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
+    const planned = planRehearsals(view, owners);
+    // A workload whose pod is refused has none, and its finding must not vanish with it.
+    const isComplete = neededIds(view).every((id) => view.pods.some((pod) => idOf(view, pod) === id));
+    for (const name of this.entries.keys())
+      if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);
+    for (const rehearsal of planned) {
+      const { of, restore, next } = rehearsal;
+      const input = JSON.stringify([restore, { ...next.spec, volumes: undefined }, view.spec.protection, operator]);
+      const known = this.entries.get(of);
+      if (known?.input === input) known.rehearsal = { ...known.rehearsal, next };
+      else this.entries.set(of, { input, rehearsal, dueMs: 0, failures: 0 });
+    }
+    const nowMs = this.options.clock.monotonicMs();
+    const mayRun = ({ rehearsal }: Entry) => rehearsal.restore !== 'Webhook' || operator !== undefined;
+    const due = [...this.entries.values()].filter((entry) => entry.dueMs <= nowMs && mayRun(entry));
+    if (!this.isRunning && due.length > 0) void this.run(due, view, operator);
+    return [...this.entries.values()].map(({ rehearsal }) => rehearsal);
+  }
+
+  private async run(due: readonly Entry[], view: ClusterView, operator: OperatorImage | undefined): Promise<void> {
+    const { clock, stop, onResult } = this.options;
+    this.isRunning = true;
+    for (const entry of due) {
+      const result = await this.rehearse(entry.rehearsal, view, operator).catch((error: unknown) => ({
+        admission: { kind: 'Unknown', message: describeError(error), isForbidden: false } as const,
+      }));
+      entry.failures = result.admission.kind === 'Admitted' ? 0 : entry.failures + 1;
+      const retryMs = entry.failures === 0 ? INTERVAL_MS : FIRST_RETRY_MS * 2 ** (entry.failures - 1);
+      entry.dueMs = clock.monotonicMs() + Math.min(INTERVAL_MS, retryMs);
+      const isEarly =
+        result.admission.kind === 'NotInjected' && entry.failures === 1 && entry.rehearsal.admission === undefined;
+      if (!isEarly) entry.rehearsal = { ...entry.rehearsal, missingPullSecret: undefined, ...result };
+    }
+    this.isRunning = false;
+    if (!stop.aborted) onResult();
+  }
+
+  private async rehearse(
+    { next, restore }: Rehearsal,
+    { pods, spec }: ClusterView,
+    operator: OperatorImage | undefined,
+  ) {
+    const { client, stop } = this.options;
+    if (restore !== 'Webhook' || operator === undefined) return { admission: await dryRun(client, next, stop) };
+    const admission = await dryRunInjection(client, next, stop);
+    // Only the admitted pod shows the secrets of its service account.
+    const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
+    // A pod without any secret shows that the image needs none.
+    const isProven = pods.some(
+      (pod) => hasPulled(pod, operator.image) && (pod.spec.imagePullSecrets ?? []).length === 0,
+    );
+    const named = spec.protection?.imagePullSecrets;
+    const missingPullSecret = isProven
+      ? undefined
+      : await findMissingPullSecret(client, operator, admitted, named, stop);
+    return { admission, missingPullSecret };
+  }
+}

@@ -1,0 +1,126 @@
+import { cut } from '../api/bounds.ts';
+import { FINDING_COUNT_MAX, type PodEvent, type ProtectionStatus, type RestoreEntry } from '../api/protection.ts';
+import type { Logger } from '../base/log.ts';
+import { keyOf } from '../kube/object.ts';
+import type { EventNote, EventRecorder } from '../kube/reporting/events.ts';
+import type { OperatorMetrics } from '../observability/operator-metrics.ts';
+import type { Applied } from './apply.ts';
+import { extend, podEvent, removalsBetween, withResults } from './disruptions/history.ts';
+import { CRASHING } from './disruptions/repair-plan.ts';
+import { isAccepted, sortFindings } from './findings/finding.ts';
+import { NOTHING_YET, type Observed } from './observe.ts';
+import type { Plan } from './plan.ts';
+import { type ClusterView, isNewCluster, needsPermission } from './pods/cluster-view.ts';
+import { quarantinesOf, updateRestores } from './pods/restores.ts';
+import type { Round } from './round.ts';
+
+export interface ReporterOptions {
+  readonly events: Pick<EventRecorder, 'record'>;
+  readonly metrics: Pick<OperatorMetrics, 'restoredBytes' | 'restoredAtStart'>;
+  readonly log: Logger;
+}
+
+const PURPOSES: Readonly<Record<string, string>> = {
+  Rollout: 'because it is outdated',
+  AddRestore: 'to give it the restore container',
+  ProveRestore: 'so that its restore container shows that it reaches its peers',
+  RemoveRestore: 'so that it starts without the restore container, whose image it cannot pull',
+  [CRASHING]: 'whose safekeeper keeps crashing, so that its restore container looks for bad replicas',
+};
+
+/** Builds protection's part of the status. All that has happened to a pod also gets an event and a log line. */
+export class Reporter {
+  private readonly options: ReporterOptions;
+  private previous: ClusterView | undefined;
+
+  constructor(options: ReporterOptions) {
+    this.options = options;
+  }
+
+  report(round: Round, observed: Observed, plan: Plan, applied: Applied): ProtectionStatus {
+    const { spec, pods, identities, nowMs } = observed;
+    const before = observed.status.protection ?? NOTHING_YET;
+    const removals = needsPermission(observed) ? removalsBetween(this.previous, observed, nowMs) : [];
+    this.previous = observed;
+    const restores = updateRestores(before.restores, pods);
+    const refills = restores
+      .filter((entry) => !before.restores.includes(entry))
+      .flatMap((entry) => this.reportRefill(round, observed, entry));
+    const restarts = applied.restart === undefined ? [] : [applied.restart];
+    for (const event of [...removals, ...restarts]) this.reportRemoval(round, event);
+    this.reportFailedRepairs(round, before, plan);
+    const findings = sortFindings([...round.findings, ...plan.findings]).slice(0, FINDING_COUNT_MAX);
+    const accepted = findings.filter((finding) => isAccepted(spec, finding));
+    const { restart } = plan;
+    return {
+      findings: findings.filter((finding) => !accepted.includes(finding)),
+      accepted: accepted.length > 0 ? accepted : undefined,
+      withheld: plan.withheld,
+      nextRestart:
+        restart?.heldBy === undefined
+          ? undefined
+          : { pod: restart.pod.metadata.name, cause: restart.cause, heldBy: cut(restart.heldBy) },
+      history: extend(withResults(observed), [...removals, ...refills, ...restarts]),
+      identities: [...identities],
+      observedEmpty: before.observedEmpty || (identities.length > 0 && isNewCluster(observed)),
+      ...plan.repairs,
+      timelines: before.timelines,
+      restores,
+      quarantines: quarantinesOf(pods),
+    };
+  }
+
+  private reportRemoval(round: Round, { action, cause, pod, safekeeper }: PodEvent): void {
+    const fields = { pod, safekeeper, cause };
+    if (cause === 'External') {
+      const message = `Pod ${pod} was ${action.toLowerCase()}, not by the operator.`;
+      return this.tell(round, 'Pod removed', fields, { type: 'Normal', reason: 'PodRemoved', message });
+    }
+    const purpose = PURPOSES[cause] ?? `so that its restore container replaces bad replicas (${cause})`;
+    this.tell(round, 'Pod replaced', fields, {
+      type: 'Normal',
+      reason: 'PodReplaced',
+      message: `${action} pod ${pod}, ${purpose}.`,
+    });
+  }
+
+  private reportRefill(
+    round: Round,
+    observed: Observed,
+    { pod: name, timelines, bytes, finishedAt }: RestoreEntry,
+  ): PodEvent[] {
+    const { metrics } = this.options;
+    const message = `Pod ${name} restored ${timelines} ${timelines === 1 ? 'timeline' : 'timelines'} from its peers before its safekeeper started.`;
+    this.tell(
+      round,
+      'Disk restored',
+      { pod: name, timelines, bytes },
+      { type: 'Normal', reason: 'DiskRestored', message },
+    );
+    metrics.restoredAtStart.inc(timelines);
+    metrics.restoredBytes.inc(bytes);
+    return observed.pods
+      .filter(({ metadata }) => metadata.name === name)
+      .map((pod) => ({ ...podEvent(observed, pod, 'Refilled', 'Start', Date.parse(finishedAt)), result: 'Succeeded' }));
+  }
+
+  private reportFailedRepairs(round: Round, before: ProtectionStatus, { repairs }: Plan): void {
+    for (const { safekeeper, cause, result, until } of repairs.backoffs ?? []) {
+      const isNews = before.backoffs?.find((each) => each.safekeeper === safekeeper)?.result !== result;
+      if (!isNews || result === undefined || result === 'Succeeded') continue;
+      const next = until === undefined ? 'It is not repeated.' : `The next one is at ${until}.`;
+      const message = `The restart of safekeeper ${safekeeper} has not repaired it (${cause}). ${next}`;
+      this.tell(
+        round,
+        'Repair failed',
+        { safekeeper, cause, until },
+        { type: 'Warning', reason: 'RepairFailed', message },
+      );
+    }
+  }
+
+  private tell({ object }: Round, line: string, fields: object, note: EventNote): void {
+    this.options.log.info({ cluster: keyOf(object), ...fields, detail: note.message }, line);
+    this.options.events.record(object, { ...note, isKept: true });
+  }
+}

@@ -1,0 +1,27 @@
+import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
+import type { Identity, ProtectionStatus, RepairBackoff } from '../api/protection.ts';
+import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
+import type { WantedRepairs } from './disruptions/repair-plan.ts';
+
+/** What becomes of a bad replica on one safekeeper, for the statuses of its timelines. */
+export interface RepairOutlook {
+  /** Why the operator will not restart it, so that a person has to. */
+  readonly obstacle: string | undefined;
+  readonly backoff: RepairBackoff | undefined;
+}
+
+/** All that protection needs of the cluster controller, beside the status. */
+export interface ScannedCluster {
+  readonly isPaused: boolean;
+  readonly conflicts: readonly string[];
+  /** These parts of the status as they would be written now. */
+  readonly maintenance: () => Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'>;
+  /** For each safekeeper that may be restarted now. */
+  readonly repairs: (crashing: readonly number[]) => WantedRepairs;
+  /** What a restart of the safekeeper would repair, whoever does it. */
+  readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
+  readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>) => void;
+  /** Undefined before the first scan. */
+  readonly timelines: () => ProtectionStatus['timelines'];
+  readonly clientOf: (id: number) => SafekeeperClient | undefined;
+}
