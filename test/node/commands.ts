@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { REPOSITORY, shellBlocks } from './markdown.ts';
 
-const MACHINE = join(import.meta.dirname, 'machine');
+export const MACHINE = join(import.meta.dirname, 'machine');
 /** Of the user, and gone with the node: a copy of the repository, and what npm installs globally. */
 const HOME = join(process.env['NODE_VOLUMES'] ?? '', '../user');
 const CLONE = join(HOME, 'clone');

@@ -93,3 +93,32 @@ export const LAYOUTS: readonly Layout[] = [
     ],
   },
 ];
+
+/**
+ * One StatefulSet whose pods computes find by the names of a headless Service. Without a storage broker they are agents, behind the
+ * stand-in for a WAL service.
+ */
+export function namedSafekeepers(image: string, broker: string | undefined): object[] {
+  const pod = podSpec(image, '${HOSTNAME##*-}');
+  const [container] = pod.containers;
+  const line = container!.command[2]!;
+  const command =
+    broker === undefined
+      ? `node /stand-in/wal-service.mjs & ${line.replace('0.0.0.0:7676', '127.0.0.1:7677')}`
+      : `${line.replace('http://127.0.0.1:50051', broker)} --advertise-pg=$HOSTNAME.sk.neon.svc.cluster.local:5454`;
+  const volumeMounts = [...container!.volumeMounts, { name: 'stand-in', mountPath: '/stand-in' }];
+  const spec = {
+    ...pod,
+    containers: [{ ...container, command: ['sh', '-c', command], volumeMounts }],
+    volumes: [{ name: 'stand-in', configMap: { name: 'stand-in' } }],
+  };
+  return [
+    { apiVersion: 'v1', kind: 'Service', metadata: { name: 'sk' }, spec: { clusterIP: 'None', selector: LABELS } },
+    workload('StatefulSet', 'sk', spec, {
+      replicas: 3,
+      serviceName: 'sk',
+      updateStrategy: { type: 'RollingUpdate' },
+      volumeClaimTemplates: [{ metadata: { name: 'wal' }, spec: CLAIM }],
+    }),
+  ];
+}
