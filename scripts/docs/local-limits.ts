@@ -38,6 +38,7 @@ export const LOCAL_LIMITS: Readonly<Record<string, readonly LocalLimit[]>> = {
     ['webhook CONNECTIONS_MAX', 'Connections to one replica.'],
     ['webhook LIFETIME_MS', 'Lifetime of the certificate that the operator issues for it.'],
     ['RENEW_BEFORE_MS', 'Time before its end at which the operator renews it.'],
+    ['webhook LINGER_MS', 'Time for which a replica goes on serving after it was told to stop.'],
     ['webhook RELOAD_MS', 'Time until a changed certificate is in use.'],
   ],
   'Protected pods': [
@@ -53,6 +54,10 @@ export const LOCAL_LIMITS: Readonly<Record<string, readonly LocalLimit[]>> = {
     ],
     ['repair PAUSE_MAX_MS', 'The longest of these pauses.'],
     ['STARTING_MS', 'Time for which a rollout takes a pod that is not ready for starting, not for broken.'],
+    ['rehearsals INTERVAL_MS', "Time between two dry runs of a workload's next pod."],
+    ['PROOF_RETRY_MS', 'Time between two restarts that only serve to prove that `restore` works.'],
+    ['PULL_SECRETS_MAX', 'Entries of `protection.imagePullSecrets`.'],
+    ['POD_EVENTS_MAX', 'Evictions, restarts and refills in `status.protection.history`.'],
     ['FINDING_COUNT_MAX', "Findings in a cluster's status."],
   ],
   '`restore` before a start': [

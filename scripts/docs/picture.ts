@@ -11,18 +11,19 @@ import { readSample } from '../../test/support/docs/samples.ts';
 
 const TIMELINES = 60;
 const PATH = resolve(import.meta.dirname, '../../docs/guides/status-page.webp');
-const SIZE = ['--window-size=1200,660', '--force-device-scale-factor=1.5'];
+const SIZE = ['--window-size=1200,720', '--force-device-scale-factor=1.5'];
 
 const manifest = parse(readSample('cluster'));
 await using cluster = await ExampleCluster.start(manifest, {
   generations: 'Everywhere',
   timelines: TIMELINES,
-  busy: 10,
+  busy: 3,
 });
 const { time, resources } = cluster.world;
 await cluster.loseDisks(2);
 await cluster.until(() => resources.status.timelines?.degraded === TIMELINES);
 await cluster.until(() => resources.status.timelines!.redundant >= TIMELINES / 2);
+await cluster.pass(2);
 
 const access = fixedAccess({ server: cluster.url, headers: {}, tls: { verify: false }, namespace: undefined });
 await using client = new KubeClient(access, interactiveRuntime());

@@ -1,4 +1,5 @@
 // @own-process
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../src/api/names.ts';
@@ -49,6 +50,8 @@ test('the operator restores a replica while a compute writes', async () => {
 test('a protected pod refills its disk while a compute writes', async () => {
   await using cluster = await ExampleCluster.start(manifest('protected-cluster'), { busy: 1 });
   expect(cluster.world.resources.condition('Protected')).toBe('True');
+  expectSample('get-protected', kubectlGet(cluster, 'skc'));
+  expectSample('check-protected', await type('kubectl safekeepers check -n neon', { cluster }));
   const watched = kubectlWatch(cluster);
   await cluster.change((world) => world.deletePod(world.neon.safekeeper(2)));
   await cluster.pass(10);
@@ -95,4 +98,20 @@ test('a safekeeper is drained', async () => {
   await cluster.pass(60);
   expectSample('drain', await type('kubectl safekeepers drain 3 --to 4 -n neon --yes', { cluster }));
   await cluster.until(() => cluster.world.neon.safekeeper(3).disk.size === 0);
+});
+
+test('check prints the SafekeeperCluster that the walk through a recovery recommends', async () => {
+  await using cluster = await ExampleCluster.start(manifest('cluster'));
+  const deployment = parse(readFileSync(new URL('../../deploy/operator/deployment.yaml', import.meta.url), 'utf8'));
+  await cluster.change(({ kubernetes, operator }) => {
+    operator.kill();
+    kubernetes.delete(CLUSTERS, 'main');
+    kubernetes.delete('poddisruptionbudgets', 'main-safekeepers');
+    kubernetes.put('deployments', deployment);
+  });
+  const [findings, ...documents] = (await type('kubectl safekeepers check -n neon', { cluster })).split('---\n');
+  const last = documents.pop()!;
+  expect(parse(last)).toMatchObject(manifest('protected-cluster'));
+  const kinds = new Set(documents.map((document) => parse(document).kind));
+  expectSample('check-unprotected', `${findings}[left out here: ${[...kinds].join(', ')}]\n---\n${last}`);
 });

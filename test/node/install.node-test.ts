@@ -24,6 +24,9 @@ test('each shell block of the README and the install guides has a test', () => {
 
 test('the README installs the operator and the example', async () => {
   await follow('README.md', 'Install it');
+  await follow('README.md', 'If you have no safekeepers yet');
+  // `check` has findings, and a person's shell lets that pass in a pipe.
+  await follow('README.md', 'Protect your safekeepers', { '^kubectl': 'set +o pipefail; kubectl' });
 });
 
 test('the README shows a lost disk heal', async () => {

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -23,7 +24,11 @@ const NAMES: ReadonlyArray<readonly [string, string]> = [
   ['cluster%3Dmain', 'cluster%3Dneon'],
   ['clusters/main', 'clusters/neon'],
   ['main-safekeepers', 'neon-safekeepers'],
-  ...DEMO_TIMELINES.map((timeline, index) => [timelineId(index + 1), timeline.timelineId] as const),
+  ...Array.from({ length: 100 }, (_, index) => {
+    const shown =
+      DEMO_TIMELINES[index]?.timelineId ?? createHash('sha256').update(`${index}`).digest('hex').slice(0, 32);
+    return [timelineId(index + 1), shown] as const;
+  }),
 ];
 const toManual = (json: string) => NAMES.reduce((sofar, [own, shown]) => sofar.replaceAll(own, shown), json);
 const fromManual = (json: string) => NAMES.reduce((sofar, [own, shown]) => sofar.replaceAll(shown, own), json);

@@ -33,6 +33,7 @@ export async function type(commandLine: string, { cluster, places = {} }: Machin
   const { output, errors } = await runHere(words, environment, (argv) => {
     // Without a terminal on standard output, commands that copy print their result and draw no progress.
     if (isPlugin || words[0] === 'inspect') Object.assign(process.stdout, SCREEN);
+    if (isPlugin) Object.assign(process.stderr, SCREEN);
     return (isPlugin ? runKubectlPlugin : runProgram)(argv);
   });
   const printed = pairs.reduce((sofar, [shown, real]) => sofar.replaceAll(real, shown), errors + output.toString());
