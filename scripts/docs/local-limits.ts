@@ -82,7 +82,7 @@ const SOURCES = readdirSync(SRC, { recursive: true, encoding: 'utf8' })
 
 /** Reads the constant from the source. It has to be a product of numbers, and of other such constants in its file. */
 export function valueOf(constant: string): number {
-  const [name = '', place = ''] = constant.split(' ').reverse();
+  const [name = '', place = ''] = constant.split(' ').toReversed();
   const found = SOURCES.filter(({ path, text }) => path.includes(place) && definitionOf(name, text) !== undefined);
   const value = found.length === 1 ? evaluate(name, found[0]!.text) : Number.NaN;
   if (Number.isNaN(value)) throw new Error(`scripts/docs/local-limits.ts: ${constant} is not one number in src`);
