@@ -123,6 +123,7 @@ interface Import {
   file: string;
   folder: string;
   specifier: string;
+  isTypeOnly: boolean;
 }
 
 function layerOf(path: string): string {
@@ -138,15 +139,18 @@ function imports(): Import[] {
       file,
       folder,
       specifier: match[1] ?? match[2] ?? match[3] ?? '',
+      isTypeOnly: /^\s*import type /.test(match[0]),
     }));
   });
 }
 
-function violation({ file, folder, specifier }: Import): string | undefined {
+function violation({ file, folder, specifier, isTypeOnly }: Import): string | undefined {
   const layer = LAYERS[folder];
   if (layer === undefined) return folder === 'cli' ? undefined : `${file}: folder ${folder} is not in the table`;
   // Every folder may know the program's version.
   if (specifier.endsWith('../package.json')) return undefined;
+  // Only `kube` runs client-node. Its types cost nothing.
+  if (isTypeOnly && specifier === '@kubernetes/client-node' && folder !== 'domain') return undefined;
   if (specifier.startsWith('.')) {
     const target = layerOf(relative(SRC, resolve(SRC, dirname(file), specifier)));
     return target === folder || layer.folders.includes(target) ? undefined : `${file} imports ${target}`;

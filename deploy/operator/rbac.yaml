@@ -18,9 +18,10 @@ rules:
   - apiGroups: [safekeeper.dev]
     resources: [safekeeperclusters/status, safekeepertimelines/status]
     verbs: [patch]
+  # The status page lists them.
   - apiGroups: [""]
     resources: [events]
-    verbs: [create, patch]
+    verbs: [create, patch, list]
   # Tokens and certificates that a SafekeeperCluster in the same namespace refers to.
   - apiGroups: [""]
     resources: [secrets, configmaps]

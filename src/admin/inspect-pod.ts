@@ -1,8 +1,7 @@
 import { posix } from 'node:path';
 import { badUsage, Failure, refused } from '../base/failure.ts';
-import type { ContainerStatus } from '../kube/core-objects.ts';
 import { findRestore } from '../protection/pods/layout.ts';
-import { type Container, type Pod, PODS } from '../protection/pods/pod.ts';
+import { type Container, PODS } from '../protection/pods/pod.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import { findCluster } from './find.ts';
 import { findSafekeeperPod, type SafekeeperPod } from './safekeeper-pod.ts';
@@ -15,8 +14,6 @@ export interface InspectPodOptions {
   readonly json?: boolean;
   readonly timeline?: string;
 }
-
-type InspectedPod = Pod & { readonly status?: { readonly ephemeralContainerStatuses?: readonly ContainerStatus[] } };
 
 const MOUNT_PATH = '/volume';
 const START_TIMEOUT_MS = 2 * 60_000;
@@ -35,7 +32,7 @@ export async function inspectPod(session: Session, id: SafekeeperId, flags: Insp
   await client.patchEphemeralContainers(PODS, metadata, patch, signal);
   const what = `container ${name} of pod ${metadata.name}`;
   const readState = async () => {
-    const pod: InspectedPod = await client.get(PODS, metadata, signal);
+    const pod = await client.get(PODS, metadata, signal);
     if (pod.metadata.uid !== metadata.uid) throw new Failure('ResourceGone', `pod ${metadata.name} was replaced`);
     const state = pod.status?.ephemeralContainerStatuses?.find((each) => each.name === name)?.state;
     if (state?.waiting?.message !== undefined)

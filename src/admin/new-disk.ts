@@ -1,21 +1,10 @@
 import { isApiError } from '../kube/api-error.ts';
-import type { KubeObject, ResourceType } from '../kube/object.ts';
 import { getOrNothing } from '../status/objects/objects.ts';
 import { refused } from '../base/failure.ts';
+import { type Claim, CLAIMS } from '../kube/core-objects.ts';
 import type { SafekeeperPod } from './safekeeper-pod.ts';
 import { poll, type Session } from './session.ts';
 
-export interface Claim extends KubeObject {
-  readonly spec: { readonly volumeName?: string; readonly dataSource?: object; readonly dataSourceRef?: object };
-}
-
-const CLAIMS: ResourceType<Claim> = {
-  group: '',
-  version: 'v1',
-  plural: 'persistentvolumeclaims',
-  kind: 'PersistentVolumeClaim',
-  namespaced: true,
-};
 /** By these Kubernetes ties a claim to its volume and node. */
 const BINDING_ANNOTATION = /^(pv|volume)\.kubernetes\.io\/|^volume\.beta\.kubernetes\.io\/storage-provisioner$/;
 const DELETION_TIMEOUT_MS = 2 * 60_000;

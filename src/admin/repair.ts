@@ -48,7 +48,9 @@ export async function repair(session: Session, id: SafekeeperId, flags: RepairOp
   }
   const deletePod = () => client.delete(PODS, found.pod.metadata, { preconditions: { uid } }, signal);
   await (claim === undefined ? deletePod() : replaceClaim(session, claim, deletePod));
-  console.print(`pod/${name} deleted: follow the repair with kubectl safekeepers -n ${namespace} --watch`);
+  console.print(
+    `pod/${name} deleted: follow the repair with kubectl safekeepers${session.connectionArguments ?? ''} -n ${namespace} --watch`,
+  );
 }
 
 async function check(session: Session, id: SafekeeperId, flags: RepairOptions) {

@@ -6,6 +6,8 @@ import { KubeClient } from '../kube/kube-client.ts';
 export interface Session {
   readonly client: KubeClient;
   readonly context?: string | undefined;
+  /** ` --context prod`: sends a suggested command to the same API server. */
+  readonly connectionArguments?: string;
   readonly namespace: string;
   readonly console: Console;
   readonly clock: Clock;

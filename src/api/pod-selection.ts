@@ -1,9 +1,13 @@
+import type { V1LabelSelector } from '@kubernetes/client-node';
 import type { PodDiscovery } from './discovery.ts';
 import { assertNever } from '../base/assert.ts';
+import type { AsJson } from '../base/json.ts';
 
 // What `spec.discovery.pods` says about a pod.
 
 export type PodSelector = PodDiscovery['selector'];
+/** As in Kubernetes' own objects. A {@link PodSelector} is one, too. */
+export type LabelSelector = AsJson<V1LabelSelector>;
 
 /** In the syntax of kubectl. */
 export function formatSelector({ matchLabels = {}, matchExpressions = [] }: PodSelector): string {
@@ -26,7 +30,10 @@ export function formatSelector({ matchLabels = {}, matchExpressions = [] }: PodS
 }
 
 /** An empty selector matches everything, and an absent one nothing. */
-export function matchesSelector(selector: PodSelector | undefined, labels: Readonly<Record<string, string>>): boolean {
+export function matchesSelector(
+  selector: PodSelector | LabelSelector | undefined,
+  labels: Readonly<Record<string, string>>,
+): boolean {
   if (selector === undefined) return false;
   const { matchLabels = {}, matchExpressions = [] } = selector;
   return (
@@ -43,7 +50,7 @@ export function matchesSelector(selector: PodSelector | undefined, labels: Reado
         case 'DoesNotExist':
           return value === undefined;
         default:
-          return assertNever(operator);
+          return false;
       }
     })
   );

@@ -1,6 +1,18 @@
 import { Failure } from './failure.ts';
 import { limits } from './limits.ts';
 
+/** A library's model class as the read-only JSON that it is sent as. Times are text. */
+export type AsJson<Model> = Model extends Date
+  ? string
+  : Model extends ReadonlyArray<infer Item>
+    ? readonly AsJson<Item>[]
+    : Model extends object
+      ? { readonly [Key in keyof Model as Key extends '_from' ? 'from' : Key]: AsJson<Model[Key]> }
+      : Model;
+
+/** These optional fields are always there. */
+export type With<Value, Key extends keyof Value> = Value & Required<Pick<Value, Key>>;
+
 const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
 /** Roughly what V8 allocates for each. An array that is filled item by item starts with room for 17. */
 const HEAP_BYTES = { array: 192, object: 64, item: 32 };

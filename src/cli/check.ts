@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { Failure } from '../base/failure.ts';
-import { printable } from '../base/text.ts';
+import { escapeControls, printable } from '../base/text.ts';
 import { listAll, unlessMissing } from '../protection/api-calls.ts';
 import { hasEnded, PODS } from '../protection/pods/pod.ts';
 import { KubeClient } from '../kube/kube-client.ts';
@@ -73,7 +73,8 @@ async function check(flags: CheckFlags): Promise<number> {
       for (const text of flags.patch === true ? await patchesOf(scope, checked, flags) : documents) output.add(text);
     }
   }
-  print(process.stdout, [...output].join(''));
+  // What is applied must not be redacted.
+  process.stdout.write(escapeControls([...output].join('')));
   return isProtected || flags.patch === true ? EXIT.done : EXIT.failed;
 }
 

@@ -1,55 +1,21 @@
-import type { KubeObject, ResourceType } from './object.ts';
+import type {
+  V1ConfigMap,
+  V1ContainerState,
+  V1ContainerStatus,
+  V1PersistentVolumeClaim,
+  V1Pod,
+  V1Secret,
+} from '@kubernetes/client-node';
+import type { AsJson, With } from '../base/json.ts';
+import type { BuiltIn, ResourceType } from './object.ts';
 
-/** The used fields of Kubernetes' own objects that a cluster's spec may refer to. */
-
-export interface Secret extends KubeObject {
-  /** In base64. */
-  readonly data?: Readonly<Record<string, string>>;
-}
-
-export interface ConfigMap extends KubeObject {
-  /** In base64. */
-  readonly binaryData?: Readonly<Record<string, string>>;
-  readonly data?: Readonly<Record<string, string>>;
-}
-
-export interface Pod extends KubeObject {
-  readonly status?: {
-    readonly phase?: string;
-    readonly podIP?: string;
-    readonly conditions?: ReadonlyArray<{
-      readonly type: string;
-      readonly status: string;
-      readonly reason?: string;
-      readonly message?: string;
-      readonly lastTransitionTime?: string;
-    }>;
-    readonly initContainerStatuses?: readonly ContainerStatus[];
-    readonly containerStatuses?: readonly ContainerStatus[];
-  };
-}
-
-export interface ContainerStatus {
-  readonly name: string;
-  readonly image: string;
-  readonly user?: { readonly linux?: { readonly uid: number } };
-  readonly restartCount?: number;
-  readonly state?: ContainerState;
-  /** How it ended before it was started again. */
-  readonly lastState?: ContainerState;
-}
-
-/** One of the three. */
-export interface ContainerState {
-  readonly waiting?: { readonly reason?: string; readonly message?: string };
-  readonly running?: object;
-  readonly terminated?: {
-    readonly exitCode: number;
-    readonly message?: string;
-    readonly startedAt?: string | null;
-    readonly finishedAt?: string | null;
-  };
-}
+export type Secret = BuiltIn<V1Secret>;
+export type ConfigMap = BuiltIn<V1ConfigMap>;
+export type Claim = With<BuiltIn<V1PersistentVolumeClaim>, 'spec'>;
+/** At admission a pod has no UID, and that of a Deployment has no name. */
+export type Pod = With<BuiltIn<V1Pod>, 'spec'>;
+export type ContainerStatus = AsJson<V1ContainerStatus>;
+export type ContainerState = AsJson<V1ContainerState>;
 
 export function isTerminating({ metadata }: Pod): boolean {
   return metadata.deletionTimestamp !== undefined;
@@ -61,11 +27,12 @@ export function isReady({ status }: Pod): boolean {
 
 /** Of all containers. A restart runs no init container, and may find another disk. */
 export function restartsOf({ status }: Pod): number {
-  return (status?.containerStatuses ?? []).reduce((sum, { restartCount = 0 }) => sum + restartCount, 0);
+  return (status?.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + (restartCount ?? 0), 0);
 }
 
 export const SECRETS: ResourceType<Secret> = coreType('secrets', 'Secret');
 export const CONFIG_MAPS: ResourceType<ConfigMap> = coreType('configmaps', 'ConfigMap');
+export const CLAIMS: ResourceType<Claim> = coreType('persistentvolumeclaims', 'PersistentVolumeClaim');
 export const PODS: ResourceType<Pod> = coreType('pods', 'Pod');
 
 function coreType(plural: string, kind: string): ResourceType<never> {

@@ -127,15 +127,6 @@ export class KubeClient implements AsyncDisposable {
     return this.patch(type, at, undefined, 'application/merge-patch+json', patch, {}, signal);
   }
 
-  patchStatus<T extends KubeObject>(
-    type: ResourceType<T>,
-    at: ObjectName,
-    patch: Readonly<Record<string, unknown>>,
-    signal: AbortSignal,
-  ): Promise<T> {
-    return this.patch(type, at, 'status', 'application/merge-patch+json', patch, {}, signal);
-  }
-
   /** Adds the patch's containers to those of the pod. */
   patchEphemeralContainers<T extends KubeObject>(
     type: ResourceType<T>,

@@ -1,29 +1,8 @@
+import type { V1ObjectMeta } from '@kubernetes/client-node';
 import type { Brand } from '../base/brand.ts';
+import type { AsJson, With } from '../base/json.ts';
 
-/** The metadata that this runtime reads. All other fields stay unchanged. */
-export interface ObjectMeta {
-  readonly name: string;
-  readonly namespace?: string;
-  readonly uid?: string;
-  readonly resourceVersion?: string;
-  readonly generation?: number;
-  readonly creationTimestamp?: string;
-  readonly deletionTimestamp?: string;
-  readonly labels?: Readonly<Record<string, string>>;
-  readonly annotations?: Readonly<Record<string, string>>;
-  readonly ownerReferences?: readonly OwnerReference[];
-  readonly finalizers?: readonly string[];
-  readonly managedFields?: readonly unknown[];
-}
-
-export interface OwnerReference {
-  readonly apiVersion: string;
-  readonly kind: string;
-  readonly name: string;
-  readonly uid: string;
-  readonly controller?: boolean;
-  readonly blockOwnerDeletion?: boolean;
-}
+export type ObjectMeta = With<AsJson<V1ObjectMeta>, 'name'>;
 
 /** Any object of the Kubernetes API as plain JSON. A model class could drop unknown fields. */
 export interface KubeObject {
@@ -31,6 +10,9 @@ export interface KubeObject {
   readonly kind: string;
   readonly metadata: ObjectMeta;
 }
+
+/** One of Kubernetes' own kinds, by client-node's model of it. */
+export type BuiltIn<Model> = KubeObject & AsJson<Omit<Model, keyof KubeObject>>;
 
 /** One page of a list. `continue` is set while there are more. */
 export interface KubeList<T extends KubeObject> {

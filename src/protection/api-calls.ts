@@ -1,11 +1,9 @@
+import type { V1SelfSubjectAccessReview } from '@kubernetes/client-node';
 import { isApiError } from '../kube/api-error.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
-import type { KubeObject, ResourceType } from '../kube/object.ts';
+import type { BuiltIn, KubeObject, ResourceType } from '../kube/object.ts';
 
-interface AccessReview extends KubeObject {
-  readonly spec: object;
-  readonly status?: { readonly allowed: boolean };
-}
+type AccessReview = BuiltIn<V1SelfSubjectAccessReview>;
 
 const ACCESS_REVIEWS: ResourceType<AccessReview> = {
   group: 'authorization.k8s.io',

@@ -5,6 +5,7 @@ import { EXIT, exitCodeOf } from '../../src/cli/process/errors.ts';
 import { replace } from '../../src/admin/replace.ts';
 import { safekeeperId } from '../support/agent/test-agent.ts';
 import { FakeConsole, NEVER, ObjectsWorld } from '../support/cli/api-objects.ts';
+import { patchStatus } from '../support/kube/patch-status.ts';
 import { clusterObject, present, REDUNDANT, redundantStatus, timelineObject } from '../support/status/objects.ts';
 
 let world: ObjectsWorld;
@@ -136,7 +137,7 @@ describe('replace', () => {
     await putCluster();
     console = new FakeConsole(async () => {
       const { metadata } = await world.cluster('main');
-      if ('status' in change) await world.client.patchStatus(CLUSTER_RESOURCE, metadata, change, NEVER);
+      if ('status' in change) await patchStatus(world.client, CLUSTER_RESOURCE, metadata, change, NEVER);
       else await world.client.mergePatch(CLUSTER_RESOURCE, metadata, change, NEVER);
       return '3';
     });

@@ -5,6 +5,7 @@ import type { AccessSource, KubeAccess } from '../../src/kube/access/kube-access
 import { KubeClient } from '../../src/kube/kube-client.ts';
 import { eventually } from '../support/eventually.ts';
 import { FakeClock } from '../support/fake-clock.ts';
+import { patchStatus } from '../support/kube/patch-status.ts';
 import { testClient, testRuntime, WIDGETS, type Widget, widget } from '../support/kube/runtime.ts';
 import { json, type Step, startScriptedApi, status } from '../support/kube/scripted-api.ts';
 
@@ -40,7 +41,7 @@ test('each call has the method, path, content type and body of the Kubernetes AP
   await client.create(WIDGETS, object, signal);
   await client.replace(WIDGETS, object, signal);
   await client.mergePatch(WIDGETS, AT, { spec: { color: 'blue' } }, signal);
-  await client.patchStatus(WIDGETS, AT, { status: {} }, signal);
+  await patchStatus(client, WIDGETS, AT, { status: {} }, signal);
   await client.apply(WIDGETS, { metadata, spec: {} }, { fieldManager: 'me' }, signal);
   await client.applyStatus(WIDGETS, { metadata, status: {} }, { fieldManager: 'me', force: true }, signal);
   await client.delete(WIDGETS, AT, { preconditions: { uid: 'uid-a' } }, signal);

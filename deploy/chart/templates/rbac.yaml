@@ -28,7 +28,7 @@ rules:
     verbs: [patch]
   - apiGroups: [""]
     resources: [events]
-    verbs: [create, patch]
+    verbs: [create, patch, list]
   - apiGroups: [""]
     resources: [secrets, configmaps]
     verbs: [get]

@@ -125,7 +125,7 @@ export function addRestoreOptions(command: Command): Command {
       '--timelines-file <file>',
       'restore only the timelines in this file, which may be repeated: lines <tenant id>/<timeline id>; a storage ' +
         'controller must still name them',
-      (path: string, before: readonly string[] = []) => [...new Set([...before, path])],
+      (path: string, before?: readonly string[]) => [...new Set([...(before ?? []), path])],
     )
     .addOption(
       new Option(

@@ -5,7 +5,13 @@ import { systemClock } from '../../base/clock.ts';
 import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { printableOutput } from '../../base/text.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
-import { accessOf, interactiveRuntime, type NamespaceFlags, namespaceOf } from '../options/kube-options.ts';
+import {
+  accessOf,
+  connectionArguments,
+  interactiveRuntime,
+  type NamespaceFlags,
+  namespaceOf,
+} from '../options/kube-options.ts';
 
 export async function openSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
   const access = accessOf(flags);
@@ -14,6 +20,7 @@ export async function openSession(flags: NamespaceFlags): Promise<Session & Asyn
   return {
     client,
     context: (await access.current()).context,
+    connectionArguments: connectionArguments(flags),
     namespace,
     console: processConsole(process),
     clock: systemClock,

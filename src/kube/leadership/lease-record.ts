@@ -1,15 +1,8 @@
-import type { KubeObject, ResourceType } from '../object.ts';
+import type { V1Lease } from '@kubernetes/client-node';
+import type { BuiltIn, ResourceType } from '../object.ts';
 
-export interface Lease extends KubeObject {
-  readonly spec?: {
-    /** Absent when released. */
-    readonly holderIdentity?: string;
-    readonly leaseDurationSeconds?: number;
-    readonly acquireTime?: string;
-    readonly renewTime?: string;
-    readonly leaseTransitions?: number;
-  };
-}
+/** `holderIdentity` is absent when it is released. */
+export type Lease = BuiltIn<V1Lease>;
 
 export const LEASES: ResourceType<Lease> = {
   group: 'coordination.k8s.io',

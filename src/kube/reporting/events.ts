@@ -1,33 +1,20 @@
+import type { CoreV1Event, V1ObjectReference } from '@kubernetes/client-node';
 import { LRUCache } from 'lru-cache';
 import { formatTimestamp } from '../../base/clock.ts';
 import { aborted, untilAborted } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
+import type { AsJson, With } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import { isApiError } from '../api-error.ts';
 import type { KubeClient } from '../kube-client.ts';
-import type { KubeObject, ResourceType } from '../object.ts';
+import type { BuiltIn, KubeObject, ResourceType } from '../object.ts';
 import type { Runtime } from '../runtime.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-export interface KubeEvent extends KubeObject {
-  readonly involvedObject: {
-    readonly apiVersion: string;
-    readonly kind: string;
-    readonly name: string;
-    readonly namespace?: string;
-    readonly uid?: string;
-    readonly resourceVersion?: string;
-  };
-  readonly type: EventType;
-  readonly reason: string;
-  readonly message: string;
-  readonly source: { readonly component: string };
-  readonly reportingComponent: string;
-  readonly reportingInstance: string;
-  readonly firstTimestamp: string;
-  readonly lastTimestamp: string;
-  readonly count: number;
-}
+/** With the fields that our own events have. */
+export type KubeEvent = With<BuiltIn<CoreV1Event>, 'type' | 'reason' | 'message' | 'lastTimestamp' | 'count'> & {
+  readonly involvedObject: With<AsJson<V1ObjectReference>, 'apiVersion' | 'kind' | 'name'>;
+};
 
 export type EventType = 'Normal' | 'Warning';
 

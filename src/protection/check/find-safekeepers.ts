@@ -112,7 +112,7 @@ function secretOf({ spec }: Pod, container: Container, flag: string) {
   const path = flagValue(container, flag) ?? '';
   const mount = mountOf(container, path);
   const secret = spec.volumes?.find(({ name }) => name === mount?.name)?.secret;
-  if (mount === undefined || secret === undefined) return undefined;
+  if (mount === undefined || secret?.secretName === undefined) return undefined;
   const file = posix.join(mount.subPath ?? '', posix.relative(mount.mountPath, path));
   return { name: secret.secretName, key: secret.items?.find((item) => item.path === file)?.key ?? file };
 }

@@ -38,7 +38,7 @@ export async function findInstallation(
     const operator = containers.find((each) => each.args?.[0] === 'operator' && hasFlag(each, '--health-listen'));
     if (operator === undefined || (flagValue(operator, '--namespace|-n') ?? namespace) !== namespace) continue;
     const account = { namespace: metadata.namespace ?? '', name: serviceAccountName };
-    const pullSecrets = imagePullSecrets.map(({ name }) => name);
+    const pullSecrets = imagePullSecrets.flatMap(({ name }) => name ?? []);
     const { labels } = spec.template.metadata ?? {};
     return {
       name: metadata.name,

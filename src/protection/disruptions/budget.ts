@@ -1,17 +1,15 @@
+import type { V1PodDisruptionBudget } from '@kubernetes/client-node';
 import { labels, MANAGED_BY } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import type { BuiltIn, KubeObject, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
-import { matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
+import { matchesSelector } from '../../api/pod-selection.ts';
 import { unlessMissing } from '../api-calls.ts';
 import type { Pod } from '../pods/pod.ts';
 import type { BudgetPlan } from './budget-plan.ts';
 
-export interface PodDisruptionBudget extends KubeObject {
-  readonly spec?: { readonly minAvailable?: number | string; readonly selector?: PodSelector };
-  readonly status?: { readonly disruptionsAllowed?: number };
-}
+export type PodDisruptionBudget = BuiltIn<V1PodDisruptionBudget>;
 
 export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
   group: 'policy',

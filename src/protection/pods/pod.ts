@@ -1,63 +1,13 @@
-import type { ResourceType } from '../../kube/object.ts';
-import { type Pod as PodWithStatus, PODS as CORE_PODS } from '../../kube/core-objects.ts';
+import type { V1Container, V1SecurityContext, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
+import type { AsJson } from '../../base/json.ts';
+import type { Pod } from '../../kube/core-objects.ts';
 
-export interface SecurityContext {
-  readonly runAsUser?: number;
-  readonly runAsGroup?: number;
-  readonly runAsNonRoot?: boolean;
-  readonly capabilities?: { readonly drop?: readonly string[] };
-}
+export { isReady, isTerminating, type Pod, PODS, restartsOf } from '../../kube/core-objects.ts';
 
-export interface VolumeMount {
-  readonly name: string;
-  readonly mountPath: string;
-  readonly subPath?: string;
-  readonly subPathExpr?: string;
-  readonly readOnly?: boolean;
-}
-
-export interface Container {
-  readonly name: string;
-  readonly image?: string;
-  readonly imagePullPolicy?: string;
-  readonly command?: readonly string[];
-  readonly args?: readonly string[];
-  readonly env?: ReadonlyArray<{ readonly name: string; readonly value?: string; readonly valueFrom?: object }>;
-  readonly ports?: ReadonlyArray<{ readonly name?: string; readonly containerPort: number }>;
-  readonly volumeMounts?: readonly VolumeMount[];
-  readonly resources?: object;
-  readonly securityContext?: SecurityContext;
-}
-
-export interface Volume {
-  readonly name: string;
-  readonly persistentVolumeClaim?: { readonly claimName: string };
-  readonly secret?: {
-    readonly secretName: string;
-    readonly items?: ReadonlyArray<{ readonly key: string; readonly path: string }>;
-  };
-  readonly emptyDir?: object;
-  readonly ephemeral?: object;
-  readonly projected?: object;
-}
-
-/** At admission a pod has no UID, and that of a Deployment has no name. */
-export interface Pod extends PodWithStatus {
-  readonly spec: {
-    readonly nodeName?: string;
-    readonly subdomain?: string;
-    readonly serviceAccountName?: string;
-    readonly imagePullSecrets?: ReadonlyArray<{ readonly name: string }>;
-    readonly containers: readonly Container[];
-    readonly initContainers?: readonly Container[];
-    readonly volumes?: readonly Volume[];
-    readonly securityContext?: SecurityContext;
-  };
-}
-
-export const PODS = CORE_PODS as ResourceType<Pod>;
-
-export { isReady, isTerminating, restartsOf } from '../../kube/core-objects.ts';
+export type Container = AsJson<V1Container>;
+export type SecurityContext = AsJson<V1SecurityContext>;
+export type Volume = AsJson<V1Volume>;
+export type VolumeMount = AsJson<V1VolumeMount>;
 
 /** Since when the pod has been ready, or not; NaN when the kubelet has not said. */
 export function readinessChangedAtMs({ status }: Pod): number {

@@ -25,7 +25,7 @@ export function successorOf(pod: Pod, workload: Workload | undefined): Pod {
   }
   const { template, volumeClaimTemplates = [] } = workload.spec;
   const isClaimed = (volume: { readonly name: string }) =>
-    volumeClaimTemplates.some(({ metadata }) => metadata.name === volume.name);
+    volumeClaimTemplates.some(({ metadata }) => metadata?.name === volume.name);
   const volumes = [
     ...(pod.spec.volumes?.filter(isClaimed) ?? []),
     ...(template.spec.volumes?.filter((volume) => !isClaimed(volume)) ?? []),

@@ -1,22 +1,15 @@
-import type { PodSelector } from '../../api/pod-selection.ts';
+import type { V1DeploymentSpec, V1StatefulSetSpec, V1StatefulSetStatus } from '@kubernetes/client-node';
+import type { AsJson } from '../../base/json.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { KubeObject, ObjectMeta, ResourceType } from '../../kube/object.ts';
+import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { unlessMissing } from '../api-calls.ts';
 import { hasTemplate, type Pod, workloadOf } from './pod.ts';
 
-export interface Workload extends KubeObject {
-  readonly spec: {
-    readonly replicas?: number;
-    readonly minReadySeconds?: number;
-    readonly selector?: PodSelector;
-    readonly ordinals?: { readonly start?: number };
-    readonly updateStrategy?: { readonly type: string; readonly rollingUpdate?: { readonly partition?: number } };
-    readonly strategy?: { readonly type: string };
-    readonly template: Pick<Pod, 'spec'> & { readonly metadata?: Pick<ObjectMeta, 'labels' | 'annotations'> };
-    readonly volumeClaimTemplates?: ReadonlyArray<{ readonly metadata: { readonly name: string } }>;
-  };
-  readonly status?: { readonly observedGeneration?: number; readonly updateRevision?: string };
-}
+/** A StatefulSet, a Deployment or a ReplicaSet. Each has only its own fields. */
+export type Workload = KubeObject & {
+  readonly spec: Partial<AsJson<V1StatefulSetSpec & V1DeploymentSpec>> & { readonly template: Pick<Pod, 'spec'> };
+  readonly status?: AsJson<V1StatefulSetStatus>;
+};
 
 /** The StatefulSet or Deployment of each pod that has one. */
 export type Owners = ReadonlyMap<Pod, { readonly workload: Workload; readonly replicaSet?: Workload | undefined }>;

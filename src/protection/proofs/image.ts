@@ -40,7 +40,7 @@ export async function findMissingPullSecret(
   const needed = named?.length === 0 ? [] : await neededPullSecrets(client, operator, signal);
   if (needed.length === 0) return undefined;
   const chosen = named?.map(({ name }) => name) ?? [];
-  for (const name of [...chosen, ...(spec.imagePullSecrets?.map((each) => each.name) ?? [])]) {
+  for (const name of [...chosen, ...(spec.imagePullSecrets?.flatMap((each) => each.name ?? []) ?? [])]) {
     const secret = await readSecret(client, namespace, name, signal);
     const isMeant = needed.includes(name) || chosen.includes(name);
     if (secret !== undefined && (isMeant || registriesIn(secret)?.includes(registryOf(operator.image)) === true))

@@ -1,34 +1,21 @@
-import { matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
-import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import type {
+  V1NetworkPolicy,
+  V1NetworkPolicyEgressRule,
+  V1NetworkPolicyIngressRule,
+  V1NetworkPolicyPeer,
+} from '@kubernetes/client-node';
+import { type LabelSelector, matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
+import type { AsJson, With } from '../../base/json.ts';
+import type { BuiltIn, ResourceType } from '../../kube/object.ts';
 import type { Pod } from '../pods/pod.ts';
 
 type Labels = Readonly<Record<string, string>>;
 export type Direction = 'Ingress' | 'Egress';
 
-interface Peer {
-  readonly podSelector?: PodSelector;
-  readonly namespaceSelector?: PodSelector;
-  readonly ipBlock?: object;
-}
+type Peer = AsJson<V1NetworkPolicyPeer>;
+type Rule = AsJson<V1NetworkPolicyIngressRule & V1NetworkPolicyEgressRule>;
 
-interface Rule {
-  readonly from?: readonly Peer[];
-  readonly to?: readonly Peer[];
-  readonly ports?: ReadonlyArray<{
-    readonly port?: number | string;
-    readonly endPort?: number;
-    readonly protocol?: string;
-  }>;
-}
-
-export interface NetworkPolicy extends KubeObject {
-  readonly spec: {
-    readonly podSelector?: PodSelector;
-    readonly policyTypes?: readonly Direction[];
-    readonly ingress?: readonly Rule[];
-    readonly egress?: readonly Rule[];
-  };
-}
+export type NetworkPolicy = With<BuiltIn<V1NetworkPolicy>, 'spec'>;
 
 export const NETWORK_POLICIES: ResourceType<NetworkPolicy> = {
   group: 'networking.k8s.io',
@@ -69,7 +56,7 @@ export function blockingPolicies(
       (typeof first === 'string' ? names.includes(first) : first <= port && port <= (endPort ?? first)));
   const isAllowed = isolating.some(({ metadata, spec }) =>
     ((direction === 'Ingress' ? spec.ingress : spec.egress) ?? []).some(
-      ({ from, to, ports }) =>
+      ({ from, to, ports }: Rule) =>
         anyOf(ports, hasPort) && anyOf(from ?? to, (peer) => isParty(peer, party, metadata.namespace)),
     ),
   );
@@ -122,9 +109,10 @@ export function policyBeside(
   const { apiVersion, kind, metadata, spec } = blocking;
   const { name, namespace = '', uid = '' } = metadata;
   const { podSelector: theirs = {}, policyTypes = ['Ingress'] } = spec;
-  const matchLabels = { ...theirs.matchLabels, ...cluster.selector.matchLabels };
-  const matchExpressions = [...(theirs.matchExpressions ?? []), ...(cluster.selector.matchExpressions ?? [])];
-  const [peers, ports] = [{ podSelector: cluster.selector }, cluster.ports.map((port) => ({ port }))];
+  const ours = cluster.selector as LabelSelector;
+  const matchLabels = { ...theirs.matchLabels, ...ours.matchLabels };
+  const matchExpressions = [...(theirs.matchExpressions ?? []), ...(ours.matchExpressions ?? [])];
+  const [peers, ports] = [{ podSelector: ours }, cluster.ports.map((port) => ({ port }))];
   const operator = {
     namespaceSelector: { matchLabels: { [NAMESPACE_NAME]: operatorNamespace } },
     podSelector: { matchLabels: OPERATOR_LABELS },

@@ -1,8 +1,9 @@
+import type { V1MutatingWebhookConfiguration } from '@kubernetes/client-node';
 import type { ProtectionSettings } from '../../api/protection.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { KubeObject, ObjectName, ResourceType } from '../../kube/object.ts';
+import type { BuiltIn, ObjectName, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
-import type { PodSelector } from '../../api/pod-selection.ts';
+import type { LabelSelector, PodSelector } from '../../api/pod-selection.ts';
 
 /** How the API server reaches the webhook. The MutatingWebhookConfiguration has the name of the Service. */
 export interface WebhookEndpoint {
@@ -21,9 +22,7 @@ export interface OperatorImage {
   readonly pullSecrets: readonly string[];
 }
 
-interface Configuration extends KubeObject {
-  readonly webhooks?: ReadonlyArray<{ readonly clientConfig: { readonly service?: { readonly path?: string } } }>;
-}
+type Configuration = BuiltIn<V1MutatingWebhookConfiguration>;
 
 type Client = Pick<KubeClient, 'get' | 'replace'>;
 export type WebhookEntry = Pick<ProtectionSettings, 'failurePolicy'> & { readonly selector: PodSelector };
@@ -86,9 +85,9 @@ function entryFor(endpoint: WebhookEndpoint, { namespace, name }: ClusterName, w
     rules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'], scope: 'Namespaced' }],
     namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': namespace } },
     objectSelector: {
-      ...wanted.selector,
+      ...(wanted.selector as LabelSelector),
       matchExpressions: [
-        ...(wanted.selector.matchExpressions ?? []),
+        ...((wanted.selector as LabelSelector).matchExpressions ?? []),
         // With Fail the operator's pods would otherwise wait for themselves.
         { key: 'app.kubernetes.io/component', operator: 'NotIn', values: ['safekeeper-operator'] },
       ],

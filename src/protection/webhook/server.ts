@@ -88,7 +88,7 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     const current = async () => this.certificate ?? certificate;
     const address = { host, port: service.port, connectionsMax: CONNECTIONS_MAX, tls: { current, refresh: current } };
     this.server = await listen(admissionHandler({ client, image, log }), address);
-    const pullSecrets = spec.imagePullSecrets?.map(({ name }) => name) ?? [];
+    const pullSecrets = spec.imagePullSecrets?.flatMap(({ name }) => name ?? []) ?? [];
     this.operator = { image, namespace: service.namespace, pullSecrets };
     log.info({ url: this.server.url, image }, 'Serving the webhook');
   }

@@ -2,17 +2,9 @@ import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import type { AccessSource } from '../../kube/access/kube-access.ts';
 import { isApiError } from '../../kube/api-error.ts';
+import { CLAIMS } from '../../kube/core-objects.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
-import type { ResourceType } from '../../kube/object.ts';
 import type { Runtime } from '../../kube/runtime.ts';
-
-const CLAIMS: ResourceType = {
-  group: '',
-  version: 'v1',
-  plural: 'persistentvolumeclaims',
-  kind: 'PersistentVolumeClaim',
-  namespaced: true,
-};
 
 export interface PeerClaimsOptions {
   /** Name of a claim, with `{pod}` for the first label of an address. */

@@ -21,6 +21,8 @@ export interface TimelineGroup {
   readonly replicas: Map<number, { readonly state: ReplicaEntry['state']; count: number }>;
   /** Start of the oldest loss; infinite without one. */
   lostSinceMs: number;
+  /** Start of the newest loss. */
+  lastLostMs: number;
   readonly recoveries: Array<{ readonly key: string; readonly recovery: RecoveryEntry }>;
   /** When the last recovery of each timeline started, if it succeeded. */
   readonly recoveredAtMs: number[];
@@ -68,7 +70,9 @@ export class TimelineGroups {
       const cell = group.replicas.get(safekeeperId);
       if (cell === undefined) group.replicas.set(safekeeperId, { state, count: 1 });
       else cell.count++;
-      if (lostSince !== undefined) group.lostSinceMs = Math.min(group.lostSinceMs, Date.parse(lostSince));
+      if (lostSince === undefined) continue;
+      group.lostSinceMs = Math.min(group.lostSinceMs, Date.parse(lostSince));
+      group.lastLostMs = Math.max(group.lastLostMs, Date.parse(lostSince));
     }
     if (recovery !== undefined) group.recoveries.push({ key: keyOf(timeline), recovery });
     if (last?.outcome === 'Recovered') group.recoveredAtMs.push(Date.parse(last.startedAt));
@@ -92,6 +96,7 @@ export class TimelineGroups {
       example: timeline,
       replicas: new Map(),
       lostSinceMs: Number.POSITIVE_INFINITY,
+      lastLostMs: Number.NEGATIVE_INFINITY,
       recoveries: [],
       recoveredAtMs: [],
     };

@@ -13,6 +13,8 @@ import { sizeOf, type TimelineGroup } from './groups.ts';
 /** The pace of a queue is that of the recoveries of this time, if there are enough. */
 const PACE_WINDOW_MS = 600_000;
 const PACE_SAMPLES_MIN = 3;
+/** Losses of one disk are noticed within this time. */
+const SAME_END_MS = 2_000;
 
 const WAITS_FOR: Readonly<Record<string, string>> = {
   GracePeriod: 'the grace period',
@@ -49,18 +51,24 @@ export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
 function describeRestoring({ cluster, groups }: ClusterFacts, context: ViewContext): string[] {
   const running = groups.filter(({ reason }) => reason === 'Pulling' || reason === 'Verifying');
   const queued = groups.filter(({ reason }) => reason === 'Queued');
-  const { total = 0, recovering = 0 } = cluster.status?.timelines ?? {};
+  const { total = 0, degraded = 0, recovering = 0 } = cluster.status?.timelines ?? {};
   const seen = sizeOf(running) + sizeOf(queued);
   const count = sizeOf(groups) >= total ? seen : Math.max(seen, recovering);
   if (count === 0) return [];
+  const copyMs = longestCopyMs(running, context);
+  const pacedMs = seen === count ? queueMs([...running, ...queued], groups, context.nowMs) : undefined;
+  // A queue does not end before its largest running copy.
   const leftMs =
-    (sizeOf(running) === count ? longestCopyMs(running, context) : undefined) ??
-    (seen === count ? queueMs([...running, ...queued], groups, context.nowMs) : undefined);
+    (sizeOf(running) === count ? copyMs : undefined) ??
+    (pacedMs === undefined ? undefined : Math.max(pacedMs, copyMs ?? 0));
+  const troubled = sizeOf(groups.filter(({ severity }) => severity !== 'Redundant'));
+  const areAll = (sizeOf(groups) >= total ? troubled : Math.max(troubled, degraded)) <= count;
+  const subject = areAll ? 'Done' : count === 1 ? 'This one is done' : 'These are done';
   return [
     `${countOf(count, 'timeline')} to go${queued.length === 0 ? '' : `, ${formatCount(sizeOf(queued))} of them queued`}.`,
     leftMs === undefined
       ? 'The end cannot be estimated.'
-      : `Done in about ${describeTime(rounded(leftMs), context.nowMs)}.`,
+      : `${subject} in about ${describeTime(rounded(leftMs), context.nowMs)}.`,
   ];
 }
 
@@ -69,7 +77,8 @@ function longestCopyMs(running: readonly TimelineGroup[], { rateOf }: ViewContex
   const times = running
     .flatMap(({ recoveries }) => recoveries)
     .map(({ key, recovery }) => progressOf(recovery, rateOf(key, recovery)).leftMs);
-  return times.length > 0 && times.every((ms) => ms !== undefined) ? times.reduce((a, b) => Math.max(a, b)) : undefined;
+  const isKnown = times.length > 0 && times.length === sizeOf(running);
+  return isKnown && times.every((ms) => ms !== undefined) ? times.reduce((a, b) => Math.max(a, b)) : undefined;
 }
 
 /** Recoveries from before the loss say nothing about the pace of this queue. */
@@ -80,20 +89,31 @@ function queueMs(left: readonly TimelineGroup[], all: readonly TimelineGroup[], 
 }
 
 function describeWaits(facts: ClusterFacts, nowMs: number): string[] {
+  const { total = 0, degraded = 0 } = facts.cluster.status?.timelines ?? {};
+  const troubled = sizeOf(facts.groups.filter(({ severity }) => severity !== 'Redundant'));
+  // Timelines without an object, or outside the selection, may wait as well.
+  const lead = sizeOf(facts.groups) < total && troubled < degraded ? 'At least ' : '';
   return Object.entries(WAITS_FOR).flatMap(([reason, what]) => {
     const waiting = facts.groups.filter((group) => group.reason === reason);
     if (waiting.length === 0) return [];
-    const leftMs = earliest(waiting.flatMap((group) => endsOfWait(group, facts))) - nowMs;
-    const when = Number.isFinite(leftMs) && leftMs > 0 ? `, ${describeTime(leftMs, nowMs, ' more')}` : '';
-    return `${countOf(sizeOf(waiting), 'timeline waits', 'timelines wait')} for ${what}${when}.`;
+    const ends = waiting.flatMap((group) => endsOfWait(group, facts)).filter(Number.isFinite);
+    const lastMs = ends.reduce((last, ms) => Math.max(last, ms), nowMs);
+    const upTo = lastMs - earliest(ends) > SAME_END_MS ? 'up to ' : '';
+    const when = lastMs > nowMs ? `, ${upTo}${describeTime(lastMs - nowMs, nowMs, ' more')}` : '';
+    return `${lead}${countOf(sizeOf(waiting), 'timeline waits', 'timelines wait')} for ${what}${when}.`;
   });
 }
 
-function endsOfWait({ reason, example, lostSinceMs, recoveries }: TimelineGroup, { cluster }: ClusterFacts): number[] {
+function endsOfWait(
+  { reason, example, lostSinceMs, lastLostMs, recoveries }: TimelineGroup,
+  { cluster }: ClusterFacts,
+): number[] {
   if (reason === 'RetryBackoff') return recoveries.map(({ recovery }) => Date.parse(recovery.nextAttemptAt ?? ''));
   // The API server has filled in the default.
   const period = example.spec.recovery?.gracePeriod ?? cluster.spec.recovery?.gracePeriod;
-  return reason === 'GracePeriod' && period !== undefined ? [lostSinceMs + durationMsOf(period)] : [];
+  return reason === 'GracePeriod' && period !== undefined
+    ? [lostSinceMs, lastLostMs].map((ms) => ms + durationMsOf(period))
+    : [];
 }
 
 function earliest(timesMs: readonly number[]): number {

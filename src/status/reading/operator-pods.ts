@@ -1,8 +1,9 @@
+import type { V1Deployment } from '@kubernetes/client-node';
 import { type Pod, PODS } from '../../kube/core-objects.ts';
 import { podTrouble } from '../../kube/pod-trouble.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient, Selection } from '../../kube/kube-client.ts';
-import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import type { BuiltIn, KubeObject, ResourceType } from '../../kube/object.ts';
 import type { OperatorNotice } from '../model/operator-notice.ts';
 
 const NAME_LABEL = 'app.kubernetes.io/name';
@@ -10,9 +11,7 @@ const NAME_LABEL = 'app.kubernetes.io/name';
 const SELECTORS = ['app.kubernetes.io/component=safekeeper-operator', `${NAME_LABEL}=safekeeper-operator`];
 const DEFAULT_NAMESPACE = 'safekeeper-operator';
 
-interface Deployment extends KubeObject {
-  readonly status?: Pick<NonNullable<Pod['status']>, 'conditions'>;
-}
+type Deployment = BuiltIn<V1Deployment>;
 
 const DEPLOYMENTS: ResourceType<Deployment> = {
   group: 'apps',

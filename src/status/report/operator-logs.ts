@@ -13,10 +13,6 @@ import type { Section } from './format.ts';
 const CONTAINER = 'operator';
 const IMAGE = 'safekeeper-operator';
 
-interface PodWithImages extends Pod {
-  readonly spec?: { readonly containers?: ReadonlyArray<{ readonly name: string; readonly image?: string }> };
-}
-
 interface LogSource {
   readonly pod: Pod;
   readonly container: ContainerStatus | undefined;
@@ -37,9 +33,8 @@ export async function readOperatorLogs(
   const namespaces = [...new Set(leases.map(({ namespace }) => namespace))];
   const leaders = new Set(await Promise.all(leases.map((lease) => leaderOf(client, lease, signal))));
   const isLeader = (pod: Pod) => leaders.has(objectKey(pod.metadata));
-  const isOperator = (pod: PodWithImages) =>
-    isLeader(pod) ||
-    pod.spec?.containers?.some(({ name, image }) => name === CONTAINER && image?.includes(IMAGE) === true) === true;
+  const isOperator = (pod: Pod) =>
+    isLeader(pod) || pod.spec.containers.some(({ name, image }) => name === CONTAINER && image?.includes(IMAGE));
   const places = namespaces.length > 0 ? namespaces : [undefined];
   const found = await Promise.all(places.map((namespace) => podsOf(client, namespace, isOperator, signal)));
   const pods = found.flat().sort((a, b) => Number(isLeader(b)) - Number(isLeader(a)));

@@ -4,6 +4,7 @@ import type { SafekeeperTimeline } from '../../../src/api/resources.ts';
 import { REFUSING_URL } from '../../support/refusing-url.ts';
 import { conditionOf, isReady, reasonsOf } from '../../support/controllers/conditions.ts';
 import { place, TestWorld } from '../../support/controllers/test-operator.ts';
+import { patchStatus } from '../../support/kube/patch-status.ts';
 
 const never = new AbortController().signal;
 
@@ -82,7 +83,7 @@ test('a condition that somebody else adds stays, and makes no writes', async () 
     lastTransitionTime: '2026-01-01T00:00:00Z',
   } as const;
   const conditions = [...(timeline?.status?.conditions ?? []), theirs];
-  await world.client.patchStatus(TIMELINE_RESOURCE, timeline!.metadata, { status: { conditions } }, never);
+  await patchStatus(world.client, TIMELINE_RESOURCE, timeline!.metadata, { status: { conditions } }, never);
   await world.settles();
   expect(conditionOf(await world.timeline('1'), 'BackedUp')).toMatchObject({ reason: 'Nightly' });
 });

@@ -136,6 +136,26 @@ describe('what is being done, and until when', () => {
     expect(ask('work', { cluster: { ...cluster, spec }, timelines })).toContain('grace period, 3m more (12:03 UTC).');
   });
 
+  test('an end covers what it claims to', () => {
+    const scene = having([...many(2, 'last', pullingStatus()), ...many(3, 'lost', waitingStatus('GracePeriod'))]);
+    expect(ask('work', scene)).toMatch(/These are done in about 30s\. 3 timelines wait/);
+    const timelines = { total: 100, redundant: 0, degraded: 100, recovering: 2, blocked: 0 };
+    expect(ask('work', withStatus(scene, { timelines }))).toContain('At least 3 timelines wait');
+  });
+
+  test('a wait ends with its last timeline', () => {
+    const since = (lostSince) => ({
+      ...waitingStatus('GracePeriod'),
+      replicas: [present(1), { ...lost(2), lostSince }, present(3)],
+    });
+    const { cluster, timelines } = having([
+      ...many(1, 'a', since('2026-01-01T11:50:00Z')),
+      ...many(1, 'b', since('2026-01-01T11:59:00Z')),
+    ]);
+    const spec = { ...cluster.spec, recovery: { gracePeriod: '15m' } };
+    expect(ask('work', { cluster: { ...cluster, spec }, timelines })).toContain('up to 14m more');
+  });
+
   test('a replacement shows its progress', () => {
     const replacements = [
       { safekeeper: 3, by: 4, timelines: 1_000, copied: 812, waiting: 2 },

@@ -8,6 +8,7 @@ import type { SafekeeperCluster } from '../../../src/api/resources.ts';
 import { EventRecorder } from '../../../src/kube/reporting/events.ts';
 import { LEASES } from '../../../src/kube/leadership/lease-record.ts';
 import { NEVER, ObjectsWorld } from '../../support/cli/api-objects.ts';
+import { patchStatus } from '../../support/kube/patch-status.ts';
 import { clusterObject, proposedStatus, REDUNDANT, timelineObject } from '../../support/status/objects.ts';
 
 let world: ObjectsWorld;
@@ -30,7 +31,7 @@ test('a report has statuses, events and versions, and says what it could not rea
     NEVER,
   );
   await world.put(clusterObject('main', REDUNDANT));
-  await client.patchStatus(CLUSTER_RESOURCE, { namespace, name: 'main' }, { status: { lease } }, NEVER);
+  await patchStatus(client, CLUSTER_RESOURCE, { namespace, name: 'main' }, { status: { lease } }, NEVER);
   await world.put(timelineObject('shop', proposedStatus('abc')));
   const recorder = new EventRecorder({ client, runtime, component: 'safekeeper-operator', instance: 'operator-0' });
   const stop = new AbortController();

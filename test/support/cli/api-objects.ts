@@ -7,6 +7,7 @@ import { KubeClient } from '../../../src/kube/kube-client.ts';
 import type { Runtime } from '../../../src/kube/runtime.ts';
 import { createRegistry, createRuntimeMetrics } from '../../../src/observability/metrics.ts';
 import type { Console, Session } from '../../../src/admin/session.ts';
+import { patchStatus } from '../kube/patch-status.ts';
 import { type ApiServer, openApi } from '../kubernetes/api-server.ts';
 
 export const NEVER = new AbortController().signal;
@@ -44,11 +45,11 @@ export class ObjectsWorld implements AsyncDisposable {
     const { status, ...created } = object;
     const metadata = { name: object.metadata.name, namespace: this.namespace, labels };
     await this.client.create(type, { ...created, metadata }, NEVER);
-    if (status !== undefined) await this.client.patchStatus(type, metadata, { status }, NEVER);
+    if (status !== undefined) await patchStatus(this.client, type, metadata, { status }, NEVER);
   }
 
   async writeStatus(name: string, status: Record<string, unknown>): Promise<void> {
-    await this.client.patchStatus(TIMELINE_RESOURCE, { namespace: this.namespace, name }, { status }, NEVER);
+    await patchStatus(this.client, TIMELINE_RESOURCE, { namespace: this.namespace, name }, { status }, NEVER);
   }
 
   async timeline(name: string): Promise<SafekeeperTimeline> {

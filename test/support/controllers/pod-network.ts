@@ -5,6 +5,7 @@ import {
   type HttpClientOptions,
   type HttpRequest,
 } from '../../../src/http/client.ts';
+import { patchStatus } from '../kube/patch-status.ts';
 import { REFUSING_URL } from '../refusing-url.ts';
 import type { TestWorld } from './test-operator.ts';
 
@@ -46,5 +47,5 @@ export async function createPod(world: TestWorld, name: string, podIP: string | 
   const pod = { apiVersion: 'v1', kind: 'Pod', metadata, spec: { containers: [{ name: 'main', image: 'none' }] } };
   await world.client.create<Pod>(PODS, pod, never);
   const status = { podIP, podIPs: podIP === undefined ? undefined : [{ ip: podIP }] };
-  await world.client.patchStatus(PODS, metadata, { status }, never);
+  await patchStatus(world.client, PODS, metadata, { status }, never);
 }

@@ -119,10 +119,6 @@ function valuesInStatus<Value>({ status }: SafekeeperCluster, valueOf: (entry: S
   return values;
 }
 
-interface NetworkedPod extends Pod {
-  readonly spec?: { readonly hostNetwork?: boolean };
-}
-
 /**
  * UIDs of the running pods that have the IP address of `url`, in all namespaces, or in `namespace` if the operator may
  * see only that one. Empty when `url` has a host name.
@@ -147,7 +143,7 @@ async function podsAt(
  * A pod that has ended, or whose node is lost, no longer has its address. Pods in the network of their node share its
  * address with other processes.
  */
-function hasAddress({ metadata, spec, status }: NetworkedPod): boolean {
+function hasAddress({ metadata, spec, status }: Pod): boolean {
   const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');
   return isReady === true && metadata.deletionTimestamp === undefined && spec?.hostNetwork !== true;
 }

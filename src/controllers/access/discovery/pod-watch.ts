@@ -94,5 +94,11 @@ export class PodWatch {
 }
 
 function withoutSpec({ apiVersion, kind, metadata, status = {} }: Pod): Pod {
-  return { apiVersion, kind, metadata: { ...metadata, annotations: {}, managedFields: [] }, status };
+  return {
+    apiVersion,
+    kind,
+    metadata: { ...metadata, annotations: {}, managedFields: [] },
+    spec: { containers: [] },
+    status,
+  };
 }
