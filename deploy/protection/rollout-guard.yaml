@@ -7,11 +7,13 @@ metadata:
     safekeeper.dev/rollout-guard: "true"
 spec:
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchExpressions:
         - { key: safekeeper.dev/guarded, operator: Exists }
     resourceRules:
-      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE] }
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE], scope: "*" }
   matchConditions:
     - name: controllers
       expression: >-
@@ -44,8 +46,11 @@ metadata:
   name: safekeeper-operator-dry-runs
 spec:
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
-      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE] }
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: "*" }
   matchConditions:
     - name: operator
       expression: request.userInfo.username == 'system:serviceaccount:safekeeper-operator:safekeeper-operator'

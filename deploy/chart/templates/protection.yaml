@@ -120,12 +120,15 @@ metadata:
   name: {{ $name }}-rollouts
   labels: {{- include "safekeeper-operator.labelsWith" (list $ (dict "safekeeper.dev/rollout-guard" "true")) | nindent 4 }}
 spec:
+  {{- /* With the API server's defaults: Helm takes over what `check` has printed only if this is equal as a whole. */}}
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
     objectSelector:
       matchExpressions:
         - { key: safekeeper.dev/guarded, operator: Exists }
     resourceRules:
-      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE] }
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE], scope: "*" }
   matchConditions:
     - name: controllers
       expression: >-
@@ -156,8 +159,11 @@ metadata:
   labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
 spec:
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
-      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE] }
+      - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: "*" }
   matchConditions:
     - name: operator
       expression: request.userInfo.username == 'system:serviceaccount:{{ $.Release.Namespace }}:{{ include "safekeeper-operator.accountName" $ }}'

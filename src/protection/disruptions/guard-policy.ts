@@ -45,10 +45,7 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
       ".subresource('eviction').namespace(request.namespace).check('create').allowed()",
   ];
   const spec = {
-    matchConstraints: {
-      objectSelector: { matchExpressions: [{ key: podMarks.guarded, operator: 'Exists' }] },
-      resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['DELETE'] }],
-    },
+    matchConstraints: onPods('DELETE', { matchExpressions: [{ key: podMarks.guarded, operator: 'Exists' }] }),
     matchConditions: [
       { name: 'controllers', expression: `request.userInfo.username in ['${CONTROLLERS.join("', '")}']` },
     ],
@@ -68,13 +65,17 @@ export function dryRunPolicy(name: string, account: Required<ObjectName>): Manif
   return denying(
     { name },
     {
-      matchConstraints: {
-        resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
-      },
+      matchConstraints: onPods('CREATE', {}),
       matchConditions: [{ name: 'operator', expression: `request.userInfo.username == '${user}'` }],
       validations: [{ expression: 'request.dryRun', message: 'safekeeper-operator creates pods only in dry runs' }],
     },
   );
+}
+
+/** With the API server's defaults, as in the chart: Helm takes a policy over only if this is equal as a whole. */
+function onPods(operation: string, objectSelector: object): object {
+  const rule = { apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: [operation], scope: '*' };
+  return { matchPolicy: 'Equivalent', namespaceSelector: {}, objectSelector, resourceRules: [rule] };
 }
 
 function denying(metadata: Pick<ObjectMeta, 'name' | 'labels'>, spec: object): Manifest[] {
