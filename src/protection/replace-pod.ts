@@ -1,9 +1,11 @@
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { hasSameSettings } from '../api/up-to-date.ts';
+import type { Logger } from '../base/log.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import { KubeApiError } from '../kube/api-error.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
+import { keyOf } from '../kube/object.ts';
 import { objectionTo } from './disruptions/may-go.ts';
 import type { Restart } from './disruptions/restart.ts';
 import { type ClusterView, idOf, isServing, neededIds } from './pods/cluster-view.ts';
@@ -15,11 +17,12 @@ import type { ScannedCluster } from './scanned-cluster.ts';
 export interface ReplaceOptions {
   readonly client: KubeClient;
   readonly isLeading: () => boolean;
+  readonly log: Logger;
 }
 
 /** The only place where the operator takes a pod away. Returns whether it has. */
 export async function replacePod(
-  { client, isLeading }: ReplaceOptions,
+  { client, isLeading, log }: ReplaceOptions,
   round: Round,
   view: ClusterView,
   restart: Restart,
@@ -34,8 +37,9 @@ export async function replacePod(
     else await client.delete(PODS, pod.metadata, { preconditions: { uid, resourceVersion } }, round.signal);
     return true;
   } catch (error) {
-    if (error instanceof KubeApiError && [404, 409, 429].includes(error.code)) return false;
-    throw error;
+    if (!(error instanceof KubeApiError && [404, 409, 429].includes(error.code))) throw error;
+    log.info({ cluster: keyOf(round.object), pod: pod.metadata.name, detail: error.message }, 'Pod not replaced yet');
+    return false;
   }
 }
 

@@ -5,7 +5,7 @@ import { cannotPullRestore, findRestore, restoreReport } from '../pods/layout.ts
 import { isTerminating, type Pod } from '../pods/pod.ts';
 import { whyNotRestartable } from './repair-plan.ts';
 import { inOrderOfRestart, type Restart } from './restart.ts';
-import { type RolloutView, whyNoTurn } from './rollout-plan.ts';
+import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
 import { STARTING_MS } from './rollout-state.ts';
 
 // Gives `restore` to pods that exist already.
@@ -36,7 +36,12 @@ export function planAdoption(view: RolloutView, obstacleTo: (pod: Pod) => string
   const isRolling = [...view.rolloutStates.values()].some((state) =>
     ['Outdated', 'Pending', 'Deadlocked'].includes(state),
   );
-  const heldBy = obstacleTo(pod) ?? whyNotAgain(view) ?? (isRolling ? 'a rollout is under way' : whyNoTurn(view));
+  const budget = refusingBudget(view, pod);
+  const heldBy =
+    obstacleTo(pod) ??
+    whyNotAgain(view) ??
+    (isRolling ? 'a rollout is under way' : whyNoTurn(view)) ??
+    (budget === undefined ? undefined : `PodDisruptionBudget ${budget} allows no eviction`);
   return { kind: 'Evict', cause: lacking.length > 0 ? 'AddRestore' : 'ProveRestore', pod, heldBy };
 }
 

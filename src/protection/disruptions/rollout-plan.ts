@@ -44,9 +44,14 @@ export function planRollout(view: RolloutView): Restart | undefined {
   const pod = outdated.find(isReady);
   if (pod === undefined) return undefined;
   // The workload's own controller ignores budgets. One of others that allows no eviction must not stop its rollout.
-  const [budget, second] = view.budgets?.foreign.filter((each) => selects(each, pod)) ?? [];
-  const isEvictable = budget === undefined || (second === undefined && (budget.status?.disruptionsAllowed ?? 0) > 0);
-  return { kind: isEvictable ? 'Evict' : 'Delete', cause: 'Rollout', pod, heldBy: whyNoTurn(view) };
+  const kind = refusingBudget(view, pod) === undefined ? 'Evict' : 'Delete';
+  return { kind, cause: 'Rollout', pod, heldBy: whyNoTurn(view) };
+}
+
+/** Name of a budget of others that would refuse the pod's eviction. Kubernetes refuses it whenever two select the pod. */
+export function refusingBudget({ budgets }: RolloutView, pod: Pod): string | undefined {
+  const [budget, second] = budgets?.foreign.filter((each) => selects(each, pod)) ?? [];
+  return second === undefined && (budget?.status?.disruptionsAllowed ?? 0) > 0 ? undefined : budget?.metadata.name;
 }
 
 /** Why no healthy pod is replaced now. Beyond what a drain waits for, the previous step must have proved itself. */
