@@ -55,7 +55,8 @@ export interface ReflectorOptions<T extends KubeObject, IndexName extends string
 
 /** The next step of the reflector. A list is atomic: the store gets all of it or nothing. */
 type State =
-  | { readonly kind: 'Listing' }
+  /** `afterSilence`: nothing has come through the watch, which only matters if something has changed meanwhile. */
+  | { readonly kind: 'Listing'; readonly afterSilence?: boolean }
   | { readonly kind: 'Watching'; readonly resourceVersion: string }
   | { readonly kind: 'Pausing'; readonly pauseMs: number; readonly next: State };
 
@@ -129,7 +130,7 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
   private async step(state: State, signal: AbortSignal): Promise<State> {
     switch (state.kind) {
       case 'Listing':
-        return await this.list(signal);
+        return await this.list(state.afterSilence === true, signal);
       case 'Watching':
         return await this.watch(state.resourceVersion, signal);
       case 'Pausing':
@@ -140,11 +141,14 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
     }
   }
 
-  private async list(signal: AbortSignal): Promise<State> {
+  private async list(afterSilence: boolean, signal: AbortSignal): Promise<State> {
     const startedMs = this.runtime.clock.monotonicMs();
     this.store.startList();
     try {
       const { items, resourceVersion } = await this.listAllPages(signal);
+      const isSame = () =>
+        items.length === this.store.size && items.every((item) => this.store.get(keyOf(item)) === item);
+      if (afterSilence && !isSame()) this.warn('Watch stalled, and has missed changes', undefined);
       this.store.replace(items, resourceVersion);
       this.confirmedAtMs = startedMs;
       const { metrics, clock } = this.runtime;
@@ -193,8 +197,8 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
         this.backoff.reset();
         return next;
       case 'Silent':
-        this.warn('Watch stalled, listing again', end.error);
-        return { kind: 'Listing' };
+        this.runtime.log.debug(this.metricLabels, 'Watch is silent, listing again');
+        return { kind: 'Listing', afterSilence: true };
       case 'Malformed':
         this.runtime.metrics.watchMalformedLines.inc(this.metricLabels);
         this.warn('Watch sent a malformed line', undefined);
