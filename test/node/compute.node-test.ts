@@ -49,10 +49,13 @@ beforeAll(async () => {
     }
     await kubectl('delete pods --all; kubectl -n neon rollout status statefulset/sk');
   }
-  await compute.start(ORDINALS.map((ordinal) => `sk-${ordinal}.sk.neon.svc.cluster.local:5454`).join());
 });
 beforeEach(explainFailure);
 afterAll(() => compute.stop());
+
+test('the compute commits', async () => {
+  await compute.start(ORDINALS.map((ordinal) => `sk-${ordinal}.sk.neon.svc.cluster.local:5454`).join());
+});
 
 test('one command protects safekeepers under a writing compute', async () => {
   // `check` has findings, and a person's shell lets that pass in a pipe.

@@ -56,7 +56,7 @@ test('ids from 0, and pods that start one after another', async () => {
   await run(`deploy/render.sh restore | sed '${changes.join(';')}' | kubectl apply -f -`);
   await run(`kubectl apply -f deploy/samples/cluster-discovered.yaml; ${ROLLED_OUT}`);
   await fillDisks([0, 1, 2]);
-  expect(await run(MESSAGE)).toContain('Give new safekeepers ids from 1');
+  expect(await run('kubectl get events -n neon')).toContain('Give new safekeepers ids from 1');
   await loseDisk(0);
   await healed(0);
   await removeRestoreContainer();

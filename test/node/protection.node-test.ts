@@ -51,7 +51,7 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
       'sk',
     );
 
-  test(`${name}: what check prints adopts safekeepers without generations, and restarts none`, async () => {
+  test(`${name}: what check prints protects safekeepers without generations, one pod at a time`, async () => {
     await run(
       'kubectl create namespace neon; kubectl label namespace neon pod-security.kubernetes.io/enforce=restricted',
     );
@@ -65,12 +65,15 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
     await kubectl('delete pods --all');
     await apply();
     await untilServing(3);
-    const before = await kubectl('get pods -o jsonpath={.items[*].metadata.uid}');
-    // `check` has findings, and a person's shell lets that pass in a pipe.
-    await follow('docs/start/install.md', 'Protect them', { '^kubectl': 'set +o pipefail; kubectl' });
-    await expect.poll(() => status('protection.findings[*].reason')).toBe('NoRestore MajorityOnOneNode');
-    await untilOpen();
-    expect(await kubectl('get pods -o jsonpath={.items[*].metadata.uid}')).toBe(before);
+    // `check` has findings, and a person's shell lets that pass in a pipe. Nothing would create a bare pod again.
+    const typed = { '^kubectl': 'set +o pipefail; kubectl', ...(workloads === undefined && { 'kubectl wait': ':' }) };
+    const fewest = await fewestServingDuring(async () => {
+      await follow('docs/start/install.md', 'Protect them', typed);
+      await expect.poll(() => status('protection.accepted[*].reason')).toBe('MajorityOnOneNode');
+      await expect.poll(() => status('protection.findings[*].reason')).toBe(workloads === undefined ? 'NoRestore' : '');
+      await untilOpen();
+    });
+    expect(fewest).toBe(workloads === undefined ? 3 : 2);
   });
 
   test(`${name}: a lost disk is refilled before its safekeeper starts, during a drain and a rollout`, async () => {
@@ -89,8 +92,7 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
     expect(fewest).toBe(2);
     await run(`diff -r --exclude=safekeeper.control ${await diskOf(1)}/${TENANT} ${await diskOf(2)}/${TENANT}`);
     expect(await kubectl('get events --field-selector=reason=DiskRestored')).toContain('restored 2 timelines');
-    if (workloads !== undefined)
-      await expect.poll(() => status('protection.findings[*].reason')).toBe('MajorityOnOneNode');
+    if (workloads !== undefined) await expect.poll(() => status('protection.findings[*].reason')).toBe('');
   });
 
   test.runIf(workloads === 'statefulset')(`${name}: the operator restarts a pod that has lost WAL files`, async () => {
@@ -155,7 +157,7 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
         await kubectl('rollout status deployment --timeout=10m');
       });
       expect(fewest).toBe(2);
-      await expect.poll(() => status('protection.findings[*].reason')).toBe('MajorityOnOneNode');
+      await expect.poll(() => status('protection.findings[*].reason')).toBe('');
       expect(await kubectl('get pods -l safekeeper.dev/guarded -o name')).toBe('');
     },
   );

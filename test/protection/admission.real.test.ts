@@ -85,7 +85,7 @@ describe.skipIf(!hasKubectl)('admission', () => {
     const { code, errors, output } = await check();
     expect([code, errors]).toEqual([
       1,
-      expect.stringMatching(/NoCluster.*Install the operator[^]*NoRestore[^]*Undetermined/),
+      expect.stringMatching(/NoCluster.*can lose commits.*Install the operator[^]*Undetermined/),
     ]);
     await kubectl('apply -k deploy');
     // There is no network of Services here.
@@ -110,6 +110,41 @@ describe.skipIf(!hasKubectl)('admission', () => {
     );
     await poll(injected).toBe('operator:7');
     expect((await check('--patch')).output.toString()).toMatch(/pod sk-1 .*--roster=/);
+  });
+
+  const findings = () => kubectl('get skc neon -o jsonpath={.status.protection.findings[*].reason}');
+
+  test('the operator may create pods only in dry runs', async () => {
+    const create = (flags = '') =>
+      kubectl(`create -f - --as=system:serviceaccount:${SYSTEM}:${SYSTEM}${flags}`, safekeeper(9));
+    await create(' --dry-run=server');
+    await expect(create()).rejects.toThrow('only in dry runs');
+  });
+
+  test('a container that a policy refuses is withheld, also while a quota is used up', async () => {
+    const apiVersion = 'admissionregistration.k8s.io/v1';
+    const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }];
+    const validations = [{ expression: '!has(object.spec.initContainers)', message: 'no init containers' }];
+    const metadata = { name: 'strict' };
+    await kubectl('create -f -', {
+      apiVersion,
+      kind: 'ValidatingAdmissionPolicy',
+      metadata,
+      spec: { matchConstraints: { resourceRules }, validations },
+    });
+    const spec = { policyName: 'strict', validationActions: ['Deny'] };
+    await kubectl('create -f -', { apiVersion, kind: 'ValidatingAdmissionPolicyBinding', metadata, spec });
+    await poll(findings).toContain('RestoreRefused');
+    await poll(injected).toBe('');
+    await kubectl('create quota full --hard=pods=3');
+    await kubectl(
+      'patch quota full --subresource=status --type=merge -p {"status":{"hard":{"pods":"3"},"used":{"pods":"3"}}}',
+    );
+    await poll(injected).toContain('exceeded quota');
+    await kubectl('delete validatingadmissionpolicybinding strict');
+    await poll(findings).not.toMatch(/Refused|WebhookUnavailable/);
+    await kubectl('delete quota full');
+    await poll(injected).toBe('operator:7');
   });
 
   test('with Fail no safekeeper is created while the operator is down, but other pods are', async () => {
