@@ -7,7 +7,8 @@ import type { TimelineFinding } from './finding.ts';
 
 /** How to get a whole copy; most advice ends with it. */
 export const PULL_AGAIN =
-  'Stop the safekeeper, move this directory to quarantine/ and let "restore --missing" pull the timeline from a peer.';
+  'Stop the safekeeper, move this directory to quarantine/ and let "restore --missing" pull the timeline from a peer. ' +
+  'For a pod, run "kubectl safekeepers repair ID" instead.';
 export const ASK_PEERS = 'Compare with the flush_lsn of the peers before anything is removed.';
 
 export function capitalize(text: string): string {
