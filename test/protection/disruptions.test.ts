@@ -139,7 +139,11 @@ describe('a rollout', () => {
   });
 
   test('passes the budget of others, and is not stopped by one that allows nothing', () => {
-    const budget = (disruptionsAllowed: number) => ({ spec: { selector: SELECTOR }, status: { disruptionsAllowed } });
+    const budget = (disruptionsAllowed: number) => ({
+      metadata: { name: 'theirs' },
+      spec: { selector: SELECTOR },
+      status: { disruptionsAllowed },
+    });
     const steps = [[budget(1)], [budget(0)], [budget(1), budget(1)]].map((foreign) =>
       step([first, second, third], { foreign }),
     );

@@ -21,7 +21,7 @@ export interface Tailoring {
 
 /** Finds out, before any pod is restarted, what would keep its successor from starting. It stores nothing. */
 export async function tailor(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring[]> {
-  return await Promise.all([forPolicies, forRegistry, forNodes].map((step) => step(client, evidence, signal)));
+  return await Promise.all([forPolicies, forRegistry, forNodes, forIds].map((step) => step(client, evidence, signal)));
 }
 
 async function forPolicies(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
@@ -69,4 +69,10 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
   if (acceptedFindings.length === 0) return {};
   const note = `This Kubernetes has fewer than three ${isFew(nodes.length) ? 'nodes' : 'zones'}, so the loss of one may break the quorum. The spec accepts that.`;
   return { settings: { acceptedFindings }, note };
+}
+
+async function forIds(_client: KubeClient, { identities }: Evidence): Promise<Tailoring> {
+  const note =
+    'A safekeeper has id 0. Replace it before you turn on membership generations: computes that use them do not count it.';
+  return identities.some(({ id }) => id === 0) ? { note } : {};
 }
