@@ -34,7 +34,8 @@ export async function readOperatorLogs(
   const leaders = new Set(await Promise.all(leases.map((lease) => leaderOf(client, lease, signal))));
   const isLeader = (pod: Pod) => leaders.has(objectKey(pod.metadata));
   const isOperator = (pod: Pod) =>
-    isLeader(pod) || pod.spec.containers.some(({ name, image }) => name === CONTAINER && image?.includes(IMAGE));
+    isLeader(pod) ||
+    pod.spec.containers.some(({ name, image }) => name === CONTAINER && image?.includes(IMAGE) === true);
   const places = namespaces.length > 0 ? namespaces : [undefined];
   const found = await Promise.all(places.map((namespace) => podsOf(client, namespace, isOperator, signal)));
   const pods = found.flat().sort((a, b) => Number(isLeader(b)) - Number(isLeader(a)));
