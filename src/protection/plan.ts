@@ -3,6 +3,7 @@ import { planAdoption, stuckOnImage } from './disruptions/adoption-plan.ts';
 import { type BudgetPlan, planBudget } from './disruptions/budget-plan.ts';
 import { type Marks, marksFor } from './disruptions/marks.ts';
 import { isUnderWay, podToRepair } from './disruptions/may-go.ts';
+import { exceptOnProbation } from './disruptions/probation.ts';
 import { CRASHING, planRepair, type Repairs, whyNotRestartable } from './disruptions/repair-plan.ts';
 import type { Restart } from './disruptions/restart.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
@@ -52,7 +53,7 @@ export function plan(seen: Observed): Plan {
   const observed = { ...seen, rolloutStates: guardedStates(seen) };
   const { pods, mayChange, mayRestart, wantedRepairs, rolloutStates, nowMs } = observed;
   const mayBegin = (pod: Pod) => mayRestart && whyNoRepair(observed, pod) === undefined && isRehearsed(observed, pod);
-  const repairs = planRepair(observed, wantedRepairs, mayBegin, nowMs);
+  const repairs = planRepair(observed, exceptOnProbation(observed, wantedRepairs, nowMs), mayBegin, nowMs);
   return {
     findings,
     withheld,

@@ -314,6 +314,22 @@ test('a healthy pod that one compute cannot reach is restarted once, and the sta
   });
 });
 
+test('a repair has not failed while a cached name keeps the compute from the new pod', async () => {
+  await scenario(PROTECTED, async (world, referee) => {
+    await adopt(world);
+    const [kept, compute] = [watchDisruptions(world), world.neon.timelines[0]!.compute!];
+    compute.cutOffFrom = [2];
+    spoil(world, 2, 0, 'Hollow');
+    referee.noteDisturbance();
+    expect(await world.within(120, () => kept.length > 0)).toBe(true);
+    await world.pass(40);
+    compute.cutOffFrom = [];
+    await world.pass(90);
+    expect([kept.length, protectionOf(world).backoffs?.[0]?.result]).toEqual([1, 'Succeeded']);
+    expect(eventsOf(world).join()).not.toContain('RepairFailed');
+  });
+});
+
 test('damages in a row are each repaired within two minutes, with a record, and nobody is called', async () => {
   await scenario({ ...PROTECTED, busy: 0 }, async (world, referee) => {
     await adopt(world);

@@ -1,0 +1,20 @@
+import { type ClusterView, idOf } from '../pods/cluster-view.ts';
+import { readinessChangedAtMs } from '../pods/pod.ts';
+import type { WantedRepairs } from './repair-plan.ts';
+
+/** A cached name keeps a compute away for 30 s, and its attempt at the old address for 10 s more. */
+const PROBATION_MS = 60_000;
+
+/**
+ * Leaves out safekeepers that were just repaired. A new copy of a hollow replica counts as hollow until the compute has brought it
+ * up to date, which is no failure of its repair.
+ */
+export function exceptOnProbation(view: ClusterView, wanted: WantedRepairs, nowMs: number): WantedRepairs {
+  const isOnProbation = (id: number, names: readonly string[]) => {
+    const last = view.status.protection?.backoffs?.find(({ safekeeper }) => safekeeper === id);
+    if (last === undefined || last.result !== undefined || !(nowMs < Date.parse(last.until ?? ''))) return false;
+    const isNew = view.pods.some((pod) => idOf(view, pod) === id && nowMs - readinessChangedAtMs(pod) < PROBATION_MS);
+    return isNew && names.length > 0 && names.every((name) => last.timelines.includes(name));
+  };
+  return new Map([...wanted].filter(([id, { timelines }]) => !isOnProbation(id, timelines)));
+}
