@@ -140,7 +140,7 @@ export class Compute {
   private spawn(name: string, command: readonly string[]): ChildProcessWithoutNullStreams {
     const child = spawn(MACHINE, ['inside', join(import.meta.dirname, 'beside'), ...command], {
       cwd: DIRECTORY,
-      detached: true,
+      stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
     });
     const log = createWriteStream(join(LOGS, `${name}.log`), { flags: 'a' });
     for (const stream of [child.stdout, child.stderr]) stream.pipe(log, { end: false });
@@ -150,6 +150,6 @@ export class Compute {
   }
 }
 
-function end({ pid, exitCode }: ChildProcessWithoutNullStreams): void {
-  if (exitCode === null) process.kill(-pid!, 'SIGKILL');
+function end({ stdio }: ChildProcessWithoutNullStreams): void {
+  stdio[3]?.destroy();
 }
