@@ -104,7 +104,7 @@ export function namedSafekeepers(image: string, broker: string | undefined): obj
   const line = container!.command[2]!;
   const command =
     broker === undefined
-      ? `node /stand-in/wal-service.mjs & ${line.replace('0.0.0.0:7676', '127.0.0.1:7677')}`
+      ? `node /stand-in/wal-service.mjs & export BEHIND=127.0.0.1:7677; ${line}`
       : `${line.replace('http://127.0.0.1:50051', broker)} --advertise-pg=$HOSTNAME.sk.neon.svc.cluster.local:5454`;
   const volumeMounts = [...container!.volumeMounts, { name: 'stand-in', mountPath: '/stand-in' }];
   const spec = {
