@@ -283,6 +283,148 @@ spec:
                         timestamp(0)) <= duration(self.verifyInterval.replace('min', 'm').replace('d', 's')) +
                         (timestamp((self.verifyInterval.contains('d') ? int(self.verifyInterval.split('d')[0]) : 0) *
                         86399) - timestamp(0))"
+                pageservers:
+                  description: The pageservers. A timeline whose WAL ends before what they have is not safe, and one without a replica can
+                    go on from there. The operator only reads them, except in a rescue. When absent, they are not asked.
+                  properties:
+                    autoRescue:
+                      default: false
+                      description: Whether a timeline whose quorum is lost goes on without a person, if that gives up nothing that is known to
+                        exist. A volume that is found later cannot join.
+                      type: boolean
+                    pods:
+                      description: Their pods, in this namespace. When it and urls are absent, the storage controller names them.
+                      properties:
+                        host:
+                          description: Host name of a pod, such as {pod}.pageservers.{namespace}.svc. When absent, the pod's IP address.
+                          maxLength: 253
+                          pattern: ^([a-z0-9.-]|\{namespace\})*\{pod\}([a-z0-9.-]|\{namespace\})*$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be a host name with the placeholder {pod} and optionally {namespace}
+                              rule: self.matches("^([a-z0-9.-]|\\{namespace\\})*\\{pod\\}([a-z0-9.-]|\\{namespace\\})*$")
+                        port:
+                          default: 9898
+                          description: Port of the pageserver's HTTP API.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        scheme:
+                          default: HTTP
+                          description: Protocol of that port.
+                          enum:
+                            - HTTP
+                            - HTTPS
+                          type: string
+                        selector:
+                          description: Labels of the pageserver pods.
+                          properties:
+                            matchExpressions:
+                              description: Requirements that a pod must meet, all of them. When absent, matchLabels alone decide.
+                              items:
+                                properties:
+                                  key:
+                                    description: The label.
+                                    maxLength: 317
+                                    pattern: ^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$
+                                    type: string
+                                    x-kubernetes-validations:
+                                      - message: must be a label key like app or example.com/app
+                                        rule: self.matches("^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$")
+                                  operator:
+                                    description: How the label is compared with values.
+                                    enum:
+                                      - In
+                                      - NotIn
+                                      - Exists
+                                      - DoesNotExist
+                                    type: string
+                                  values:
+                                    description: The values for In and NotIn. When absent, there are none, as Exists and DoesNotExist need it.
+                                    items:
+                                      maxLength: 63
+                                      pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                      type: string
+                                      x-kubernetes-validations:
+                                        - message: "must be a label value: at most 63 letters, digits, -, _ and ."
+                                          rule: self.matches("^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$")
+                                    maxItems: 16
+                                    type: array
+                                    x-kubernetes-list-type: atomic
+                                required:
+                                  - key
+                                  - operator
+                                type: object
+                                x-kubernetes-validations:
+                                  - message: must have values for In and NotIn, and none for Exists and DoesNotExist
+                                    rule: (self.operator in ['In', 'NotIn']) == (has(self.values) && self.values.size() > 0)
+                              maxItems: 16
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            matchLabels:
+                              additionalProperties:
+                                maxLength: 63
+                                pattern: ^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$
+                                type: string
+                                x-kubernetes-validations:
+                                  - message: "must be a label value: at most 63 letters, digits, -, _ and ."
+                                    rule: self.matches("^([A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?)?$")
+                              description: Labels that a pod must have. When absent, matchExpressions alone decide.
+                              maxProperties: 16
+                              type: object
+                              x-kubernetes-validations:
+                                - message: must have label keys like app or example.com/app
+                                  rule: self.all(key, key.matches("^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$"))
+                          type: object
+                          x-kubernetes-map-type: atomic
+                          x-kubernetes-validations:
+                            - message: "must not be empty: it would select every pod of the namespace"
+                              rule: (has(self.matchLabels) && self.matchLabels.size() > 0) || (has(self.matchExpressions) &&
+                                self.matchExpressions.size() > 0)
+                      required:
+                        - selector
+                      type: object
+                    tokenSecretRef:
+                      description: The Secret with the bearer token. Changes take effect within 10 s. When absent, no token is sent.
+                      properties:
+                        key:
+                          default: token
+                          description: Key of the token in the Secret.
+                          maxLength: 253
+                          pattern: ^[A-Za-z0-9._-]+$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be a key of a Secret or ConfigMap: letters, digits, -, _ and ."
+                              rule: self.matches("^[A-Za-z0-9._-]+$")
+                        name:
+                          description: Name of the Secret, in the same namespace.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                          x-kubernetes-validations:
+                            - message: "must be an object's name: lower-case letters, digits, - and ."
+                              rule: self.matches("^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$")
+                      required:
+                        - name
+                      type: object
+                    urls:
+                      description: Addresses of their management APIs. When it and pods are absent, the storage controller names them.
+                      items:
+                        maxLength: 512
+                        pattern: ^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$
+                        type: string
+                        x-kubernetes-validations:
+                          - message: must be http:// or https://, a host and optionally a port, without a path or a trailing slash
+                            rule: self.matches("^https?://([A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?|\\[[0-9A-Fa-f:.]+\\])(:[0-9]{1,5})?$")
+                      maxItems: 256
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                  type: object
+                  x-kubernetes-validations:
+                    - message: must have at most one of urls and pods
+                      rule: "!(has(self.urls) && has(self.pods))"
                 paused:
                   default: false
                   description: Whether the operator only observes this cluster and its timelines. The annotation
@@ -605,8 +747,8 @@ spec:
                     - url
                   type: object
                 tls:
-                  description: How certificates of https:// addresses are verified. The CAs also apply to the storage controller. When
-                    absent, the system's CAs are trusted.
+                  description: How certificates of https:// addresses are verified. The CAs also apply to the storage controller and the
+                    pageservers. When absent, the system's CAs are trusted.
                   properties:
                     caConfigMapRef:
                       description: The ConfigMap to use instead of caSecretRef. When absent, caSecretRef is used.
@@ -705,6 +847,9 @@ spec:
                   rule: has(self.safekeepers) != has(self.discovery)
                 - message: must have discovery for protection, which finds the pods by their labels
                   rule: "!has(self.protection) || has(self.discovery)"
+                - message: must have urls or pods in pageservers, or a storageController that names them
+                  rule: "!has(self.pageservers) || has(self.pageservers.urls) || has(self.pageservers.pods) ||
+                    has(self.storageController)"
             status:
               default:
                 observedGeneration: -1
@@ -804,6 +949,16 @@ spec:
                       type: string
                     detached:
                       description: Safekeepers that a compute of these timelines does not stream to, or that have not caught up.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    gone:
+                      description: Safekeepers that a rescue has given up, so that its restarts do not wait for them.
                       items:
                         format: int64
                         maximum: 9007199254740991
@@ -1036,13 +1191,94 @@ spec:
                       items:
                         properties:
                           acceptedLosses:
-                            description: Sealed replicas that its next pod restores by force-donor. Absent when there are none.
+                            description: Replicas that its next pod replaces by force-donor or a rescue. Absent when there are none.
                             items:
                               properties:
                                 proposal:
-                                  description: Id of the proposal that was forced.
+                                  description: Id of the proposal that was forced, or the decision of a rescue.
                                   maxLength: 64
                                   type: string
+                                seed:
+                                  description: A replica without WAL, with which a rescue lets the timeline go on.
+                                  properties:
+                                    foreignTerm:
+                                      description: Term of a compute that has started on outdated replicas, and written another history.
+                                      maxLength: 20
+                                      pattern: ^[0-9]+$
+                                      type: string
+                                    generation:
+                                      description: Of its membership configuration; 0 without one.
+                                      format: int64
+                                      maximum: 4294967295
+                                      minimum: 0
+                                      type: integer
+                                    gone:
+                                      description: Members that a person has given up.
+                                      items:
+                                        format: int64
+                                        maximum: 9007199254740991
+                                        minimum: 0
+                                        type: integer
+                                      maxItems: 32
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                    lsn:
+                                      description: Where it begins.
+                                      maxLength: 17
+                                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                                      type: string
+                                    members:
+                                      description: Those of that configuration.
+                                      items:
+                                        properties:
+                                          host:
+                                            description: Where computes reach it.
+                                            maxLength: 512
+                                            type: string
+                                          id:
+                                            description: Id of the member.
+                                            format: int64
+                                            maximum: 9007199254740991
+                                            minimum: 0
+                                            type: integer
+                                          pgPort:
+                                            description: Its port for computes.
+                                            format: int32
+                                            maximum: 65535
+                                            minimum: 0
+                                            type: integer
+                                        required:
+                                          - id
+                                          - host
+                                          - pgPort
+                                        type: object
+                                      maxItems: 32
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                    pgVersion:
+                                      description: Major version of Postgres.
+                                      format: int32
+                                      maximum: 99
+                                      minimum: 1
+                                      type: integer
+                                    relayUntilLsn:
+                                      description: Set if it serves the WAL up to here from remote storage.
+                                      maxLength: 17
+                                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                                      type: string
+                                    term:
+                                      description: Term of the compute that has written last.
+                                      maxLength: 20
+                                      pattern: ^[0-9]+$
+                                      type: string
+                                  required:
+                                    - lsn
+                                    - term
+                                    - pgVersion
+                                    - generation
+                                    - members
+                                    - gone
+                                  type: object
                                 timeline:
                                   description: As tenant/timeline.
                                   maxLength: 128
@@ -1240,8 +1476,11 @@ spec:
                     timelines:
                       description: What the restore container is told of the timelines. Absent while no pod reads a roster.
                       properties:
+                        areAllNamed:
+                          description: Set if groups has all of them.
+                          type: boolean
                         exist:
-                          description: Whether there are any. A disk does not start while it and all others are empty.
+                          description: Whether there are any. A disk does not start while it and all others are empty, unless it can seal them.
                           type: boolean
                         groups:
                           description: All of them, or of more than 500 the first that lack a replica or were deleted.

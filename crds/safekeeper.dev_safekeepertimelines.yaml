@@ -452,6 +452,10 @@ spec:
                   description: The last value of the annotation safekeeper.dev/reconcile-at that was carried out or refused.
                   maxLength: 256
                   type: string
+                lastHandledRescue:
+                  description: The last value of the annotation safekeeper.dev/rescue that was carried out or refused.
+                  maxLength: 256
+                  type: string
                 members:
                   description: The members of the timeline.
                   items:
@@ -729,6 +733,151 @@ spec:
                   maxItems: 64
                   type: array
                   x-kubernetes-list-type: atomic
+                rescue:
+                  description: How a timeline whose quorum is lost would go on, or the progress and the result of that.
+                  properties:
+                    absent:
+                      description: Members that may have more, and that the decision gives up.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    checkpointTimeout:
+                      description: "Set while the tenant's checkpoint_timeout may be changed: the value to put back, empty for none."
+                      maxLength: 256
+                      type: string
+                    command:
+                      description: The command for that.
+                      maxLength: 2048
+                      type: string
+                    committedLsn:
+                      description: The furthest position that is known to have been committed.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    compute:
+                      description: "A running compute. Found, Fenced: it is being taken over. Resumed: it goes on. Stuck: it does not send its
+                        WAL. Foreign: it has written another history. Absent while none has shown itself."
+                      enum:
+                        - Found
+                        - Fenced
+                        - Resumed
+                        - Stuck
+                        - Foreign
+                      type: string
+                    decision:
+                      description: The value of the annotation safekeeper.dev/rescue that carries the plan out. Absent after its start.
+                      maxLength: 256
+                      type: string
+                    deletes:
+                      description: Members whose outdated replica is deleted, because no restore container can quarantine it.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    foreignTerm:
+                      description: Term of a compute that has started on outdated replicas, and written another history.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
+                      type: string
+                    hasCompute:
+                      description: Whether the plan has seen a compute that ran after the loss.
+                      type: boolean
+                    id:
+                      description: "Identifies the plan: its source, its members, and all that it gives up."
+                      maxLength: 64
+                      type: string
+                    isReplayed:
+                      description: Set once the pageserver has all that remote storage could give it.
+                      type: boolean
+                    lsn:
+                      description: Where the timeline goes on, at least.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    pageserverLsn:
+                      description: The pageserver's position at the plan. Absent when none was asked.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    phase:
+                      description: "Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is
+                        copied. Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the
+                        members get new replicas. Resuming: a running compute is taken over. Done. Abandoned: what is
+                        left has changed, and is planned anew."
+                      enum:
+                        - Planned
+                        - Uploading
+                        - Copying
+                        - Probing
+                        - Replaying
+                        - Seeding
+                        - Resuming
+                        - Done
+                        - Abandoned
+                      type: string
+                    problem:
+                      description: What keeps it from going on without a person, in one sentence.
+                      maxLength: 2048
+                      type: string
+                    refusal:
+                      description: Why it cannot go on.
+                      enum:
+                        - PageserverNotNamed
+                        - PageserverUnreachable
+                        - NotOnPageserver
+                        - TooFewSafekeepers
+                        - ConfigurationUnknown
+                        - WalBehindGap
+                        - ShardsDiffer
+                        - NoPreviousRecord
+                      type: string
+                    remoteLsn:
+                      description: End of further WAL in remote storage; 0/0 without any. Absent while no replica could look.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    since:
+                      description: When the phase began.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    survivor:
+                      description: The safekeeper that is copied. Absent when the timeline goes on at the pageserver's position.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    term:
+                      description: Term of the compute that has written last.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
+                      type: string
+                    walLostBytes:
+                      description: Committed WAL that is known to be nowhere, unless a running compute has it.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                  required:
+                    - id
+                    - phase
+                    - lsn
+                    - committedLsn
+                    - walLostBytes
+                    - hasCompute
+                    - absent
+                    - deletes
+                  type: object
+                  x-kubernetes-map-type: atomic
                 state:
                   description: The current state as one CamelCase word, the reason of the leading condition; ",Paused" follows while
                     paused.

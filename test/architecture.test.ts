@@ -89,7 +89,12 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     timeline: ['access', 'recoveries', 'state'],
     cluster: ['access', 'recoveries', 'state', 'timeline'],
   },
-  'controllers/access': { connection: [], inventory: ['connection'], discovery: ['connection', 'inventory'] },
+  'controllers/access': {
+    connection: [],
+    inventory: ['connection'],
+    discovery: ['connection', 'inventory'],
+    pageservers: ['connection'],
+  },
   protection: {
     pods: [],
     webhook: ['pods'],

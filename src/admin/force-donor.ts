@@ -39,6 +39,7 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
       `  safekeeper ${safekeeperId}: ${state}` +
       `${flushLsn === undefined ? '' : `, WAL until ${flushLsn}`}${commitLsn === undefined ? '' : `, known to be committed until ${commitLsn}`}`,
   );
+  const pageserverLsn = timeline.status?.rescue?.pageserverLsn;
   const donorEnd =
     timeline.status?.replicas?.find(({ safekeeperId }) => safekeeperId === donor)?.flushLsn ?? "the donor's WAL";
   return [
@@ -52,6 +53,8 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
     '  A running compute may have that WAL, and sends it to the donor by itself. Do not stop it.',
     '  Remote storage may have that WAL:',
     `    safekeeper-operator inspect --remote-storage URL --tenant ${tenantId} --timeline ${timelineId}`,
-    `  The timeline is unusable afterwards if a pageserver's last_record_lsn is beyond ${printable(donorEnd)}.`,
+    pageserverLsn === undefined
+      ? `  No pageserver was asked (spec.pageservers). The timeline is unusable afterwards if one has WAL beyond ${printable(donorEnd)}.`
+      : `  The pageserver, at ${printable(pageserverLsn)}, can go on from the donor. The command rescue also looks at remote storage.`,
   ];
 }

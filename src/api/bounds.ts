@@ -5,6 +5,8 @@
 export const bounds = {
   /** Safekeepers of one cluster. */
   safekeeperCountMax: 128,
+  /** Pageservers of one cluster. */
+  pageserverCountMax: 256,
   /** Members of one timeline; 3 or 5 in practice. */
   memberCountMax: 32,
   /** Both member sets of a joint configuration. */

@@ -14,6 +14,7 @@ import {
 import { discoverySchema, type PodDiscovery } from './discovery.ts';
 import { celDuration, choice, duration, flag, safekeeperId, text, toSafekeeperId, URL_FORM } from './fields.ts';
 import { listMap } from './lists.ts';
+import { type PageserverSettings, pageserversSchema } from './pageservers.ts';
 import { protectionSchema, type ProtectionSettings } from './protection.ts';
 import { recoverySchema, type RecoverySettings } from './recovery.ts';
 import { withRule } from './rules.ts';
@@ -43,6 +44,7 @@ export interface InventorySettings {
 export interface ClusterSpec {
   readonly source: SafekeeperSource;
   readonly storageController: StorageControllerSettings | undefined;
+  readonly pageservers?: PageserverSettings | undefined;
   readonly tokenSecretRef: SecretKeyRef | undefined;
   readonly tls: TlsSettings | undefined;
   readonly inventory: InventorySettings;
@@ -162,6 +164,7 @@ export const clusterSpecSchema = withRule(
     safekeepers: safekeepersSchema.optional(),
     discovery: discoverySchema.optional(),
     storageController: storageControllerSchema.optional(),
+    pageservers: pageserversSchema.optional(),
     auth: authSchema.optional(),
     tls: tlsSchema.describe(`${tlsSchema.description} When absent, the system's CAs are trusted.`).optional(),
     inventory: inventorySchema.prefault({}),
@@ -185,6 +188,12 @@ export const clusterSpecSchema = withRule(
     cel: '!has(self.protection) || has(self.discovery)',
     holds: ({ protection, discovery }) => protection === undefined || discovery !== undefined,
     message: 'must have discovery for protection, which finds the pods by their labels',
+  },
+  {
+    cel: '!has(self.pageservers) || has(self.pageservers.urls) || has(self.pageservers.pods) || has(self.storageController)',
+    holds: ({ pageservers, storageController }) =>
+      pageservers === undefined || (pageservers.urls ?? pageservers.pods ?? storageController) !== undefined,
+    message: 'must have urls or pods in pageservers, or a storageController that names them',
   },
 )
   .describe('Where the safekeepers are, and how lost replicas are restored.')

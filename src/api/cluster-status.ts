@@ -65,6 +65,9 @@ const maintenanceSchema = z.object({
   detached: atomicList(safekeeperId(), bounds.safekeeperCountMax)
     .describe('Safekeepers that a compute of these timelines does not stream to, or that have not caught up.')
     .optional(),
+  gone: atomicList(safekeeperId(), bounds.safekeeperCountMax)
+    .describe('Safekeepers that a rescue has given up, so that its restarts do not wait for them.')
+    .optional(),
   budget: patterned(OBJECT_NAME_FORM)
     .describe('The PodDisruptionBudget by which the operator holds back evictions. Absent when there is none.')
     .optional(),

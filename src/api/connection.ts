@@ -11,7 +11,7 @@ export type StorageControllerSettings = z.output<typeof storageControllerSchema>
 const secretName = () => text(OBJECT_NAME_FORM).describe('Name of the Secret, in the same namespace.');
 const key = (description: string, value: string) => text(SECRET_KEY_FORM).describe(description).prefault(value);
 
-const tokenSecretRefSchema = z
+export const tokenSecretRefSchema = z
   .object({ name: secretName(), key: key('Key of the token in the Secret.', 'token') })
   .describe('The Secret with the bearer token. Changes take effect within 10 s. When absent, no token is sent.');
 
@@ -52,7 +52,9 @@ export const tlsSchema = withRule(
     holds: (tls) => tls.caSecretRef === undefined || tls.caConfigMapRef === undefined,
     message: 'must have at most one of caSecretRef and caConfigMapRef',
   },
-).describe('How certificates of https:// addresses are verified. The CAs also apply to the storage controller.');
+).describe(
+  'How certificates of https:// addresses are verified. The CAs also apply to the storage controller and the pageservers.',
+);
 
 export const storageControllerSchema = z
   .object({

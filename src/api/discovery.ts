@@ -5,7 +5,7 @@ import { atomicList } from './lists.ts';
 import { withRule } from './rules.ts';
 
 /** Which pods are safekeepers and how they are reached. */
-export type PodDiscovery = z.output<typeof podDiscoverySchema>;
+export type PodDiscovery = z.output<ReturnType<typeof podsSchema>>;
 
 const LABEL_KEY_FORM: TextForm = {
   pattern: '^([a-z0-9]([a-z0-9.-]*[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$',
@@ -71,18 +71,21 @@ const selectorSchema = withRule(
   },
 );
 
-const podDiscoverySchema = z.object({
-  selector: selectorSchema.meta({ 'x-kubernetes-map-type': 'atomic' }).describe('Labels of the safekeeper pods.'),
-  port: whole(1, 65_535).describe("Port of the safekeeper's HTTP API.").prefault(7676),
-  scheme: choice(['HTTP', 'HTTPS']).describe('Protocol of that port.').prefault('HTTP'),
-  host: text(HOST_TEMPLATE_FORM)
-    .describe("Host name of a pod, such as {pod}.safekeepers.{namespace}.svc. When absent, the pod's IP address.")
-    .optional(),
-});
+/** Pods with an HTTP API. */
+export function podsSchema(kind: 'safekeeper' | 'pageserver', port: number) {
+  return z.object({
+    selector: selectorSchema.meta({ 'x-kubernetes-map-type': 'atomic' }).describe(`Labels of the ${kind} pods.`),
+    port: whole(1, 65_535).describe(`Port of the ${kind}'s HTTP API.`).prefault(port),
+    scheme: choice(['HTTP', 'HTTPS']).describe('Protocol of that port.').prefault('HTTP'),
+    host: text(HOST_TEMPLATE_FORM)
+      .describe(`Host name of a pod, such as {pod}.${kind}s.{namespace}.svc. When absent, the pod's IP address.`)
+      .optional(),
+  });
+}
 
 export const discoverySchema = z
   .object({
-    pods: podDiscoverySchema.describe('Pods of this namespace.'),
+    pods: podsSchema('safekeeper', 7676).describe('Pods of this namespace.'),
     disruptionBudget: flag()
       .describe(
         'Whether the operator makes a PodDisruptionBudget for these pods: one eviction at a time, and none while ' +

@@ -44,6 +44,8 @@ export const annotations = {
   approve: 'safekeeper.dev/approve',
   /** On a timeline: id of a proposal to run although WAL may be lost ("A lost quorum" in docs/internals/safety.md). */
   forceDonor: 'safekeeper.dev/force-donor',
+  /** On a timeline: the decision to carry out the plan in its `status.rescue`. */
+  rescue: 'safekeeper.dev/rescue',
   /** On a timeline: any new value starts a reconcile at once. */
   reconcileAt: 'safekeeper.dev/reconcile-at',
   /** On either kind: RFC 3339 time until which the operator changes nothing. */

@@ -14,6 +14,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList, listMap, listSet } from './lists.ts';
+import { seedSchema } from './rescue.ts';
 
 export type ProtectionSettings = z.output<typeof protectionSchema>;
 export type ProtectionStatus = z.output<typeof protectionStatusSchema>;
@@ -105,7 +106,8 @@ export const protectionSchema = z
 
 export const acceptedLossSchema = z.object({
   timeline: patterned(TIMELINE_FORM).describe('As tenant/timeline.'),
-  proposal: z.string().max(64).describe('Id of the proposal that was forced.'),
+  proposal: z.string().max(64).describe('Id of the proposal that was forced, or the decision of a rescue.'),
+  seed: seedSchema.optional(),
 });
 
 export const timelineGroupSchema = z.object({
@@ -131,7 +133,7 @@ const identitySchema = z.object({
     .describe('The first timelines that its next pod repairs. Absent when there are none.')
     .optional(),
   acceptedLosses: atomicList(acceptedLossSchema, NAMED_TIMELINES_MAX)
-    .describe('Sealed replicas that its next pod restores by force-donor. Absent when there are none.')
+    .describe('Replicas that its next pod replaces by force-donor or a rescue. Absent when there are none.')
     .optional(),
   hadTimelines: flag().describe('Whether it ever listed a timeline. Absent before its first list.').optional(),
 });
@@ -238,7 +240,10 @@ export const protectionStatusSchema = z
       .optional(),
     timelines: z
       .object({
-        exist: flag().describe('Whether there are any. A disk does not start while it and all others are empty.'),
+        exist: flag().describe(
+          'Whether there are any. A disk does not start while it and all others are empty, unless it can seal them.',
+        ),
+        areAllNamed: flag().describe('Set if groups has all of them.').optional(),
         groups: atomicList(timelineGroupSchema, NAMED_TIMELINES_MAX).describe(
           `All of them, or of more than ${NAMED_TIMELINES_MAX} the first that lack a replica or were deleted.`,
         ),

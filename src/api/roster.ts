@@ -43,6 +43,7 @@ const rosterSchema = z.object({
   repair: z.array(z.string()).optional(),
   /** Whether there are timelines now, and those that the operator names. */
   hasTimelines: z.boolean().optional(),
+  namesAllTimelines: z.boolean().optional(),
   timelines: z.array(timelineGroupSchema).optional(),
   acceptedLosses: z.array(acceptedLossSchema).optional(),
   /** The name that the peers' certificates carry. */

@@ -18,6 +18,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList } from './lists.ts';
+import { rescueSchema } from './rescue.ts';
 
 const REPLICA_STATES = [
   'Present',
@@ -208,6 +209,7 @@ export const timelineStatusSchema = z
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe('The recovery that is under way.')
       .optional(),
+    rescue: rescueSchema.optional(),
     replacement: replacementSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe('Set when members are replaced by spec.replace or spec.drain of the cluster.')
@@ -222,6 +224,7 @@ export const timelineStatusSchema = z
       .optional(),
     lastHandledApprove: handledValue('safekeeper.dev/approve'),
     lastHandledForceDonor: handledValue('safekeeper.dev/force-donor'),
+    lastHandledRescue: handledValue('safekeeper.dev/rescue'),
     lastHandledReconcileAt: handledValue('safekeeper.dev/reconcile-at'),
     conditions: conditionsSchema.optional(),
   })

@@ -3,6 +3,7 @@ import { checkCommand } from './check.ts';
 import { reportCommand } from './report.ts';
 import { addStatusOptions } from './status.ts';
 import { approveCommand, forceDonorCommand, pauseCommand, resumeCommand } from './verbs/recoveries.ts';
+import { rescueCommand } from './verbs/rescue.ts';
 import { drainCommand, inspectPodCommand, repairCommand, replaceCommand } from './verbs/safekeepers.ts';
 
 const NAME = 'kubectl safekeepers';
@@ -12,7 +13,13 @@ export function kubectlProgram(): Command {
   const status = addStatusOptions(new Command('status'), { program: NAME, commands: [] });
   const groups = {
     'See how it is:': [status, checkCommand(NAME), inspectPodCommand(NAME), reportCommand(NAME)],
-    'Decide on recoveries:': [approveCommand(NAME), forceDonorCommand(NAME), pauseCommand(NAME), resumeCommand(NAME)],
+    'Decide on recoveries:': [
+      approveCommand(NAME),
+      rescueCommand(NAME),
+      forceDonorCommand(NAME),
+      pauseCommand(NAME),
+      resumeCommand(NAME),
+    ],
     'Change safekeepers:': [repairCommand(NAME), replaceCommand(NAME), drainCommand(NAME)],
   };
   const commands = Object.entries(groups).flatMap(([title, group]) => group.map((each) => each.helpGroup(title)));

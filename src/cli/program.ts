@@ -16,6 +16,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, () => Promise<Comm
   },
   'Decide on recoveries:': {
     approve: async () => (await import('./verbs/recoveries.ts')).approveCommand(NAME),
+    rescue: async () => (await import('./verbs/rescue.ts')).rescueCommand(NAME),
     'force-donor': async () => (await import('./verbs/recoveries.ts')).forceDonorCommand(NAME),
     pause: async () => (await import('./verbs/recoveries.ts')).pauseCommand(NAME),
     resume: async () => (await import('./verbs/recoveries.ts')).resumeCommand(NAME),

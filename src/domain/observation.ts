@@ -3,7 +3,7 @@ import type { SafekeeperId } from './ids.ts';
 import type { LogPosition } from './log-position.ts';
 import type { Lsn } from './lsn.ts';
 import type { Generation, Membership } from './membership.ts';
-import type { Term } from './term.ts';
+import type { Term, TermHistory } from './term.ts';
 
 /** The state of a replica as its safekeeper reports it. */
 export interface ReplicaStatus extends LogPosition {
@@ -28,6 +28,12 @@ export interface ReplicaStatus extends LogPosition {
   readonly backupLsn?: Lsn;
   /** Size of a snapshot taken now, in bytes. */
   readonly snapshotSizeBytes: number;
+  /** With the terms that begin behind its end. */
+  readonly termHistory?: TermHistory;
+  /** Whether a Postgres has ever greeted it. A sync of the safekeepers before a start does not count. */
+  readonly hasMetCompute?: boolean;
+  /** A rescue has lent it a generation, which `membership` does not show. */
+  readonly hasBorrowedGeneration?: true;
 }
 
 /**
@@ -42,6 +48,8 @@ export type Answer =
       readonly seal?: 'Managed' | 'Unmanaged';
       /** The safekeeper does not run yet, and its `restore` says so. */
       readonly isRestoring?: true;
+      /** It says "deleted", because a rescue has excluded it. */
+      readonly isExcluded?: true;
     }
   /** Not found over HTTP, but the disk has a directory that could not be loaded: a pull was refused because of it. */
   | { readonly kind: 'NotLoaded' }

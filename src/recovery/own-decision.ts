@@ -140,9 +140,9 @@ function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: read
   const states = summary(replicas);
   switch (plan.reason) {
     case 'QuorumLost':
-      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or accept the loss with force-donor once the safekeeper runs.`;
+      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or run "kubectl safekeepers rescue" once the safekeeper runs.`;
     case 'AllReplicasLost':
-      return 'No member has this timeline any more. Restore it from a backup, or bring a lost disk back.';
+      return 'No member has this timeline any more. Bring a lost disk back, or run "kubectl safekeepers rescue" once the safekeeper runs.';
     case 'TimelineDeleted':
       return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. Clear that if the deletion was not intended.';
     case 'MembersUnknown':

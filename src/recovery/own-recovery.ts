@@ -120,6 +120,11 @@ export class OwnRecovery {
     return this.judged;
   }
 
+  /** Reads the members once. Throws only the signal's reason. */
+  async read(signal: AbortSignal): Promise<Observation> {
+    return await this.reader.read(signal);
+  }
+
   /** Reads the members once and decides. Throws only the signal's reason. */
   async decide(signal: AbortSignal): Promise<OwnDecision> {
     const { clock, readOwnership, ownId, peers } = this.options;

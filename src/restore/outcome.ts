@@ -5,7 +5,8 @@ import type { Lsn } from '../domain/lsn.ts';
 export type TimelineOutcome =
   | {
       readonly kind: 'Restored';
-      readonly donor: SafekeeperId;
+      /** Undefined for the seed of a rescue. */
+      readonly donor: SafekeeperId | undefined;
       readonly flushLsn: Lsn;
       /** New path of the bad replica that was moved away, if there was one. */
       readonly setAside: string | undefined;

@@ -21,6 +21,7 @@ export function ownStatus(timeline: Timeline): ReplicaStatus {
     horizonLsn: minLsn(remoteConsistentLsn, backupLsn),
     timelineStartLsn: controlFile.timelineStartLsn,
     snapshotSizeBytes: 0,
+    termHistory: controlFile.termHistory,
   };
 }
 

@@ -1,5 +1,6 @@
 import { isIP, type LookupFunction } from 'node:net';
 import { toSafekeeperId } from '../api/fields.ts';
+import { seedOf } from '../api/rescue.ts';
 import type { Roster } from '../api/roster.ts';
 import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
 import type { HttpClientOptions } from '../http/client.ts';
@@ -40,7 +41,7 @@ export function placementOf(roster: Roster, id: number | undefined): Placement {
 export function toldBy(roster: Roster | undefined, id: number | undefined): Told {
   if (roster === undefined) return NOTHING_TOLD;
   const accepted = new Map(
-    (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each.proposal]),
+    (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each]),
   );
   const timelines = new Map<string, ToldTimeline>();
   for (const group of roster.timelines ?? []) {
@@ -54,10 +55,17 @@ export function toldBy(roster: Roster | undefined, id: number | undefined): Told
     };
     for (const name of names) {
       const timeline = parseName(name);
-      if (timeline !== undefined) timelines.set(name, { ...common, id: timeline, acceptedLoss: accepted.get(name) });
+      const { proposal: acceptedLoss, seed } = accepted.get(name) ?? {};
+      if (timeline !== undefined)
+        timelines.set(name, {
+          ...common,
+          id: timeline,
+          acceptedLoss,
+          seed: seed === undefined ? undefined : seedOf(seed),
+        });
     }
   }
-  return { timelines, expectsTimelines: roster.hasTimelines ?? !roster.isNew };
+  return { timelines, expectsTimelines: (roster.hasTimelines ?? !roster.isNew) && roster.namesAllTimelines !== true };
 }
 
 function parseName(name: string): TenantTimelineId | undefined {

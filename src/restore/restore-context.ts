@@ -21,7 +21,7 @@ import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 export interface RestoreContext {
   readonly map: TimelineMap;
   readonly peers: Peers;
-  readonly own: Pick<StoppedSafekeeper, 'pull' | 'copyAhead'>;
+  readonly own: Pick<StoppedSafekeeper, 'pull' | 'copyAhead' | 'plant'>;
   readonly told: Told;
   /** The disk was in use, and nothing suggests that it went back in time. */
   readonly looksCurrent?: boolean;

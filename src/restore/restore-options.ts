@@ -5,6 +5,7 @@ import type { DiskUsageProbe } from '../disk/disk-usage.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
+import type { Seed } from '../domain/rescue/seed.ts';
 import type { OnPartial } from '../domain/start/start-rule.ts';
 import type { HttpClient } from '../http/client.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
@@ -26,6 +27,8 @@ export interface ToldTimeline {
   readonly isSuccessor: boolean;
   /** Id of the proposal for which a person has accepted the loss of WAL. */
   readonly acceptedLoss: string | undefined;
+  /** What a rescue puts in place of the replica, if no copy. */
+  readonly seed: Seed | undefined;
 }
 
 export interface Told {

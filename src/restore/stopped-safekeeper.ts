@@ -10,11 +10,13 @@ import { isSeal, writeSeal } from '../disk/seal.ts';
 import { sweepTempDirectories } from '../disk/temp-directory.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { Membership } from '../domain/membership.ts';
+import { type Seed, seedSettings, writerOf } from '../domain/rescue/seed.ts';
 import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import type { Term } from '../domain/term.ts';
 import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
 import { pullFrom } from '../transfer/recipient/pull.ts';
+import { createTimeline } from '../transfer/timelines/create-timeline.ts';
 import { claimDataDirectory, readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import {
@@ -27,7 +29,13 @@ import {
 } from './contents.ts';
 import { checkDisk, type Faults } from './disk-check.ts';
 import { answerAt, type PeerServerAddress } from './peer-server.ts';
-import { moveToQuarantine, readQuarantinedTerms, replaceDirectory, settleReplacements } from './quarantine.ts';
+import {
+  moveToQuarantine,
+  readQuarantinedTerms,
+  replaceDirectory,
+  replaceReplica,
+  settleReplacements,
+} from './quarantine.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
 export interface LoadedDisk {
@@ -56,6 +64,8 @@ export interface StoppedSafekeeper {
   load(id: SafekeeperId, signal: AbortSignal): Promise<LoadedDisk>;
   readonly pull: typeof pullFrom;
   readonly copyAhead: typeof copyCommitted;
+  /** What is there goes to quarantine; returns its path. */
+  plant(map: TimelineMap, id: TenantTimelineId, seed: Seed): Promise<string | undefined>;
   /** Moves a replica to quarantine, and returns its new path. */
   setAside(id: TenantTimelineId): Promise<string>;
   /** What is there goes to quarantine. */
@@ -112,6 +122,14 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
     }),
     pull: pullFrom,
     copyAhead: copyCommitted,
+    plant: (map, id, seed) =>
+      explainDiskFailures('the seed of a rescue cannot be written', async () => {
+        const create = () =>
+          createTimeline(map, { ...id, ...seedSettings(seed).server, ...seedSettings(seed), term: writerOf(seed) });
+        if ((await files.status(directoryOf(id))) !== undefined) return await replaceReplica(map, id, create);
+        await create();
+        return undefined;
+      }),
     setAside: (id) =>
       explainDiskFailures('the replica of a timeline that has moved cannot be quarantined', () =>
         moveToQuarantine(files, dataDirectory, id, clock.wallTimeMs()),

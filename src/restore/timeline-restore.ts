@@ -15,6 +15,7 @@ import type { KnownTimeline } from './inventory.ts';
 import { knownMembers } from '../domain/members/known-members.ts';
 import type { SpaceEvidence } from '../domain/observation.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
+import { isSeed, objectionToSeed } from '../domain/rescue/seed.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
@@ -29,6 +30,7 @@ export type Step =
 
 type Act = Extract<OwnDecision, { kind: 'Act' }>;
 
+const PLANTED = { donor: undefined, setAside: undefined };
 const SPACE_RECHECK_MS = 1_000;
 const ASK_AGAIN_MS = 5_000;
 /** With these nothing, or only little, can be written, so that other timelines would fail, too. */
@@ -86,7 +88,8 @@ export class TimelineRestore implements AsyncDisposable {
     const fault = faults.get(key);
     // Only the peers' statuses prove that a replica is hollow.
     const isBad = fault !== undefined && fault.reason !== 'ReplicaHollow';
-    const step = (isBad ? undefined : await this.keep(signal)) ?? (await this.recover(signal));
+    const step =
+      (await this.plant(signal)) ?? (isBad ? undefined : await this.keep(signal)) ?? (await this.recover(signal));
     if (step.kind === 'Ended' && step.outcome.kind === 'Restored') faults.delete(key);
     return step;
   }
@@ -106,6 +109,26 @@ export class TimelineRestore implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.prefix?.[Symbol.asyncDispose]();
+  }
+
+  /** Undefined unless a rescue wants a seed here, and the timeline has not gone on without it. */
+  private async plant(signal: AbortSignal): Promise<Step | undefined> {
+    const { map, own, told, claimDirectory, log } = this.context;
+    const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
+    const seed = told.timelines.get(formatTenantTimelineId(id))?.seed;
+    if (seed === undefined) return undefined;
+    const present = this.present();
+    const status = present === undefined ? undefined : ownStatus(present);
+    if (status !== undefined && isSeed(status, seed))
+      return ended({ kind: 'Restored', ...PLANTED, flushLsn: seed.lsn });
+    const objection = objectionToSeed(seed, { id: map.safekeeperId, status }, await this.recovery.read(signal));
+    if (objection?.isFinal === false) return this.waitForAnswers(`The rescue waits: ${objection.message}.`);
+    if (objection !== undefined) {
+      log.info({ tenant: id.tenantId, timeline: id.timelineId, problem: objection.message }, 'no seed is planted');
+      return undefined;
+    }
+    await claimDirectory();
+    return ended({ kind: 'Restored', ...PLANTED, flushLsn: seed.lsn, setAside: await own.plant(map, id, seed) });
   }
 
   /** Undefined unless there is a replica that stays. */

@@ -71,6 +71,34 @@ export function parseTenantTimelines(text: string, hasOffloaded: boolean): Reado
   return new Set(infos.map((info) => info.timeline_id));
 }
 
+const host = z.string().regex(/^[\w.:-]{1,253}$/, 'must be a host name or an address');
+const port = z.int().min(0).max(65_535);
+
+const nodesField = listField(
+  z.object({
+    availability: z.unknown(),
+    listen_http_addr: host,
+    listen_http_port: port,
+    listen_https_port: port.nullish(),
+  }),
+);
+
+/** Parses `GET /control/v1/node`. Throws a Failure `UnexpectedAnswer` that names the field. */
+export function parsePageserverUrls(text: string, prefersTls: boolean): string[] {
+  return parseResponse(nodesField, 'pageservers', text).flatMap((node) => {
+    const { listen_http_addr: name, listen_http_port: plain, listen_https_port: secure } = node;
+    const address = name.includes(':') ? `[${name}]` : name;
+    if (node.availability === 'Offline') return [];
+    return prefersTls && typeof secure === 'number' ? `https://${address}:${secure}` : `http://${address}:${plain}`;
+  });
+}
+
+/** Parses `GET /control/v1/safekeeper/N`. Throws a Failure `UnexpectedAnswer` that names the field. */
+export function parseSafekeeperAddress(text: string): { readonly host: string; readonly pgPort: number } {
+  const address = parseResponse(z.object({ host, port }), 'safekeeper', text);
+  return { host: address.host, pgPort: address.port };
+}
+
 /** Parses the error message that names the safekeepers of another migration. Undefined for any other message. */
 export function parseOtherMigration(message: string | undefined): readonly SafekeeperId[] | undefined {
   const ids = /already migrating to a different safekeeper set: \[([\d, ]+)\]/.exec(message ?? '')?.[1];

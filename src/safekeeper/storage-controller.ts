@@ -1,6 +1,7 @@
 import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import type { SafekeeperId, TenantId, TenantTimelineId, TimelineId } from '../domain/ids.ts';
+import type { Member } from '../domain/membership.ts';
 import type { Placement } from '../domain/observation.ts';
 import type { HttpResponse, HttpSender } from '../http/client.ts';
 import { stringifyLosslessJson } from '../http/json.ts';
@@ -8,7 +9,9 @@ import { parseErrorMessage } from './http-api/api.ts';
 import {
   parseOtherMigration,
   parseOwnedTimelines,
+  parsePageserverUrls,
   parsePlacement,
+  parseSafekeeperAddress,
   parseTenantTimelines,
 } from './storage-controller-answers.ts';
 
@@ -71,6 +74,20 @@ export class StorageControllerClient {
     // A pageserver without that route cannot offload timelines.
     const older = await this.get(`/v1/tenant/${tenantId}/timeline`, LIST, signal);
     return older.status === 200 ? parseTenantTimelines(older.text, false) : this.withoutTimelines(older);
+  }
+
+  /** Addresses of the pageservers that are not offline. Needs a token with the scope `infra` or `admin`. */
+  async pageserverUrls(signal: AbortSignal): Promise<string[]> {
+    const response = await this.get('/control/v1/node', LIST, signal);
+    if (response.status !== 200) throw this.refusal(response);
+    return parsePageserverUrls(response.text, this.url.startsWith('https:'));
+  }
+
+  /** The safekeeper as it stands in configurations. Needs the same scope. */
+  async member(id: SafekeeperId, signal: AbortSignal): Promise<Member> {
+    const response = await this.get(`/control/v1/safekeeper/${id}`, ONE, signal);
+    if (response.status !== 200) throw this.refusal(response);
+    return { id, ...parseSafekeeperAddress(response.text) };
   }
 
   /**

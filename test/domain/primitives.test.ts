@@ -94,7 +94,7 @@ test('the possible donors do not depend on the order of the candidates; equals a
 });
 
 test('retries wait 5 s, doubling, up to 5 min', () => {
-  expect([1, 2, 3, 6, 7, 8, 5_000].map(retryDelayMs)).toEqual([
+  expect([1, 2, 3, 6, 7, 8, 5_000].map((count) => retryDelayMs(count))).toEqual([
     5_000, 10_000, 20_000, 160_000, 300_000, 300_000, 300_000,
   ]);
 });

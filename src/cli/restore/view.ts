@@ -83,7 +83,12 @@ function logListener(log: Logger): RestoreListener {
       switch (outcome.kind) {
         case 'Restored': {
           const { donor, setAside, flushLsn } = outcome;
-          const fields = { tenant, timeline, donor: `${donor}`, fencing: 'ByTerms', flushLsn: formatLsn(flushLsn) };
+          const fields = {
+            tenant,
+            timeline,
+            ...(donor === undefined ? { isSeed: true } : { donor: `${donor}`, fencing: 'ByTerms' }),
+            flushLsn: formatLsn(flushLsn),
+          };
           log.info({ ...fields, ...(setAside === undefined ? {} : { setAside }) }, 'timeline restored');
           break;
         }

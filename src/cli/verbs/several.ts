@@ -42,7 +42,7 @@ export async function forEachChosen(
   await forEachTarget(targets, (target) => work(quieter, target), named === undefined ? SELECTED_AT_ONCE : 1);
 }
 
-function checkSelector(args: readonly string[], labelSelector: string): void {
+export function checkSelector(args: readonly string[], labelSelector: string): void {
   const targets = parseTargets(args);
   checkScope({ namespace: '', labelSelector, targets });
   if (targets.kinds.includes('cluster')) throw badUsage('labels select timelines: write clusters by their names');

@@ -17,6 +17,9 @@ export interface Census {
   /** Those of degraded timelines, each once. */
   readonly troubles: readonly Assessment[];
   readonly quorumLostCount: number;
+  /** Those of them that wait for a person's decision, and timelines that are being rescued. */
+  readonly undecidedCount: number;
+  readonly rescuingCount: number;
   readonly commitsWaitingCount: number;
   /** Deleted timelines of which a safekeeper still has a replica. */
   readonly leftoverCount: number;
@@ -29,7 +32,7 @@ export interface Census {
   readonly detached: readonly SafekeeperId[];
 }
 
-const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling', 'Verifying']);
+const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling', 'Verifying', 'Rescuing']);
 
 /**
  * Timelines without a replica to spare hold maintenance back: they would stop, and one more lost disk could lose commits. So
@@ -90,6 +93,8 @@ export function takeCensus(
     },
     troubles: [...tally.keys()].filter(({ state }) => state === 'Degraded'),
     quorumLostCount: count(({ redundancy }) => redundancy === 'below') + unnamedCount,
+    undecidedCount: count(({ stalled }) => stalled === 'QuorumLost' || stalled === 'AllReplicasLost'),
+    rescuingCount: count(({ reconciling, stalled }) => (reconciling ?? stalled) === 'Rescuing'),
     commitsWaitingCount: count(({ commitsWait }) => commitsWait),
     leftoverCount,
     lostOn,

@@ -2,7 +2,7 @@ import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import { findRepairs } from '../state/repairs.ts';
+import { findRepairs, goneIds } from '../state/repairs.ts';
 import { timelineKey } from '../state/timeline-keys.ts';
 import { type Census, isUpIn, takeCensus } from './census.ts';
 
@@ -16,8 +16,12 @@ export function repairsOf(
   crashing: readonly SafekeeperId[] = [],
 ): ReturnType<typeof findRepairs> {
   // A safekeeper that is away when it has to give up a timeline later deletes WAL in remote storage.
-  if (cluster.spec.recovery.mode !== 'Automatic' || cluster.migrations?.isBusy === true) return new Map();
-  return findRepairs([...cluster.timelines.values()], isUpIn(cluster.presence), crashing, cluster.brake !== undefined);
+  if (cluster.migrations?.isBusy === true) return new Map();
+  const isAutomatic = cluster.spec.recovery.mode === 'Automatic';
+  const records = [...cluster.timelines.values()];
+  if (!isAutomatic && records.every(({ verdict }) => verdict?.rescue === undefined)) return new Map();
+  const repairs = findRepairs(records, isUpIn(cluster.presence), crashing, cluster.brake !== undefined);
+  return isAutomatic ? repairs : new Map([...repairs].filter(([, { cause }]) => cause === 'Rescuing'));
 }
 
 /** The parts of the status that say which safekeeper may go, and which process of which pod that is about. */
@@ -27,6 +31,7 @@ export function maintenanceOf(
 ): Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'> {
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
+  const gone = maintenance.allowed ? [] : goneIds(timelines.values());
   const repairs = maintenance.allowed ? undefined : repairsOf(cluster);
   return {
     safekeepers: [...cluster.presence.views.values()].map(({ id, url, state, lastSeenMs }) => ({
@@ -43,7 +48,11 @@ export function maintenanceOf(
     })),
     maintenance:
       cluster.fault === undefined
-        ? { ...maintenance, needed: maintenance.needed?.filter((id) => repairs?.has(id) !== true) }
+        ? {
+            ...maintenance,
+            needed: maintenance.needed?.filter((id) => repairs?.has(id) !== true),
+            gone: gone.length > 0 ? gone.map(Number) : undefined,
+          }
         : undefined,
   };
 }

@@ -14,6 +14,7 @@ export const NOTICE_REASONS = [
   'DefinitionsOutdated',
   'LeftoverReplicas',
   'ObjectsRefused',
+  'PageserverSilent',
   'RecordsIncomplete',
   'StorageControllerSilent',
   'TermAheadOfClock',
@@ -66,7 +67,7 @@ export class Notices {
 
 /** Problems that would otherwise only be noticed when a disk is lost. */
 export function noticesOf(
-  { creations, ownership }: Pick<ClusterRuntime, 'creations' | 'ownership'>,
+  { creations, ownership, pageservers }: Pick<ClusterRuntime, 'creations' | 'ownership' | 'pageservers'>,
   { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,
   unstoredCount: number,
 ): Notice[] {
@@ -83,6 +84,7 @@ export function noticesOf(
       'StorageControllerSilent',
       'The storage controller gives no usable response, so no lost replica is restored',
     ),
+    ...when(pageservers?.directory.lastingProblem, 'PageserverSilent', REASONS.PageserverSilent.slice(0, -1)),
     ...when(
       aheadOfClock,
       'TermAheadOfClock',

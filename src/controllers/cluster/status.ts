@@ -103,7 +103,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       ]),
       [missing?.count, missing?.names],
       [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
-      [maintenance?.needed, maintenance?.detached],
+      [maintenance?.needed, maintenance?.detached, maintenance?.gone],
       safekeepers?.map(({ id, url, podUid, podRestarts, reachable, verified, waiting, timelines: count, lost }) => {
         return [id, url, podUid, podRestarts, reachable, verified, waiting, count, lost];
       }),

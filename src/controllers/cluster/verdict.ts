@@ -10,7 +10,33 @@ import { describeCredentialRemedy, describeIdRemedy } from '../access/connection
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
 
 /** What the status of a scanned cluster says first. */
-export function judgeCluster(cluster: ClusterRuntime, { counts, troubles, detached }: Census): Verdict {
+export function judgeCluster(cluster: ClusterRuntime, census: Census): Verdict {
+  const verdict = judgeFaults(cluster, census);
+  const { undecidedCount, rescuingCount, counts } = census;
+  const { reason } = verdict.ready;
+  // Without these nothing is known for sure, and no rescue runs.
+  const isBasic = ['InternalError', 'SafekeeperIdConflict', 'CredentialsInvalid', 'InvalidSpec'].includes(reason);
+  if (isBasic || undecidedCount + rescuingCount === 0) return verdict;
+  const some = (count: number, one: string, many: string) =>
+    `${count} of ${counts.total} timelines ${count === 1 ? one : many}`;
+  const keep = 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits.';
+  const command = `"kubectl safekeepers rescue -n ${cluster.namespace}"`;
+  if (undecidedCount > 0) {
+    const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum. ${keep} Bring the lost disks back, or run ${command}.`;
+    return { ...verdict, message };
+  }
+  const message = `${some(rescuingCount, 'is', 'are')} being rescued. ${keep}`;
+  return counts.blocked > 0
+    ? { ...verdict, message: `Needs you: ${message} Some are blocked, and ${command} says by what.` }
+    : {
+        ready: { status: 'False', reason: 'ReplicaLost' },
+        reconciling: 'Rescuing',
+        stalled: undefined,
+        message: `At risk: ${message}`,
+      };
+}
+
+function judgeFaults(cluster: ClusterRuntime, { counts, troubles, detached }: Census): Verdict {
   const { presence, expected } = cluster;
   const { unnamedCount } = cluster.timelines;
   const views = expected.map((view) => presence.views.get(view.id) ?? view);

@@ -1,9 +1,13 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { ClusterSpec, SafekeeperAddress } from '../../api/cluster-spec.ts';
 import type { Clock } from '../../base/clock.ts';
 import { limits } from '../../base/limits.ts';
 import type { Logger } from '../../base/log.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
-import type { ObjectKey } from '../../kube/object.ts';
+import { isExplained } from '../../domain/replicas/timeline-facts.ts';
+import type { Ingested } from '../../domain/rescue/pageserver.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { nameOf, type ObjectKey } from '../../kube/object.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
 import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
 import { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
@@ -24,12 +28,14 @@ import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { Inventory, SafekeeperView } from '../access/inventory/inventory.ts';
 import { Ownership } from '../../recovery/access/ownership.ts';
 import { PodWatch } from '../access/discovery/pod-watch.ts';
+import { Pageservers } from '../access/pageservers/pageservers.ts';
 import { Migrations } from '../recoveries/migrations.ts';
 import { Brake } from './brake.ts';
 import { RepairOutlooks } from './repair-outlooks.ts';
 import { isGoneForGood } from './replacements.ts';
 
 export interface ClusterRuntimeOptions {
+  readonly client: Pick<KubeClient, 'list'>;
   readonly clock: Clock;
   readonly log: Logger;
   /** Uniform in [0, 1). */
@@ -57,6 +63,7 @@ export class ClusterRuntime {
   private knownPods: ClusterRuntime['pods'] = [];
   private lastScanAtMs: number | undefined;
   private controller: { readonly ownership: Ownership; readonly migrations: Migrations } | undefined;
+  private named: Pageservers | undefined;
   private pause: string | undefined;
   private unexpected: string | undefined;
   private outdated: CredentialProblem | undefined;
@@ -89,10 +96,19 @@ export class ClusterRuntime {
     });
     this.handles = this.connectTo(spec.source.kind === 'static' ? spec.source.safekeepers : [], new Map());
     this.useController(spec);
+    this.usePageservers(spec);
   }
 
   get uid(): string | undefined {
     return this.timelines.uid;
+  }
+
+  get name(): string {
+    return nameOf(this.key).name;
+  }
+
+  get namespace(): string {
+    return nameOf(this.key).namespace ?? '';
   }
 
   get spec(): ClusterSpec {
@@ -130,6 +146,11 @@ export class ClusterRuntime {
 
   get migrations(): Migrations | undefined {
     return this.controller?.migrations;
+  }
+
+  /** Undefined unless the spec names them. */
+  get pageservers(): Pageservers | undefined {
+    return this.named;
   }
 
   /** Why the whole cluster is paused, if it is. */
@@ -227,7 +248,22 @@ export class ClusterRuntime {
     }
     this.admission.setLimits(spec.recovery);
     if (spec.storageController?.url !== this.spec.storageController?.url) this.useController(spec);
+    const sourceOf = ({ pageservers, storageController }: ClusterSpec) => [pageservers, storageController?.url];
+    if (!isDeepStrictEqual(sourceOf(spec), sourceOf(this.spec))) this.usePageservers(spec);
     this.currentSpec = spec;
+  }
+
+  private usePageservers({ pageservers: settings, storageController }: ClusterSpec): void {
+    const { timelines, connection, options } = this;
+    this.named?.[Symbol.dispose]();
+    const tenants = () => [...timelines.values()].map(({ name }) => name.tenantId);
+    const onMoved = (key: string, ingested: Ingested) => {
+      const record = timelines.get(key);
+      if (record !== undefined && !isExplained(record.positions, ingested)) this.schedule.prioritize([record]);
+    };
+    const place = { connection, controllerUrl: storageController?.url, namespace: this.namespace };
+    this.named =
+      settings === undefined ? undefined : new Pageservers({ ...options, ...place, settings, tenants, onMoved });
   }
 
   private useController({ storageController }: ClusterSpec): void {
@@ -278,6 +314,7 @@ export class ClusterRuntime {
     for (const record of renewed.length === 0 ? [] : this.timelines.values())
       if (!record.isStale && renewed.some((id) => record.involves(id)))
         record.invalidateVerdict(this.options.clock.monotonicMs());
+    if (this.lastScanAtMs === undefined || voided.restarted.length > 0) this.named?.positions.sweepSoon();
     this.lastScanAtMs = this.options.clock.wallTimeMs();
     return voided;
   }

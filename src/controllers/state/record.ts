@@ -1,12 +1,15 @@
+import type { SeedEntry } from '../../api/rescue.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
 import type { Condition } from '../../domain/conditions/reasons.ts';
+import type { Baseline } from '../../domain/replicas/baseline.ts';
 import {
   NO_POSITIONS,
   NO_MEMBER_FACTS,
   type Positions,
   type MemberFacts,
 } from '../../domain/replicas/timeline-facts.ts';
+import type { Term } from '../../domain/term.ts';
 import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import { packPositions, unpackPositions } from './packed-positions.ts';
@@ -51,6 +54,12 @@ export interface TimelineVerdict {
   readonly bad?: SafekeeperId | undefined;
   /** Id of the proposal by which a person has allowed that repair. */
   readonly acceptedLoss?: string | undefined;
+  /** What that repair puts in place of the replica, if no copy. */
+  readonly seed?: SeedEntry | undefined;
+  /** Set during a rescue. `Preparing`: it will soon need a restart. */
+  readonly rescue?: 'Preparing' | 'Running' | undefined;
+  /** The members that it has given up. */
+  readonly gone?: Ids | undefined;
   /** Whether the timeline's settings let the operator restart that one. */
   readonly allowsRestart?: boolean;
   readonly isTermAhead: boolean;
@@ -153,6 +162,14 @@ export class TimelineRecord {
     this.learn({
       memberFacts: { ...memberFacts, isDeletedAtController, deletedOn: sortedIds([...memberFacts.deletedOn, ...ids]) },
     });
+  }
+
+  /** A rescue has chosen where the timeline goes on. Only a replica with another history is still judged by its past. */
+  beginAnew(baseline: Baseline, foreignTerm: Term | undefined): void {
+    const { memberFacts, positions } = this;
+    const isKept = baseline.commitLsn > baseline.startLsn && foreignTerm !== undefined;
+    const kept = [...positions.replicas].filter(([, { commitLsn = 0n }]) => isKept && commitLsn <= baseline.commitLsn);
+    this.learn({ memberFacts: { ...memberFacts, hollow: [] }, positions: { baseline, replicas: new Map(kept) } });
   }
 
   judge(verdict: TimelineVerdict, readAtMs: number): void {

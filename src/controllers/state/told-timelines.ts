@@ -25,7 +25,8 @@ export function toldTimelines(table: TimelineTable): NonNullable<ProtectionStatu
   }
   const exist =
     table.unnamedCount + table.unseenCount > 0 || seen.some(({ memberFacts }) => memberFacts.deletedOn.length === 0);
-  return { exist, groups: [...groups.values()] };
+  const areAllNamed = (fitsAll && table.unnamedCount + table.unseenCount === 0) || undefined;
+  return { exist, areAllNamed, groups: [...groups.values()] };
 }
 
 function rankOf({ verdict, memberFacts, losses }: TimelineRecord): number | undefined {

@@ -2,9 +2,11 @@ import { isMadeByInventory } from '../../api/names.ts';
 import { parseTimelineSpec, parseTimelineStatus } from '../../api/parse.ts';
 import { describePause, endsAfterMs, readPause } from '../../api/pause.ts';
 import { effectiveRecovery } from '../../api/recovery.ts';
+import { rescueOf } from '../../api/rescue.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
+import { isUnderWay } from '../../domain/rescue/rescue-step.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { TimelineRecord } from '../state/record.ts';
@@ -26,8 +28,11 @@ export function contextOf(
   const spec = parsed?.ok === true ? parsed.value : undefined;
   const specProblem = parsed?.ok === false ? parsed.error.message : undefined;
   const { recovery } = cluster.spec;
-  const settings = spec === undefined ? recovery : effectiveRecovery(recovery, spec.recovery);
+  const own = spec === undefined ? recovery : effectiveRecovery(recovery, spec.recovery);
   const stored = storedStatus(objects);
+  const rescue = rescueOf(stored.rescue);
+  // Its decision approves all its copies.
+  const settings = isUnderWay(rescue) && own.mode === 'Propose' ? { ...own, mode: 'Automatic' as const } : own;
   const tracking = cluster.trackings.of(record, stored, clock);
   const pause = readPause(spec?.paused ?? false, object?.metadata ?? {}, clock.wallTimeMs());
   return {
@@ -39,6 +44,7 @@ export function contextOf(
     clock,
     object,
     status: tracking.refused?.status ?? stored,
+    rescue,
     spec,
     specProblem,
     // Nobody knows what an invalid spec allows.

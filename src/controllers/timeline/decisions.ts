@@ -3,27 +3,30 @@ import { annotations } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Decisions, Plan } from '../../domain/recovery/plan.ts';
+import { isSurvivorDecision } from '../../domain/recovery/proposal.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
-import type { ReconcileContext } from './steps.ts';
+import { acceptanceOf } from '../../domain/rescue/rescue-step.ts';
+import type { ReconcileContext, Rescuing } from './steps.ts';
 
 type Handled = Pick<
   SafekeeperTimelineStatus,
-  'lastHandledApprove' | 'lastHandledForceDonor' | 'lastHandledReconcileAt'
+  'lastHandledApprove' | 'lastHandledForceDonor' | 'lastHandledRescue' | 'lastHandledReconcileAt'
 >;
 
 /**
  * Decisions of a person that are still open. Annotations remain on the object, because Git would restore them. So a
  * value that was carried out or refused once must not approve a later loss that looks the same.
  */
-export function pendingDecisions(object: SafekeeperTimeline | undefined, before: SafekeeperTimelineStatus): Decisions {
+export function pendingDecisions({ object, status: before, rescue }: ReconcileContext): Decisions {
   const pending = (name: string, handled: string | undefined) => {
-    const value = valueOf(object, name);
+    const value = annotationOf(object, name);
     return value === handled ? undefined : value;
   };
+  const forced = pending(annotations.forceDonor, before.lastHandledForceDonor);
   return {
     approved: pending(annotations.approve, before.lastHandledApprove),
-    forced: pending(annotations.forceDonor, before.lastHandledForceDonor),
+    forced: rescue?.phase === 'Copying' ? acceptanceOf(rescue) : isSurvivorDecision(forced) ? undefined : forced,
   };
 }
 
@@ -38,8 +41,9 @@ export function withOldDecisions(
   if (status.replicas !== undefined) return status;
   return {
     ...status,
-    lastHandledApprove: valueOf(object, annotations.approve),
-    lastHandledForceDonor: valueOf(object, annotations.forceDonor),
+    lastHandledApprove: annotationOf(object, annotations.approve),
+    lastHandledForceDonor: annotationOf(object, annotations.forceDonor),
+    lastHandledRescue: annotationOf(object, annotations.rescue),
   };
 }
 
@@ -49,6 +53,7 @@ export function handledDecisions(
   before: SafekeeperTimelineStatus,
   replicas: readonly Replica[],
   plan: Plan | undefined,
+  rescuing?: Rescuing,
 ): Handled {
   // When it still waits for a person although there is a value, that value was refused.
   const isRefused = (plan?.kind === 'Propose' || plan?.kind === 'Blocked') && plan.proposal !== undefined;
@@ -56,13 +61,18 @@ export function handledDecisions(
   // `restore` carries out a forced recovery of a sealed replica, which shows in no entry of the status.
   const hasQuorum = 2 * replicas.filter(isWitness).length > replicas.length;
   const handled = (name: string, earlier: string | undefined, isOver = false) => {
-    const value = valueOf(object, name);
+    const value = annotationOf(object, name);
     return value === undefined || decided || isOver ? value : earlier;
   };
   return {
     lastHandledApprove: handled(annotations.approve, before.lastHandledApprove),
     lastHandledForceDonor: handled(annotations.forceDonor, before.lastHandledForceDonor, hasQuorum),
-    lastHandledReconcileAt: valueOf(object, annotations.reconcileAt),
+    // It stays without the annotation, because the id of the next plan depends on it.
+    lastHandledRescue:
+      rescuing?.handled ??
+      (plan?.kind === 'Settled' ? annotationOf(object, annotations.rescue) : undefined) ??
+      before.lastHandledRescue,
+    lastHandledReconcileAt: annotationOf(object, annotations.reconcileAt),
   };
 }
 
@@ -76,7 +86,7 @@ function isRestored(before: SafekeeperTimelineStatus, replicas: readonly Replica
 /** Why the existing annotation does not run `proposal`; empty without one. */
 export function explainRefusal(object: SafekeeperTimeline | undefined, proposal: Proposal): string {
   const name = proposal.forced ? annotations.forceDonor : annotations.approve;
-  const value = valueOf(object, name);
+  const value = annotationOf(object, name);
   if (value === undefined) return '';
   return value === proposal.id
     ? ` The annotation was handled already. Remove it and set it again to repeat the decision.`
@@ -85,10 +95,10 @@ export function explainRefusal(object: SafekeeperTimeline | undefined, proposal:
 
 /** Whether a person wants everything to be read and tried again now. */
 export function isReconcileRequested({ object, status }: ReconcileContext): boolean {
-  return status.lastHandledReconcileAt !== valueOf(object, annotations.reconcileAt);
+  return status.lastHandledReconcileAt !== annotationOf(object, annotations.reconcileAt);
 }
 
-function valueOf(object: SafekeeperTimeline | undefined, name: string): string | undefined {
+export function annotationOf(object: SafekeeperTimeline | undefined, name: string): string | undefined {
   const value = object?.metadata.annotations?.[name];
   return value === undefined ? undefined : cut(value, bounds.handledValueLengthMax);
 }

@@ -16,9 +16,11 @@ import { exclude, startMigration, takeMigrationTurn } from './migration.ts';
 import { type CurrentObjects, findStaleInput } from './stale-input.ts';
 import { RecoveryTask, type TaskOrder } from '../recoveries/recovery-task.ts';
 import { sourceOf } from '../recoveries/replica-reads.ts';
+import { Rescuer } from './rescue/rescuer.ts';
 import { showsRecovery } from './status.ts';
 import {
   type Acted,
+  brakeOf,
   correlation,
   type Decision,
   type Observed,
@@ -43,10 +45,16 @@ export interface ExecutorOptions {
 /** The third step of a reconcile. Nothing else changes a timeline, or asks whether that is allowed. */
 export class Executor {
   private readonly options: ExecutorOptions;
+  private readonly rescuer: Rescuer;
   private readonly running = new Set<Promise<void>>();
 
   constructor(options: ExecutorOptions) {
     this.options = options;
+    this.rescuer = new Rescuer({
+      veto: (observed) => this.veto('Rescue', observed),
+      recover: (observed, decision, signal) => this.actAsPlanned(observed, decision, signal),
+      log: options.log,
+    });
   }
 
   get runningCount(): number {
@@ -67,6 +75,10 @@ export class Executor {
   }
 
   async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
+    return await this.rescuer.act(observed, decision, signal);
+  }
+
+  private async actAsPlanned(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
     const {
       key,
       cluster,
@@ -104,11 +116,12 @@ export class Executor {
     return { start, [Symbol.dispose]: () => pending?.drop() };
   }
 
-  private veto(kind: Action['kind'], { paused, settings, cluster }: ReconcileContext): Veto | undefined {
+  private veto(kind: Action['kind'] | 'Rescue', context: ReconcileContext): Veto | undefined {
+    const { paused, settings, cluster } = context;
     return vetoOf(kind, {
       isPaused: (paused ?? cluster.paused) !== undefined,
       mode: settings.mode,
-      isBraked: cluster.brake !== undefined,
+      isBraked: brakeOf(context) !== undefined,
       isLeading: !this.options.signal.aborted && !cluster.connection.closed.aborted && this.options.isLeading(),
     });
   }

@@ -15,6 +15,7 @@ import type { TimelineVerdict } from '../state/record.ts';
 import { cut } from '../../api/bounds.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
+import { parseTerm } from '../../domain/term.ts';
 import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
 import { withRepair } from './repair-outcome.ts';
@@ -27,7 +28,7 @@ const UNKNOWN_SHOWN_MAX = 1_000;
 /** Puts what a reconcile has found into the table, before anything is written: no decision waits for the API server. */
 export function judge(observed: Observed, acted: Acted): Judged {
   const { record, tracking, paused, clock } = observed;
-  const { planned, held } = acted;
+  const { planned, held, rescuing } = acted;
   const { plan, members } = planned;
   const previous = record.verdict;
   const learned = learnMemberFacts(record.memberFacts, planned);
@@ -38,13 +39,20 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const memberFacts = { ...learned, holders, ...replacement };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
   record.learn({ memberFacts, losses, positions: learnPositions(record.positions, planned) });
+  if (rescuing?.baseline !== undefined)
+    record.beginAnew(rescuing.baseline, parseTerm(rescuing.entry?.foreignTerm ?? ''));
 
   if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
   const outcome = withRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
   const conditions = conditionsOf(outcome, { ...planned, paused });
-  const verdict = verdictOf(observed, planned, outcome, conditions);
+  const verdict = {
+    ...verdictOf(observed, planned, outcome, conditions),
+    rescue: rescuing?.stage,
+    seed: rescuing?.seed,
+    gone: rescuing?.stage && observed.rescue?.absent,
+  };
   record.judge(verdict, observed.readAtMs);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
 }

@@ -1,9 +1,13 @@
 import { withTombstones } from '../../domain/members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import { parseLsn } from '../../domain/lsn.ts';
 import { deletionQuery } from '../../domain/members/absence.ts';
 import { hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
 import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-memory.ts';
+import type { Ingested } from '../../domain/rescue/pageserver.ts';
+import { isUnderWay } from '../../domain/rescue/rescue-step.ts';
+import { withoutTraces } from '../../domain/rescue/seed.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { readProcess } from '../access/connection/safekeeper-handle.ts';
 import { isNamedNowhere } from '../../recovery/access/ownership.ts';
@@ -32,15 +36,33 @@ export async function observe(
   if (isRequested || record.isStale) tracking.disks.expire();
 
   const startedMs = clock.monotonicMs();
+  const ingested = lastIngested(context);
   const ids = replicasToRead(context);
   const known = isRequested || record.isStale ? undefined : lastReads(ended, ids, tracking.readUntilMs, clock);
-  const reads = await withAllMembers(context, known ?? (await readAll(context, ids, signal)), signal);
+  const reads = await withAllMembers(context, known ?? (await read(context, ids, signal)), signal);
   await askWhetherDeleted(context, withTombstones(reads, record.memberFacts), signal);
   const observation = await followLosses(context, withTombstones(reads, record.memberFacts), signal);
   rememberReads(context, observation);
   // During a pull the donor's disk is left to it.
   if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
-  return { ...context, observation, readAtMs: startedMs };
+  return { ...context, observation, readAtMs: startedMs, ingested: known === undefined ? ingested : undefined };
+}
+
+async function read(
+  context: ReconcileContext,
+  ids: readonly SafekeeperId[],
+  signal: AbortSignal,
+): Promise<Observation> {
+  const reads = await readAll(context, ids, signal);
+  return isUnderWay(context.rescue) && context.rescue?.survivor === undefined ? withoutTraces(reads) : reads;
+}
+
+/** Until a restarted operator has read the pageserver, what the last one has planned with counts. */
+function lastIngested({ cluster, timeline, status: { rescue } }: ReconcileContext): Ingested | undefined {
+  if (cluster.pageservers === undefined) return undefined;
+  const stored = rescue?.phase === 'Planned' ? parseLsn(rescue.pageserverLsn ?? '') : undefined;
+  const planned = stored === undefined ? undefined : { lowestLsn: stored, highestLsn: stored };
+  return cluster.pageservers.positions.ingested(timeline) ?? planned;
 }
 
 /** A person has set the annotation reconcile-at. */
@@ -72,7 +94,7 @@ async function withAllMembers(
       ? [...resolution.members.all, ...(resolution.members.former ?? [])]
       : cluster.safekeepers.keys();
   const ids = sortedIds([...reads.keys(), ...withSuccessors([...members], cluster)]);
-  return ids.length === reads.size ? reads : await readAll(context, ids, signal);
+  return ids.length === reads.size ? reads : await read(context, ids, signal);
 }
 
 function withSuccessors(ids: readonly SafekeeperId[], { spec }: ClusterRuntime): SafekeeperId[] {
@@ -126,7 +148,7 @@ async function followLosses(
     losses.set(id, isUnloadable ? loss : { ...loss, unloadableUntilMs: undefined });
     const seal = cluster.sealOf(id, timeline);
     if (isUnloadable && seal !== 'Managed') observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });
-    else if (seal !== undefined) observation.set(id, { ...reading, answer: { kind: 'NotFound', seal } });
+    else if (seal !== undefined) observation.set(id, { ...reading, answer: { ...answer, seal } });
   }
   signal.throwIfAborted();
   record.learn({ losses });

@@ -1,4 +1,3 @@
-import { annotations } from '../../api/names.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { blocked, type Plan } from '../../domain/recovery/plan.ts';
@@ -81,7 +80,7 @@ function queued(recipient: SafekeeperId, held: Acted['held']): Outcome {
 function underWay({ phase, donor, intent }: Pick<RecoveryTask, 'phase' | 'donor' | 'intent'>): Outcome {
   const { recipient, forced } = intent;
   const doing = phase === 'Pulling' ? 'Restoring' : 'Verifying';
-  const why = forced ? `, as forced by the annotation ${annotations.forceDonor}` : '';
+  const why = forced ? ', as a person has decided' : '';
   return { kind: phase, message: `${doing} safekeeper ${recipient} from safekeeper ${donor}${why}.` };
 }
 

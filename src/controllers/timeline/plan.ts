@@ -9,7 +9,7 @@ import { movesOf } from '../state/replacements.ts';
 import { pendingDecisions } from './decisions.ts';
 import { mayBeUnreachable } from './migration.ts';
 import { begunMoves } from './replacement.ts';
-import type { Decision, Observed, ReconcileContext } from './steps.ts';
+import { brakeOf, type Decision, type Observed, type ReconcileContext } from './steps.ts';
 
 /** The second step of a reconcile. It reads and changes nothing. */
 export function plan(observed: Observed): Decision {
@@ -26,11 +26,12 @@ export function plan(observed: Observed): Decision {
     memory: tracking.memory,
     sources: memberSources(observed),
     policy: observed.settings,
-    decisions: pendingDecisions(observed.object, observed.status),
+    ingested: observed.ingested,
+    decisions: pendingDecisions(observed),
     failed: tracking.failed,
     fence: tracking.fence,
     donorTurn: donorTurn(timeline, tracking.failed?.count ?? 0),
-    brake: cluster.brake,
+    brake: brakeOf(observed),
     nowMs: clock.monotonicMs(),
     wallTimeMs: clock.wallTimeMs(),
   };

@@ -2,7 +2,7 @@ import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { repairTarget } from '../../domain/replicas/repair.ts';
-import type { ReconcileContext } from './steps.ts';
+import { brakeOf, type ReconcileContext } from './steps.ts';
 
 const FAILURES_MAX = 3;
 
@@ -11,18 +11,20 @@ const FAILURES_MAX = 3;
  * operator restarts the pod, when, and what came of the last time.
  */
 export function withRepair(
-  { cluster, record, clock }: ReconcileContext,
+  context: ReconcileContext,
   planned: Planned,
   outcome: Outcome,
   mayRestart: boolean,
 ): Outcome {
+  const { cluster, record, clock } = context;
+  if ('reason' in outcome && outcome.reason === 'Rescuing') return outcome;
   const id = outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined;
   const isAutomatic =
     mayRestart && cluster.spec.protection?.injectRestore === true && cluster.spec.recovery.mode === 'Automatic';
   if (id === undefined || !isAutomatic || (outcome.kind !== 'Blocked' && outcome.kind !== 'Wait')) return outcome;
   const isSealed = outcome.reason === 'ReplicaSealed';
   // Only a person knows why a seal is not the operator's, or when to release the brake.
-  if (isSealed ? outcome.kind === 'Blocked' : cluster.brake !== undefined) return outcome;
+  if (isSealed ? outcome.kind === 'Blocked' : brakeOf(context) !== undefined) return outcome;
   const { obstacle, backoff } = cluster.repairOutlooks.of(id);
   const isRepeat =
     backoff !== undefined &&

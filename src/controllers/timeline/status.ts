@@ -36,7 +36,7 @@ import type { Judged, ReconcileContext } from './steps.ts';
 export function buildStatus(
   context: ReconcileContext,
   object: SafekeeperTimeline,
-  { planned }: Judged,
+  { planned, rescuing }: Judged,
   outcome: Outcome,
 ): SafekeeperTimelineStatus {
   const {
@@ -66,11 +66,12 @@ export function buildStatus(
     donor: donor === undefined ? undefined : Number(donor),
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
     recovery: task === undefined ? failedEntry(failed, planned.plan) : recoveryEntry(task),
+    rescue: rescuing?.entry,
     replacement: replacementEntry(context, planned),
     fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
     fence: fence === undefined ? undefined : fenceEntry(fence),
     history: [...ended, ...(before.history ?? [])].slice(0, bounds.historyCountMax),
-    ...handledDecisions(object, before, planned.replicas, plan),
+    ...handledDecisions(object, before, planned.replicas, plan, rescuing),
   };
 }
 
@@ -158,8 +159,9 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
     sorted(status.replacement),
+    sorted(status.rescue),
     status.history?.map(({ startedAt, recipient, outcome }) => [startedAt, recipient, outcome]),
-    [status.lastHandledApprove, status.lastHandledForceDonor, status.lastHandledReconcileAt],
+    [status.lastHandledApprove, status.lastHandledForceDonor, status.lastHandledRescue, status.lastHandledReconcileAt],
     ownConditions(status.conditions, CONDITION_TYPES)?.map(({ type, status, reason, observedGeneration, message }) => [
       type,
       status,

@@ -1,4 +1,5 @@
 import type { RecoverySettings } from '../../api/recovery.ts';
+import type { RescueEntry, SeedEntry } from '../../api/rescue.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { TimelineSpec } from '../../api/timeline-spec.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
@@ -9,6 +10,9 @@ import type { Migration } from '../../domain/members/migration.ts';
 import type { Observation } from '../../domain/observation.ts';
 import type { PlanInput } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
+import type { Baseline } from '../../domain/replicas/baseline.ts';
+import type { Ingested } from '../../domain/rescue/pageserver.ts';
+import { isUnderWay, type Rescue } from '../../domain/rescue/rescue-step.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { Migrations } from '../recoveries/migrations.ts';
@@ -28,6 +32,8 @@ export interface ReconcileContext extends Observer {
   readonly object: SafekeeperTimeline | undefined;
   /** Of the object, as last reported. */
   readonly status: SafekeeperTimelineStatus;
+  /** The last one that was decided, as far as the API server has stored it. */
+  readonly rescue: Rescue | undefined;
   /** Undefined without an object, or with an invalid one. */
   readonly spec: TimelineSpec | undefined;
   readonly specProblem: string | undefined;
@@ -43,6 +49,8 @@ export interface Observed extends ReconcileContext {
   readonly observation: Observation;
   /** Monotonic time in ms at which its reads began. */
   readonly readAtMs: number;
+  /** See {@link PlanInput.ingested}. */
+  readonly ingested: Ingested | undefined;
 }
 
 /** The judgement of an observation, and all that should be done about it. */
@@ -60,6 +68,19 @@ export interface WantedMigration {
   readonly laggards: readonly SafekeeperId[];
 }
 
+/** What has become of a rescue, or of the plan for one. */
+export interface Rescuing {
+  readonly entry: RescueEntry | undefined;
+  /** Undefined unless it is under way. `Preparing`: it will soon need a restart, for which others wait to share it. */
+  readonly stage?: 'Preparing' | 'Running';
+  /** For the safekeeper that is to be restarted. */
+  readonly seed?: SeedEntry | undefined;
+  /** Takes the place of all that is remembered of the replicas. */
+  readonly baseline?: Baseline | undefined;
+  /** The annotation by which it has just begun. */
+  readonly handled?: string | undefined;
+}
+
 /** What has become of a decision. */
 export interface Acted {
   /** With the evidence that was read for it. */
@@ -67,6 +88,7 @@ export interface Acted {
   /** Why the recovery in the plan does not run. `Uninspected`: a safekeeper does not respond about its disk. */
   readonly held?: Veto | 'Queued' | 'Uninspected' | 'Migrating' | undefined;
   readonly wanted?: WantedMigration | undefined;
+  readonly rescuing?: Rescuing;
   /** Long work, which starts once the status shows it: a restarted operator must know what it has begun. */
   readonly pending?: { readonly kind: 'Pull' | 'Migrate'; start(): void; drop(): void };
 }
@@ -81,6 +103,11 @@ export interface Judged extends Acted {
   readonly isGone: boolean;
   /** Time in ms for which it has been gone, or held for the same reason. */
   readonly waitedMs: number;
+}
+
+/** The cluster's storm brake, which a rescue passes. */
+export function brakeOf({ cluster, rescue }: ReconcileContext): string | undefined {
+  return isUnderWay(rescue) ? undefined : cluster.brake;
 }
 
 /** Fields that identify a timeline in the log. */

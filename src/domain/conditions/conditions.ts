@@ -75,6 +75,7 @@ const WAIT_EVENTS: Readonly<Record<WaitReason, Reason | undefined>> = {
   WaitingForWitnesses: 'ReplicaUnreachable',
   WaitingForCompute: 'ReplicaLost',
   ReplicaSealed: 'ReplicaSealed',
+  Rescuing: 'Rescuing',
   RetryBackoff: undefined,
   Migrating: 'ReplicaUnreachable',
 };

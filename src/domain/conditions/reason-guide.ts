@@ -83,16 +83,20 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl safekeepers approve NAME'],
   },
   QuorumLost: {
-    todo: 'Do not stop a running compute: it may have the last copy of commits. The operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back. Accept the loss only when there is no other way: the command says how much WAL it gives up, and asks before it acts.',
-    commands: ['kubectl safekeepers force-donor NAME'],
+    todo: 'Keep computes and pageservers running: they may have the last copy of commits. Bring a lost disk back if you can. Otherwise [rescue the timeline](lost-timelines.md): the command says what is left and what is lost, and asks before it acts.',
+    commands: ['kubectl safekeepers rescue'],
+  },
+  Rescuing: {
+    todo: 'Keep computes and pageservers running. If the timeline is stalled, `status.rescue` has the problem and the next command, and [Lost timelines](lost-timelines.md#refusals) explains them.',
+    commands: ['kubectl safekeepers rescue'],
   },
   NoMajorityReachable: {
     todo: 'Bring the unreachable safekeepers back, with their disks. No commit is known to be lost unless `QuorumIntact` is False, so do not force a donor. If computes still commit, check the network between the operator and the safekeepers.',
     commands: ['kubectl safekeepers status', 'kubectl get pods -o wide'],
   },
   AllReplicasLost: {
-    todo: 'Do not stop a running compute: it may have the last copy of commits. The operator changes nothing here by itself. [Lost timelines](lost-timelines.md) says where WAL may still be, and how to bring it back.',
-    commands: DETAILS,
+    todo: 'Keep computes and pageservers running: they have all that is left. Bring the disks back if you can. Otherwise [rescue the timeline](lost-timelines.md), which then goes on from the pageserver under its old id.',
+    commands: ['kubectl safekeepers rescue'],
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
@@ -190,6 +194,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   StorageControllerSilent: {
     todo: 'Compare `spec.storageController.url` with the address of the storage controller, and check that it runs and that the operator reaches it. If there is none any more, remove `spec.storageController`.',
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.storageController.url}'"],
+  },
+  PageserverSilent: {
+    todo: 'Check that the pageservers run, and that `spec.pageservers` has their addresses and a token with the scope `pageserverapi`. Recoveries go on meanwhile, but a rescue waits.',
+    commands: ["kubectl get skc NAME -o jsonpath='{.spec.pageservers}'"],
   },
   ObjectsRefused: {
     todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response. Until then the cluster’s status and events report on its timelines.',

@@ -25,6 +25,7 @@ export const REASONS = {
   Queued: 'Recovery waits for a free slot.',
   Migrating: 'The storage controller is migrating the timeline to another safekeeper.',
   Pulling: 'A replica is being copied from the donor.',
+  Rescuing: 'A timeline whose quorum was lost is being brought back from what is left.',
   Verifying: 'The copy is being compared with the donor.',
   RetryBackoff: 'The last attempt failed; the next one waits.',
   CommitsWaiting: 'A replica is lost and another one lags behind the compute, so commits wait.',
@@ -61,6 +62,7 @@ export const REASONS = {
   DefinitionsOutdated: 'The CRDs on the API server are older than the operator; its statuses lack some fields.',
   ObjectsRefused: 'The API server refuses objects for timelines; they are healed without one.',
   StorageControllerSilent: 'The storage controller gives no usable response, so no lost replica is restored.',
+  PageserverSilent: 'A pageserver gives no usable response, so replicas are not compared with its position.',
   TermAheadOfClock:
     "A timeline's term is ahead of the operator's clock, which then cannot order concurrent recoveries.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
@@ -81,6 +83,7 @@ export type Remedy =
   | 'MoveReplicaAway'
   | 'NameMembers'
   | 'ReplaceReplica'
+  | 'Rescue'
   | 'RestartSafekeeper'
   | 'SendMembership'
   | 'WaitForRefill';

@@ -53,7 +53,10 @@ export type Veto = 'Paused' | 'RecoveryDisabled' | 'StormBrake' | 'NotLeading';
  * Why an action may not run now. A change of members that has begun goes on under the storm brake, because until its end
  * every commit needs two majorities.
  */
-export function vetoOf(kind: Action['kind'], { isPaused, mode, isBraked, isLeading }: Permissions): Veto | undefined {
+export function vetoOf(
+  kind: Action['kind'] | 'Rescue',
+  { isPaused, mode, isBraked, isLeading }: Permissions,
+): Veto | undefined {
   if (isPaused) return 'Paused';
   if (kind === 'Inspect') return undefined;
   // Nobody could approve these.

@@ -6,6 +6,7 @@ import type { MemberSources } from '../members/members.ts';
 import type { Membership } from '../membership.ts';
 import type { Evidence, Observation, RecordedReplica } from '../observation.ts';
 import type { Reason, Remedy } from '../conditions/reasons.ts';
+import type { Ingested } from '../rescue/pageserver.ts';
 import type { Proposal, RecoveryIntent } from './recovery-intent.ts';
 import type { RecoveryMemory } from './recovery-memory.ts';
 import type { RecoveryPolicy } from './recovery-policy.ts';
@@ -34,6 +35,8 @@ export interface PlanInput {
   readonly baseline: Baseline | undefined;
   /** The furthest commit that any replica is known to have had. It may be lost by now. */
   readonly committedLsn: Lsn;
+  /** The pageserver's position, read before the observation; undefined when it is not known. */
+  readonly ingested?: Ingested | undefined;
   readonly sources: MemberSources;
   readonly policy: RecoveryPolicy;
   readonly decisions: Decisions;
@@ -99,7 +102,13 @@ export type BlockedReason = Extract<
 
 export type WaitReason = Extract<
   Reason,
-  'GracePeriod' | 'WaitingForWitnesses' | 'WaitingForCompute' | 'RetryBackoff' | 'Migrating' | 'ReplicaSealed'
+  | 'GracePeriod'
+  | 'WaitingForWitnesses'
+  | 'WaitingForCompute'
+  | 'RetryBackoff'
+  | 'Migrating'
+  | 'ReplicaSealed'
+  | 'Rescuing'
 >;
 
 /** How a replica that neither votes nor gets WAL takes part again. */
@@ -142,7 +151,7 @@ export type Plan =
       readonly ready: Extract<Reason, 'ReplicaLost' | 'ReplicaUnreachable'>;
       /** Set with the reason when waiting alone no longer helps. */
       readonly stalled:
-        | Extract<Reason, 'ReplicaUnreachable' | 'RecoveryKeepsFailing' | 'DonorAtSegmentBoundary'>
+        | Extract<Reason, 'ReplicaUnreachable' | 'RecoveryKeepsFailing' | 'DonorAtSegmentBoundary' | 'Rescuing'>
         | undefined;
       readonly untilMs: number;
       readonly repair?: SealRepair;

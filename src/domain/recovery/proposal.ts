@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import { interruptedComputes, type Proposal, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import type { Replica } from '../replicas/replica-state.ts';
@@ -35,6 +36,18 @@ export function makeProposal(intent: RecoveryIntent, replicas: readonly Replica[
     walLostBytes: forced && missing > 0n ? missing : 0n,
     interrupts: interruptedComputes(intent.fence, witnessesOf(replicas)),
   };
+}
+
+const SURVIVOR = 'survivor-';
+
+/** The decision of a rescue, which stands for every forced copy while that member is a witness. */
+export function survivorDecision(id: SafekeeperId): string {
+  return `${SURVIVOR}${id}`;
+}
+
+/** Whether the value is that of a rescue, with which no person can force a donor. */
+export function isSurvivorDecision(value: string | undefined): boolean {
+  return value?.startsWith(SURVIVOR) === true;
 }
 
 /** A warning about computes that the decision restarts; empty when none is connected. */

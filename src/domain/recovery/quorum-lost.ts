@@ -9,15 +9,28 @@ import { judgeReplicas, type Replica } from '../replicas/replica-state.ts';
 
 // Texts for people who decide about a timeline whose quorum is lost.
 
+/** What not to do, and the one command. */
+export const RESCUE_ADVICE =
+  'Keep computes and pageservers running. Bring a lost disk back, or run "kubectl safekeepers rescue".';
+
+/** What a decision risks while the pageserver's position is unknown. */
+export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): string {
+  return ingested === undefined
+    ? ' No pageserver was asked (spec.pageservers). If one is ahead of what you accept, no compute starts, or one starts on a branch without its rows.'
+    : '';
+}
+
 /**
  * Why there is nothing to copy, or nowhere to copy it to, and the way out. Only a safekeeper without the timeline gets a copy,
  * so an unusable replica has to be moved away first.
  */
 export function planWithoutDonor(
-  { observation, evidence, baseline }: Pick<PlanInput, 'observation' | 'evidence' | 'baseline'>,
+  input: Pick<PlanInput, 'observation' | 'evidence' | 'baseline' | 'ingested'>,
   replicas: readonly Replica[],
 ): Plan {
-  const lost = (remedy: Remedy, message: string) => blocked('QuorumLost', message, remedy);
+  const { observation, evidence, baseline } = input;
+  const lost = (remedy: Remedy, message: string) =>
+    blocked('QuorumLost', remedy === 'DeleteObject' ? message + describeUnchecked(input) : message, remedy);
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);
   // What would count if only their recorded positions were not higher.
@@ -26,12 +39,12 @@ export function planWithoutDonor(
     if (baseline !== undefined && older.every(({ status }) => isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
-        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. Look for an old disk before anything else (docs/runbooks/lost-timelines.md). If there is none, delete this object to accept the current replicas.`,
+        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. ${RESCUE_ADVICE} If you delete this object instead, the current replicas are accepted as they are.`,
       );
     }
     return lost(
       'DeleteObject',
-      `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}). Bring the newer disks back. If the pageserver is not ahead of these replicas, you can delete this object to accept them.`,
+      `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}). ${RESCUE_ADVICE} If you delete this object instead, they are accepted as they are.`,
     );
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
@@ -41,7 +54,7 @@ export function planWithoutDonor(
       `Too few intact replicas are left (${summary(replicas)}). Bring ${nameHolders(unreachable)} back first, because the complete timeline may be there.`,
     );
   }
-  const problem = `Too few intact replicas are left (${summary(replicas)}). Bring a lost disk back, or restore from a backup.`;
+  const problem = `Too few intact replicas are left (${summary(replicas)}). ${RESCUE_ADVICE}`;
   if (usable.length > 0) {
     const unusable = replicas.filter(({ state }) => state === 'Hollow' || state === 'Damaged' || state === 'Corrupt');
     const mayGrow = unusable.some(({ state, status }) => state === 'Hollow' && (status?.computes ?? 0) > 0);
@@ -49,7 +62,7 @@ export function planWithoutDonor(
       mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
       problem +
         (mayGrow ? ' As long as hollow replicas grow, a compute refills them. Wait, and do not restart it.' : '') +
-        ` Do not stop a running compute: it may have the last copy of commits. Without one, stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
+        ` By hand and without a compute: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
         `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameHolders(usable)} has.`,
     );
   }

@@ -1,12 +1,12 @@
 import { type Fence, fenceTerm, isConnected, isElectionUnderWay, servesFence } from './fence.ts';
 import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
 import { type LogEnd, mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN } from '../lsn.ts';
+import { INVALID_LSN, type Lsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
 import { type Generation, type Membership, witnessBound } from '../membership.ts';
 import type { Evidence, ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
-import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
+import { INITIAL_TERM, maxTerm, type Term, type TermHistory } from '../term.ts';
 
 /**
  * How votes and acknowledgements of a lost replica were invalidated. `ByGrace` only appears in statuses of earlier
@@ -112,19 +112,17 @@ export function sendsWal({ horizonLsn, flushLsn, timelineStartLsn }: ReplicaStat
   return horizonLsn !== INVALID_LSN || flushLsn <= timelineStartLsn;
 }
 
-/** Whether a storage controller has created the timeline, and no compute was ever elected. */
+/** Whether a storage controller or a rescue has created the timeline, and no compute was elected since. */
 export function isUnwritten({
-  lastLogTerm,
   flushLsn,
   timelineStartLsn,
-  membership,
-}: Pick<ReplicaStatus, 'lastLogTerm' | 'flushLsn' | 'timelineStartLsn' | 'membership'>): boolean {
-  return (
-    membership.generation > 0 &&
-    lastLogTerm === INITIAL_TERM &&
-    flushLsn === timelineStartLsn &&
-    flushLsn !== INVALID_LSN
-  );
+  termHistory = [],
+}: {
+  readonly flushLsn: Lsn;
+  readonly timelineStartLsn: Lsn;
+  readonly termHistory?: TermHistory;
+}): boolean {
+  return termHistory.length <= 1 && flushLsn === timelineStartLsn && flushLsn !== INVALID_LSN;
 }
 
 /** Among equals it is the turn of one of them. */

@@ -14,8 +14,15 @@ import {
 } from '../members/membership-change.ts';
 import { askController, controllerObjection } from '../members/ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
-import { describeInterruption, makeProposal } from './proposal.ts';
-import { describeUnreachable, describeUploaded, planWithoutDonor, summary } from './quorum-lost.ts';
+import { describeInterruption, makeProposal, survivorDecision } from './proposal.ts';
+import {
+  describeUnchecked,
+  describeUnreachable,
+  describeUploaded,
+  planWithoutDonor,
+  RESCUE_ADVICE,
+  summary,
+} from './quorum-lost.ts';
 import { chooseDonor, hasWitnessBound, isQuorumLost, makeIntent, witnessesOf } from './recovery-intent.ts';
 import { resolveMembers } from '../members/recovery-members.ts';
 import {
@@ -37,6 +44,7 @@ import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '.
 import { describeLifting, describeSeals, planSealed, planSealedBesideSurvivor } from '../replicas/sealed-replica.ts';
 import { planStuck } from '../replicas/stuck-replica.ts';
 import { planHalfway, planUnusable } from '../replicas/unusable-replica.ts';
+import { judgeByPageserver } from '../rescue/pageserver.ts';
 import { planUnfencedCopy } from './unfenced-copy.ts';
 
 export interface Planned {
@@ -88,8 +96,13 @@ function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Re
 /** A replica that once went back counts again when it has caught up, but not while another replica has to be copied. */
 function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const { observation, recorded, evidence, baseline } = input;
+  // During a change of members a majority of all of them means nothing.
+  const ingested = members.sets.length === 1 ? input.ingested : undefined;
   const judge = (records: typeof recorded) =>
-    judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence)));
+    judgeByPageserver(
+      ingested,
+      judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence))),
+    );
   const replicas = judgeByCommits(recorded, judge(recorded));
   if (replicas.some(({ state }) => state === 'Lost')) return replicas;
   const caughtUp = replicas
@@ -116,7 +129,11 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   if (deleted !== undefined) return deleted;
   const unfenced = planWithoutFence(input, members, replicas);
   if (unfenced !== undefined) return unfenced;
-  if (isQuorumLost(members, replicas))
+  // A rescue has given up the members that are away.
+  if (
+    isQuorumLost(members, replicas) ||
+    (isRescued(input, replicas) && !hasWitnessBound(members, witnessesOf(replicas)))
+  )
     return planSealedBesideSurvivor(input, members, replicas) ?? planQuorumLost(input, members, replicas);
   if (members.sets.length > 1 && !hasWitnessBound(members, witnessesOf(replicas))) {
     return planPendingMembership(
@@ -219,7 +236,7 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (replicas.every(({ state }) => state === 'Lost')) {
     return blocked(
       'AllReplicasLost',
-      `No member has this timeline any more. Bring a lost disk back, or restore it from a backup. If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`,
+      `No member has this timeline any more. ${RESCUE_ADVICE} If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`,
       'DeleteObject',
     );
   }
@@ -241,12 +258,13 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     return planWithoutDonor(input, replicas);
   }
   const proposal = makeProposal(intent, replicas, input.committedLsn);
-  if (input.decisions.forced === proposal.id) {
+  const { forced } = input.decisions;
+  if (forced === proposal.id || isRescued(input, replicas)) {
     return (
       stillRunning(input, replicas) ??
-      planRestart(input, lost, proposal.id) ??
+      planRestart(input, lost, forced) ??
       obstacleTo(input, members, replicas, lost) ??
-      interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: proposal.id }
+      interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy: forced }
     );
   }
   const unreachable = replicas
@@ -259,13 +277,18 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     reason: 'QuorumLost',
     proposal,
     message:
-      `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them. Bring a lost disk back, ` +
-      `or accept the loss of ${loss} with the annotation safekeeper.dev/force-donor: "${proposal.id}".` +
+      `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them. ${RESCUE_ADVICE} ` +
+      `For this replica alone, the annotation safekeeper.dev/force-donor: "${proposal.id}" accepts the loss of ${loss}.` +
+      describeUnchecked(input) +
       describeLifting(input, lost.id) +
       describeUploaded(replicas, intent) +
       describeUnreachable(unreachable) +
       describeInterruption(proposal),
   };
+}
+
+function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): boolean {
+  return witnessesOf(replicas).some(({ id }) => decisions.forced === survivorDecision(id));
 }
 
 /** The accepted loss is not carried out while a member that no fence reaches is seen to run. */

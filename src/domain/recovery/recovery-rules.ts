@@ -196,7 +196,7 @@ export function backoff({ failed, nowMs }: PlanInput, commitsWait: boolean): Pla
   };
 }
 
-export function gracePeriodOf({ policy }: PlanInput): number {
+export function gracePeriodOf({ policy }: Pick<PlanInput, 'policy'>): number {
   return Math.max(policy.gracePeriodMs, GRACE_PERIOD_MIN_MS);
 }
 

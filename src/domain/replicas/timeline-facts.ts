@@ -7,6 +7,7 @@ import type { RecordedReplica } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
+import { type Ingested, PAGE_HEADER_BYTES_MAX } from '../rescue/pageserver.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 import { INITIAL_TERM } from '../term.ts';
 
@@ -128,6 +129,14 @@ export function learnPositions(before: Positions, { plan, replicas }: Planned): 
     baseline: plan.kind === 'Settled' ? baselineOf(witnessesOf(replicas)) : isDeleted ? undefined : before.baseline,
     replicas: new Map(replicas.map((replica) => [replica.id, positionOf(replica)])),
   };
+}
+
+/** Whether the replicas reached the pageserver's position when they were last read, so that they need not be read for it. */
+export function isExplained({ baseline, replicas }: Positions, { lowestLsn, highestLsn }: Ingested): boolean {
+  const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= highestLsn;
+  return (
+    [...replicas.values()].every(reaches) && (baseline?.startLsn ?? INVALID_LSN) <= lowestLsn + PAGE_HEADER_BYTES_MAX
+  );
 }
 
 function isGone(state: ReplicaStateKind): boolean {

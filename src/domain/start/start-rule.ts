@@ -72,7 +72,7 @@ export interface Hearsay {
   readonly otherCount: number;
   /** Every peer that has a disk, or the complete list from elsewhere, was read. */
   readonly isComplete: boolean;
-  /** The operator knows that there are timelines. */
+  /** The operator knows that there are timelines, and does not name them all. */
   readonly expectsTimelines: boolean;
 }
 

@@ -22,6 +22,7 @@ import {
   policyBeside,
 } from '../proofs/network-policies.ts';
 import { examine } from './examine.ts';
+import { AUTO_RESCUE_NOTE, describeUnnamed, proposePageservers } from './find-pageservers.ts';
 import { groupSafekeepers, proposeSpec, selectorFor, TOKEN_TO_CREATE, walPortOf } from './find-safekeepers.ts';
 import { type Installation, permissionsFor } from './installation.ts';
 import { tailor } from './tailor.ts';
@@ -98,6 +99,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     view,
     findings,
     notes: [
+      ...(view.spec.pageservers === undefined
+        ? [describeUnnamed(view.name, namespace, proposePageservers(scope.pods))]
+        : []),
       ...accepted.map(({ reason, message }) => `Accepted ${reason}: ${message}`),
       ...(nextRestart === undefined
         ? []
@@ -184,17 +188,19 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   }
   const policies = await networkPoliciesFor(scope, view);
   const apply = `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into \`kubectl apply -f -\`. The operator then restarts the pods, one at a time.`;
+  const pageservers = proposePageservers(scope.pods);
   const cluster = {
     apiVersion: API_VERSION,
     kind: CLUSTER_RESOURCE.kind,
     metadata: { name, namespace },
-    spec: { ...usual, protection },
+    spec: { ...usual, pageservers, protection },
   };
   return {
     title,
     findings: [noCluster(apply), ...sortFindings(findings)],
     notes: [
       ...tailorings.flatMap(({ note }) => note ?? []),
+      pageservers === undefined ? describeUnnamed(name, namespace, undefined) : AUTO_RESCUE_NOTE,
       ...policies.map(
         ({ metadata }) =>
           `NetworkPolicy ${metadata.name} lets the operator and the restore container reach the safekeepers.`,

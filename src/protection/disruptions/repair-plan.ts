@@ -16,6 +16,9 @@ import { absentIds, isUnderWay, objectionTo, podToRepair } from './may-go.ts';
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
 const CRASHES_MIN = 2;
+/** A rescue that replays remote WAL restarts one safekeeper this often. */
+const RESCUE_RESTARTS = 4;
+const RESCUING = 'Rescuing';
 export const CRASHING = 'Crashing';
 /** With these no file is known to be bad, so a restart is a guess. One that has not helped is not repeated. */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
@@ -67,7 +70,12 @@ export function planRepair(
     return result(ended, [...others, backoff].slice(-bounds.safekeeperCountMax));
   }
   for (const [safekeeper, { timelines: names, cause }] of wanted) {
-    const earlier = backoffs.find((each) => each.safekeeper === safekeeper && isSameTrouble(each, names));
+    const earlier = backoffs.find(
+      (each) =>
+        each.safekeeper === safekeeper &&
+        isSameTrouble(each, names) &&
+        (each.cause === RESCUING) === (cause === RESCUING),
+    );
     if (earlier !== undefined && !(nowMs >= Date.parse(earlier.until ?? ''))) continue;
     const podUid = view.pods.find((pod) => entryOf(view, pod)?.id === safekeeper && mayRestart(pod))?.metadata.uid;
     if (podUid === undefined) continue;
@@ -86,7 +94,9 @@ function isSameTrouble({ timelines }: RepairBackoff, names: readonly string[]): 
 }
 
 function backoffAfter({ safekeeper, timelines, cause, restarts }: Repair, nowMs: number): RepairBackoff {
-  const until = formatTimestamp(nowMs + Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1)));
+  const rescuePauseMs = restarts < RESCUE_RESTARTS ? 0 : FIRST_PAUSE_MS;
+  const pauseMs = cause === RESCUING ? rescuePauseMs : Math.min(PAUSE_MAX_MS, FIRST_PAUSE_MS * 4 ** (restarts - 1));
+  const until = formatTimestamp(nowMs + pauseMs);
   return { safekeeper, timelines: timelines.slice(0, BAD_REPLICAS_MAX), cause, restarts, until };
 }
 

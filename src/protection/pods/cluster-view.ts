@@ -48,7 +48,8 @@ export function neededIds(view: ClusterView): number[] {
   const hasSpares = safekeepers.length > USUAL_MEMBER_COUNT;
   const isNeeded = (id: number) => {
     const { reachable = false, timelines, lost = 0 } = safekeepers.find((each) => each.id === id) ?? {};
-    return !(isReplaced(view, id) && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
+    const isGone = isReplaced(view, id) || view.status.maintenance?.gone?.includes(id) === true;
+    return !(isGone && !reachable) && !(hasSpares && timelines === 0 && lost === 0);
   };
   // A successor that has never responded has no identity yet.
   const successors = [...view.spec.replace.values()].map(Number);

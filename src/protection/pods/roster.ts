@@ -48,6 +48,7 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
         : own?.badReplicas,
     acceptedLosses: own?.acceptedLosses,
     hasTimelines: status.protection?.timelines?.exist,
+    namesAllTimelines: status.protection?.timelines?.areAllNamed,
     timelines: status.protection?.timelines?.groups,
     serverName: spec.tls?.serverName,
   };

@@ -76,6 +76,8 @@ export function toReplicaStatus(status: TimelineStatus): ReplicaStatus {
     // Unchecked: a remote safekeeper may send any position.
     timelineStartLsn: status.timelineStartLsn,
     backupLsn: status.backupLsn,
+    termHistory: status.termHistory,
+    hasMetCompute: status.server.systemId !== 0n,
     snapshotSizeBytes: Math.min(Number(snapshotSizeBytes), Number.MAX_SAFE_INTEGER),
   };
 }

@@ -3,9 +3,10 @@ import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { printable } from '../../base/text.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
+import { formatLsn } from '../../domain/lsn.ts';
 import type { Membership } from '../../domain/membership.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
-import type { Term } from '../../domain/term.ts';
+import type { Term, TermHistory } from '../../domain/term.ts';
 import type { HttpRequest, HttpResponse, HttpSender } from '../../http/client.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
 import { membershipToJson } from '../control-file/control-file-json.ts';
@@ -177,9 +178,28 @@ export class SafekeeperClient {
     if (response.status === 404) return [];
     const inherited = parseInheritedUploads(timeline, recipient, this.expectOk(response));
     if (inherited === undefined) return [];
-    const body = { updates: { partial_backup: inherited.partialBackup }, apply_fields: ['partial_backup'] };
-    await this.body({ method: 'PATCH', path: `${timelinePath(timeline)}/control_file`, body }, signal);
+    await this.patch(timeline, { partial_backup: inherited.partialBackup }, signal);
     return inherited.names;
+  }
+
+  /**
+   * Overwrites these parts of the control file at once, whatever a compute does meanwhile. Only for a replica without WAL, or one
+   * that is about to go.
+   */
+  async overwrite(
+    timeline: TenantTimelineId,
+    {
+      membership,
+      votes,
+    }: { readonly membership?: Membership; readonly votes?: { readonly term: Term; readonly history: TermHistory } },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const history = votes?.history.map(({ term, lsn }) => ({ term, lsn: formatLsn(lsn) }));
+    const updates = {
+      ...(membership === undefined ? {} : { mconf: membershipToJson(membership) }),
+      ...(votes === undefined ? {} : { acceptor_state: { term: votes.term, term_history: history } }),
+    };
+    await this.patch(timeline, updates, signal);
   }
 
   /** Undefined when the safekeeper does not have the timeline or this API. */
@@ -217,6 +237,11 @@ export class SafekeeperClient {
     return parsePullResult(
       await this.answer({ method: 'POST', path: '/v1/pull_timeline', body, timeoutMs, isSentOnce: true }, signal),
     );
+  }
+
+  private async patch(timeline: TenantTimelineId, updates: object, signal: AbortSignal): Promise<void> {
+    const body = { updates, apply_fields: Object.keys(updates) };
+    await this.body({ method: 'PATCH', path: `${timelinePath(timeline)}/control_file`, body }, signal);
   }
 
   private async *list<Batch>(

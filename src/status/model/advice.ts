@@ -16,8 +16,11 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
   const isCluster = object.kind === CLUSTER_NAMES.kind;
   const proposal = isCluster ? undefined : object.status?.proposal;
   const loss = `This gives up ${describeLoss(proposal?.walLostBytes)}:`;
+  const isPlanned = !isCluster && object.status?.rescue?.phase === 'Planned';
+  const forced = isPlanned ? [] : [{ text: loss, ...note('force-donor ') }];
   return [
-    ...(proposal === undefined ? [] : [proposal.forced ? { text: loss, ...note('force-donor ') } : note('approve ')]),
+    ...(isPlanned ? [{ text: 'This says what is left and what is lost, and asks:', ...note('rescue ') }] : []),
+    ...(proposal === undefined ? [] : proposal.forced ? forced : [note('approve ')]),
     ...(isPausedItself(object, context.nowMs) ? [note(`resume ${isCluster ? 'skc' : 'skt'}/`)] : []),
   ];
 }

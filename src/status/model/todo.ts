@@ -19,8 +19,10 @@ const GROUPS_MAX = 3;
 export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const { cluster, groups } = facts;
   const away = unreachableIds(cluster);
+  const rescue = rescueSteps(facts, context);
   const decisions = [...clusterSteps(facts, context), ...timelineSteps(facts, context)];
   const notes = [
+    ...rescue,
     ...(away.length === 0
       ? []
       : [
@@ -36,13 +38,26 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
     ...installationSteps(cluster, context),
   ];
   const isStopped = isUnavailable(cluster) || groups.some(({ unavailableCount }) => unavailableCount > 0);
-  if (isStopped || decisions.length > 0) {
+  if (isStopped || rescue.length + decisions.length > 0) {
     const check = { text: 'Find out why replicas do not respond.', command: eventsCommand(cluster, context) };
     return { style: 'red', verdict: 'Needs you', notes: notes.length === 0 ? [check] : notes };
   }
   return notes.length === 0
     ? answer('green', 'Nothing')
     : { style: 'yellow', verdict: countOf(notes.length, 'step'), notes };
+}
+
+/** One step for all timelines whose quorum is lost, whatever else is wrong. The command asks before it gives anything up. */
+function rescueSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
+  const lost = groups.filter(needsRescue);
+  if (lost[0] === undefined) return [];
+  const who = lost.length === 1 ? nameOfGroup(lost[0]) : countOf(sizeOf(lost), 'timeline');
+  const text = `Do not stop a compute, and do not let a pageserver crash. Bring back the lost disks of ${who}, or go on from what is left.`;
+  return [{ text, command: commandFor(cluster, 'rescue', context), group: lost[0] }];
+}
+
+function needsRescue(group: TimelineGroup): boolean {
+  return group.severity === 'QuorumLost' && needsPerson(group);
 }
 
 function restoreSteps({ cluster }: ClusterFacts, context: ViewContext): Note[] {
@@ -60,7 +75,10 @@ function clusterSteps({ cluster, groups }: ClusterFacts, context: ViewContext): 
     return [{ text: `Keep the old disks: ${who} lost on all safekeepers.`, command }];
   }
   const stalled = findCondition(conditions, 'Stalled');
-  if (stalled?.status === 'True' && !groups.some(({ reason }) => reason === stalled.reason)) {
+  // A rescue passes the brake.
+  const isCovered = (group: TimelineGroup) =>
+    group.reason === stalled?.reason || (stalled?.reason === 'StormBrake' && needsRescue(group));
+  if (stalled?.status === 'True' && !groups.some(isCovered)) {
     return [{ text: `${stalled.reason}: ${firstStep(stalled.reason)}`, command }];
   }
   const unseen = Math.min(
@@ -71,7 +89,7 @@ function clusterSteps({ cluster, groups }: ClusterFacts, context: ViewContext): 
 }
 
 function timelineSteps({ groups }: ClusterFacts, context: ViewContext): Note[] {
-  const blocked = groups.filter(needsPerson);
+  const blocked = groups.filter((group) => needsPerson(group) && !needsRescue(group));
   const rest = sizeOf(blocked.slice(GROUPS_MAX));
   return [
     ...blocked.slice(0, GROUPS_MAX).map((group) => ({ ...stepOf(group, context), group })),
@@ -80,17 +98,14 @@ function timelineSteps({ groups }: ClusterFacts, context: ViewContext): Note[] {
 }
 
 function stepOf(group: TimelineGroup, context: ViewContext): Note {
-  const { example, count, reason, severity } = group;
+  const { example, count, reason } = group;
   const { name } = example.metadata;
   const who = nameOfGroup(group);
   if (example.status?.proposal?.forced === false) {
     const target = count === 1 ? name : `-l ${labels.cluster}=${example.spec.clusterRef.name}`;
     return { text: `Approve the recovery of ${who}.`, command: commandFor(example, `approve ${target}`, context) };
   }
-  const text =
-    severity === 'QuorumLost'
-      ? `Keep computes running. Bring back a lost disk of ${who} before you accept a loss.`
-      : `${reason} of ${who}: ${firstStep(reason)}`;
+  const text = `${reason} of ${who}: ${firstStep(reason)}`;
   return { text, command: commandFor(example, `status skt/${name}`, context) };
 }
 
@@ -108,7 +123,8 @@ function firstSentence(text: string): string {
 /** A forced recovery that is running needs nobody, although its quorum is lost. */
 function needsPerson({ example, severity, recoveries }: TimelineGroup): boolean {
   const isStalled = findCondition(example.status?.conditions, 'Stalled')?.status === 'True';
-  return isStalled || (severity === 'QuorumLost' && recoveries.length === 0);
+  const isRescued = findCondition(example.status?.conditions, 'Reconciling')?.reason === 'Rescuing';
+  return isStalled || (severity === 'QuorumLost' && recoveries.length === 0 && !isRescued);
 }
 
 function pauseSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {

@@ -25,6 +25,7 @@ const WAITS_FOR: Readonly<Record<string, string>> = {
   ReplicaSealed: 'the restart of a pod',
   Repairing: 'the restart of a pod',
   ReplicaDetached: 'a compute to stream to every member',
+  Rescuing: 'the rescue',
   Observing: 'the first check',
 } satisfies Record<WaitReason | 'Observing' | 'Repairing' | 'ReplicaDetached', string>;
 

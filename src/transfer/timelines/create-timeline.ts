@@ -5,7 +5,7 @@ import { writeFileDurably } from '../../disk/durable.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn } from '../../domain/lsn.ts';
 import type { Membership } from '../../domain/membership.ts';
-import { INITIAL_TERM } from '../../domain/term.ts';
+import { INITIAL_TERM, type Term } from '../../domain/term.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, encodeControlFile } from '../../safekeeper/control-file/control-file-codec.ts';
 import { POSTGRES_VERSIONS, walPageMagic } from '../../safekeeper/wal/wal-page.ts';
@@ -24,6 +24,8 @@ export interface CreateTimelineRequest extends TenantTimelineId {
   readonly startLsn: Lsn;
   /** Defaults to `startLsn`. */
   readonly commitLsn: Lsn | undefined;
+  /** The term in which its log counts as written; by default none. */
+  readonly term?: Term;
 }
 
 export type CreateTimelineOutcome =
@@ -55,14 +57,14 @@ export async function createTimeline(map: TimelineMap, request: CreateTimelineRe
 }
 
 function initialControlFile(request: CreateTimelineRequest, wallTimeMs: number): ControlFile {
-  const { startLsn, commitLsn = startLsn } = request;
+  const { startLsn, commitLsn = startLsn, term = INITIAL_TERM } = request;
   checkRequest(request, commitLsn);
   return {
     tenantId: request.tenantId,
     timelineId: request.timelineId,
     membership: request.membership,
-    term: INITIAL_TERM,
-    termHistory: [{ term: INITIAL_TERM, lsn: startLsn }],
+    term,
+    termHistory: [{ term, lsn: startLsn }],
     server: { pgVersion: request.pgVersion, systemId: request.systemId, walSegmentSize: request.walSegmentSize },
     proposerUuid: '0'.repeat(32),
     timelineStartLsn: startLsn,

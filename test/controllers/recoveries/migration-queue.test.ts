@@ -75,16 +75,16 @@ test('few migrations run at once, and those that have begun go first', async () 
   expect(migrations.mayStart(key('first'), false)).toBe(true);
 });
 
-test('a timeline that needs no migration any more leaves the queue, even if its status never said that it needed one', () => {
+test('a timeline that needs no migration any more leaves the queue, even if its status never said that it needed one', async () => {
   const { migrations } = newMigrations();
   for (let each = 0; each < MIGRATIONS_MAX; each++) expect(migrations.mayStart(key(each), false)).toBe(true);
   expect(migrations.mayStart(key('next'), false)).toBe(false);
   const cluster = { migrations, admission: { withdraw: () => undefined } };
   const executor = new Executor({} as never);
   for (let each = 0; each < MIGRATIONS_MAX; each++)
-    void executor.act(
-      { key: key(each), cluster, tracking: {} } as never,
-      { actions: [] } as never,
+    await executor.act(
+      { key: key(each), cluster, tracking: {}, status: {} } as never,
+      { actions: [], planned: { plan: { kind: 'Settled' }, replicas: [] } } as never,
       new AbortController().signal,
     );
   expect(migrations.mayStart(key('next'), false)).toBe(true);

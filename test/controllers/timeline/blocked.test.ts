@@ -165,7 +165,7 @@ test('without a quorum only a person can continue, with force-donor', async () =
   // With two of three replicas the normal recovery is possible again.
   await world.untilTimeline(1, 'healed', isReady);
   const events = world.events();
-  expect(events.find(({ message }) => message.includes('forced by the annotation'))?.reason).toBe('RecoveryStarted');
+  expect(events.find(({ message }) => message.includes('as a person has decided'))?.reason).toBe('RecoveryStarted');
   expect(reasonsOf(world.timeline(2))).toBe('QuorumLost/-/QuorumLost');
 });
 

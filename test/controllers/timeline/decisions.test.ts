@@ -44,7 +44,7 @@ test('disks that were all taken back on purpose are taken as they are once the o
     reasonsOf(skt) === 'QuorumLost/-/QuorumLost' && skt.status?.message?.includes('3: Hollow') === true;
   const { metadata, status } = await world.untilTimeline(1, 'told', areAllBack);
   const command = `kubectl delete -n ${metadata.namespace} skt ${metadata.name}`;
-  expect(status?.message).toContain('you can delete this object');
+  expect(status?.message).toContain('If you delete this object instead');
   expect(status?.message).toContain(command);
   world.deleteTimeline(1);
   await world.untilTimelines('taken as it is', 1, isReady);

@@ -63,9 +63,9 @@ test('disks that were all taken back on purpose have another way out than lost o
     return 'message' in found ? found.message : '';
   };
   expect(message({ 1: OK, 2: OK, 3: OK })).toContain(
-    '(safekeeper 1: Hollow, 2: Hollow, 3: Hollow). Bring the newer disks back',
+    '(safekeeper 1: Hollow, 2: Hollow, 3: Hollow). Keep computes and pageservers running',
   );
-  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Bring a lost disk back, or restore from');
+  expect(message({ 1: OK, 2: OK, 3: present({ flushLsn: 0 }) })).toContain('Then force-donor can accept it');
 });
 
 test('the only whole replica is not called old, and can be copied when the unusable ones are moved away', () => {
@@ -77,7 +77,7 @@ test('the only whole replica is not called old, and can be copied when the unusa
   const idle = message('None', present({ flushLsn: 0 }));
   expect(idle).toContain('(safekeeper 1: Present, 2: Hollow, 3: Hollow)');
   expect(idle).toContain(
-    "Do not stop a running compute: it may have the last copy of commits. Without one, stop safekeepers 2 and 3, move the timeline's directory away on each",
+    "By hand and without a compute: stop safekeepers 2 and 3, move the timeline's directory away on each",
   );
   expect(idle).toMatch(/force-donor can accept what safekeeper 1 has\.$/);
   expect(idle).not.toMatch(/older|do not restart/);
@@ -96,8 +96,8 @@ test('an offer to accept a loss says how much WAL that is, and what else may sti
     const found = plan(answers, { committedLsn: committed as never });
     return 'message' in found ? found.message : '';
   };
-  expect(message({ 1: OK, 2: LOST, 3: LOST })).toContain('accept the loss of an unknown part of the WAL');
-  expect(message({ 1: OK, 2: LOST, 3: LOST }, 1_500n)).toContain('accept the loss of at least 500 bytes of WAL');
+  expect(message({ 1: OK, 2: LOST, 3: LOST })).toContain('accepts the loss of an unknown part of the WAL');
+  expect(message({ 1: OK, 2: LOST, 3: LOST }, 1_500n)).toContain('accepts the loss of at least 500 bytes of WAL');
   expect(message({ 1: OK, 2: LOST, 3: LOST, 4: LOST, 5: SILENT })).toContain(
     'Safekeeper 5 may still run, and a compute may keep writing to it',
   );

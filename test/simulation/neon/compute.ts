@@ -32,7 +32,7 @@ export class Compute {
   readonly connections = new Map<number, Connection>();
   private membership = NO_MEMBERSHIP;
   private readonly neon: Neon;
-  private readonly timeline: Timeline;
+  protected readonly timeline: Timeline;
 
   constructor(neon: Neon, timeline: Timeline) {
     this.neon = neon;
@@ -81,6 +81,7 @@ export class Compute {
       safekeeper.disk.set(timeline, { ...emptyReplica(), createdAtMs: neon.time.wallMs });
     const replica = safekeeper.replica(timeline);
     if (replica === undefined) return;
+    delete replica.isUnmet;
     if (usesGenerations && allOf(membership).includes(id)) adopt(replica, membership);
     this.connections.set(id, { process: safekeeper.process!, replica, status: 'Voting' });
   }
@@ -94,18 +95,32 @@ export class Compute {
     if (!isQuorum(membership, (id) => voters.has(id))) return;
     const replicas = [...voters.values()].map(({ replica }) => replica);
     const term = Math.max(...replicas.map((replica) => replica.term)) + 1;
-    const best = replicas
-      .map(({ log }) => log)
-      .sort(compareLogs)
-      .at(-1)!;
-    if (timeline.heldIn(best) < timeline.acknowledged.end) return neon.loseCommits(timeline, [...voters.keys()]);
+    const log = this.takeOver(term, replicas, [...voters.keys()]);
+    if (log === undefined) return;
     for (const [id, { replica }] of voters) {
       const promise = timeline.promiseOf(id);
       promise.term = Math.max(promise.term, term);
       replica.term = term;
     }
     this.elections++;
-    this.leader = { term, membership, log: continueIn(term, best), acks: new Map() };
+    this.leader = { term, membership, log, acks: new Map() };
+  }
+
+  /** The log of the new leader; undefined when the compute does not survive the election. */
+  protected takeOver(term: number, voters: readonly Replica[], ids: readonly number[]): Log | undefined {
+    const { neon, timeline } = this;
+    const best = voters
+      .map(({ log }) => log)
+      .sort(compareLogs)
+      .at(-1)!;
+    if (timeline.heldIn(best) >= timeline.acknowledged.end) return continueIn(term, best);
+    neon.loseCommits(timeline, ids);
+    return undefined;
+  }
+
+  /** Where the replica's log is continued; undefined when it cannot be. */
+  protected streamFrom(replica: Replica, log: Log): number | undefined {
+    return commonLength(replica.log, log);
   }
 
   private stream(leader: Leader): void {
@@ -116,7 +131,9 @@ export class Compute {
       if (this.neon.random.chance(0.25)) continue;
       const { replica } = connection;
       replica.term = term;
-      replica.log = prefixOf(log, Math.min(leader.log.end, commonLength(replica.log, log) + BATCH_MAX));
+      const from = this.streamFrom(replica, log);
+      if (from === undefined) continue;
+      replica.log = prefixOf(log, Math.min(leader.log.end, from + BATCH_MAX));
       connection.status = 'Streaming';
       acks.set(id, replica.log.end);
     }

@@ -1,6 +1,8 @@
 /** A membership configuration. It is joint while it has `newMembers`. */
 export interface Membership {
   readonly generation: number;
+  /** In place of the members' own. */
+  readonly host?: string;
   readonly members: readonly number[];
   readonly newMembers?: readonly number[] | undefined;
 }

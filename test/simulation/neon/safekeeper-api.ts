@@ -2,16 +2,19 @@ import { json, NO_ROUTE, type Reply, type Request, type Response, type Server } 
 import { lastTermOf } from './log.ts';
 import { allOf, type Membership, NO_MEMBERSHIP } from './membership.ts';
 import type { Neon } from './neon.ts';
-import { adopt, type Process, type Replica, type Safekeeper } from './safekeeper.ts';
+import { adopt, type Process, type Replica, type Safekeeper, seedReplica } from './safekeeper.ts';
 import { TENANT_ID, type Timeline } from './timeline.ts';
 import {
+  bytesAt,
   describeMembership,
   dumpJson,
   idsOf,
   membershipJson,
   parseMembership,
+  parsePosition,
   positionsOf,
   refusal,
+  SEGMENT_BYTES,
   statusJson,
 } from './wire.ts';
 
@@ -49,7 +52,9 @@ export class SafekeeperApi {
         if (neon.options.oldSafekeepers) return NO_ROUTE;
         return json({ capacity_bytes: 2 ** 40, data_dir: '/data', usage_bytes: safekeeper.disk.size * 2 ** 25 });
       case '/v1/tenant/timeline':
-        return json(this.loaded.map(([timeline]) => idsOf(timeline)));
+        return request.method === 'POST'
+          ? this.create(request)
+          : json(this.loaded.map(([timeline]) => idsOf(timeline)));
       case '/v1/debug_dump':
         return this.dump(new URLSearchParams(request.query).get('timeline_id'));
       case '/v1/pull_timeline':
@@ -63,7 +68,7 @@ export class SafekeeperApi {
     return [...this.safekeeper.disk].filter(([, { isCorrupt }]) => !isCorrupt);
   }
 
-  private serveTimeline({ path, body = '' }: Request): Response {
+  private serveTimeline({ path, query, body = '' }: Request): Response {
     const { neon, safekeeper } = this;
     const [, id, action = 'status'] = TIMELINE_PATH.exec(path) ?? [];
     const timeline = neon.timeline(id);
@@ -85,12 +90,35 @@ export class SafekeeperApi {
       case 'membership':
         return this.switchMembership(replica, parseMembership(JSON.parse(body)));
       case 'digest':
-        return replica.damage ? refusal(500, 'WAL segment is not found') : json({ sha256: 'a'.repeat(64) });
+        return canRead(timeline, replica, query)
+          ? json({ sha256: 'a'.repeat(64) })
+          : refusal(500, 'WAL segment is not found');
+      case 'control_file':
+        return this.patch(replica, JSON.parse(body).updates);
       case 'checkpoint':
         return json(null);
       default:
         return NO_ROUTE;
     }
+  }
+
+  private create({ body = '' }: Request): Response {
+    const { neon, safekeeper } = this;
+    const { timeline_id, mconf, start_lsn, commit_lsn } = JSON.parse(body);
+    const [timeline, membership] = [neon.timeline(timeline_id)!, parseMembership(mconf)];
+    if (safekeeper.replica(timeline) !== undefined) return json(null);
+    if (safekeeper.hasTombstone(timeline, membership.generation)) return refusal(500, 'Timeline has been deleted');
+    if (safekeeper.disk.has(timeline) || safekeeper.seals.has(timeline))
+      return refusal(500, 'Directory not empty (os error 39)');
+    safekeeper.install(timeline, seedReplica(0, parsePosition(start_lsn), parsePosition(commit_lsn), membership));
+    return json(null);
+  }
+
+  private patch(replica: Replica, { mconf, acceptor_state: votes }): Response {
+    if (mconf) replica.membership = parseMembership(mconf);
+    const history = votes?.term_history.map(({ term, lsn }) => ({ term, start: parsePosition(lsn) }));
+    if (votes) Object.assign(replica, { term: votes.term, log: { ...replica.log, history } });
+    return json({});
   }
 
   private saysDeleted(timeline: Timeline, generation?: number): boolean {
@@ -188,4 +216,13 @@ export class SafekeeperApi {
     recipient.install(timeline, replica);
     return json({ safekeeper_host: host });
   }
+}
+
+/** A file of the replica hides the segment in remote storage. */
+function canRead({ remoteEnd }: Timeline, { damage, log, start = 0 }: Replica, query: string): boolean {
+  if (damage !== undefined || remoteEnd === undefined) return damage === undefined;
+  const until = parsePosition(new URLSearchParams(query).get('until_lsn')!);
+  const segmentOf = (bytes: number) => Math.floor(bytes / SEGMENT_BYTES);
+  const hasFiles = log.history.length > 1 || (log.end > start && lastTermOf(log) > 0);
+  return until <= remoteEnd || (hasFiles && segmentOf(bytesAt(until) - 1) <= segmentOf(bytesAt(log.end)));
 }

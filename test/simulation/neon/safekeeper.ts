@@ -17,6 +17,8 @@ export interface Replica {
   createdAtMs?: number;
   /** When it lost WAL files, which its safekeeper does not notice. */
   damage?: { readonly atMs: number; readonly position: number };
+  /** It was created for a rescue, and no compute has greeted it. */
+  isUnmet?: true;
   /** Its control file cannot be loaded. */
   isCorrupt?: boolean;
 }
@@ -39,6 +41,19 @@ export function marksOf(disk: Disk): Marks {
 
 export function emptyReplica(): Replica {
   return { term: 0, log: EMPTY_LOG, commit: 0, horizon: 0, membership: NO_MEMBERSHIP };
+}
+
+/** A replica without WAL at `start`, which claims to have it up to `end`. */
+export function seedReplica(term: number, start: number, end: number, membership: Membership): Replica {
+  return {
+    term,
+    log: { history: [{ term, start }], end },
+    commit: end,
+    horizon: start,
+    start,
+    membership,
+    isUnmet: true,
+  };
 }
 
 export function snapshotOf(disk: Disk): Disk {

@@ -21,6 +21,8 @@ export class Timeline {
   acknowledged: Log = { history: [{ term: 1, start: 0 }], end: 1 };
   /** For each safekeeper: how much of that was counted as stored there, and the last term in which it has voted. */
   readonly promises = new Map<number, { stored: number; term: number }>();
+  /** End of the whole segments in remote storage; undefined without one. */
+  remoteEnd: number | undefined;
   deletedAtMs: number | undefined;
   /** Safekeepers on which the control plane still has to delete or exclude it. */
   readonly pendingRemovals = new Set<number>();

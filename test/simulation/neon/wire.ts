@@ -1,3 +1,4 @@
+import { parseLsn } from '../../../src/domain/lsn.ts';
 import { json, type Response } from '../machine/network.ts';
 import { lastTermOf } from './log.ts';
 import type { Membership } from './membership.ts';
@@ -13,7 +14,7 @@ const SERVER = { pg_version: 170005, system_id: 1, wal_seg_size: SEGMENT_BYTES }
 
 export interface WireMembership {
   readonly generation: number;
-  readonly members: ReadonlyArray<{ readonly id: number }>;
+  readonly members: ReadonlyArray<{ readonly id: number; readonly host?: string }>;
   readonly new_members?: ReadonlyArray<{ readonly id: number }> | null;
 }
 
@@ -25,16 +26,29 @@ export function bytesAt(position: number): number {
   return START_BYTES + position * RECORD_BYTES;
 }
 
+export function positionAt(bytes: number): number {
+  return (bytes - START_BYTES) / RECORD_BYTES;
+}
+
+export function formatPosition(position: number): string {
+  return lsn(bytesAt(position));
+}
+
+export function parsePosition(text: string): number {
+  return positionAt(Number(parseLsn(text)));
+}
+
 export function idsOf({ id }: Timeline) {
   return { tenant_id: TENANT_ID, timeline_id: id };
 }
 
 export function parseMembership({ generation, members, new_members }: WireMembership): Membership {
-  return { generation, members: members.map(({ id }) => id), newMembers: new_members?.map(({ id }) => id) };
+  const parsed = { generation, members: members.map(({ id }) => id), newMembers: new_members?.map(({ id }) => id) };
+  return members[0]?.host?.startsWith('rescue') ? { ...parsed, host: members[0].host } : parsed;
 }
 
-export function membershipJson({ generation, members, newMembers }: Membership): WireMembership {
-  const member = (id: number) => ({ id, host: `sk${id}.invalid`, pg_port: 5454 });
+export function membershipJson({ generation, members, newMembers, host }: Membership): WireMembership {
+  const member = (id: number) => ({ id, host: host ?? `sk${id}.invalid`, pg_port: 5454 });
   return { generation, members: members.map(member), new_members: newMembers?.map(member) ?? null };
 }
 
@@ -52,7 +66,7 @@ export function statusJson(timeline: Timeline, id: number, replica: Replica) {
     ...idsOf(timeline),
     mconf: membershipJson(membership),
     acceptor_state: { term, epoch: lastTermOf(log), term_history },
-    pg_info: SERVER,
+    pg_info: replica.isUnmet ? { ...SERVER, system_id: 0 } : SERVER,
     ...positionsOf(replica),
     // The broker tells only of replicas that are active.
     peers: [...(connections ?? [])].map(([peer, active]) => peerJson(peer, active.replica)),

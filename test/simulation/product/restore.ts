@@ -2,6 +2,7 @@ import type { RestoreReport } from '../../../src/api/roster.ts';
 import { Failure } from '../../../src/base/failure.ts';
 import { exitCodeOf } from '../../../src/cli/restore/summary.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../../src/domain/ids.ts';
+import { writerOf } from '../../../src/domain/rescue/seed.ts';
 import { looksHollow } from '../../../src/domain/start/peer-hints.ts';
 import type { HttpClient } from '../../../src/http/client.ts';
 import type { Faults } from '../../../src/restore/disk-check.ts';
@@ -17,9 +18,9 @@ import type { TimelineMap } from '../../../src/transfer/timelines/timeline-map.t
 import { TransferRegistry } from '../../../src/transfer/transfer-progress.ts';
 import type { Server } from '../machine/network.ts';
 import type { Neon } from '../neon/neon.ts';
-import { adopt, marksOf, type Safekeeper } from '../neon/safekeeper.ts';
+import { adopt, marksOf, type Safekeeper, seedReplica } from '../neon/safekeeper.ts';
 import { TENANT_ID, type Timeline } from '../neon/timeline.ts';
-import { statusJson } from '../neon/wire.ts';
+import { positionAt, statusJson } from '../neon/wire.ts';
 import { type Host, loggerOf } from './host.ts';
 
 export interface RestoreFlags {
@@ -215,6 +216,15 @@ export class Restore {
       load: async () => ({ map: timelineMapOf(neon, safekeeper), quarantinedTerms: new Map() }),
       pull: this.pull,
       copyAhead: this.copyAhead,
+      plant: async (_map, id, seed) => {
+        const { generation, members } = seed.membership;
+        const [start, end] = [seed.lsn, seed.relayUntilLsn ?? seed.lsn].map((lsn) => positionAt(Number(lsn)));
+        const membership = { generation, members: members.map((member) => Number(member.id)) };
+        await change(() =>
+          safekeeper.install(timelineOf(id), seedReplica(Number(writerOf(seed)), start!, end!, membership)),
+        );
+        return undefined;
+      },
       setAside: async (id) => (await change(() => disk.delete(timelineOf(id))), 'quarantine'),
       seal: (id) => change(() => (disk.delete(timelineOf(id)), marks.seals.add(timelineOf(id)))),
       unseal: (id) => change(() => marks.seals.delete(timelineOf(id))),

@@ -180,7 +180,7 @@ describe('what should I do', () => {
 
   test('one command approves many, and none gives up WAL', () => {
     const text = ask('todo', having([...many(9, 'a', proposedStatus()), ...many(1, 'gone', quorumLostStatus())]));
-    expect(text).toMatch(/status skt\/gone-0 -n neon .* approve -l safekeeper.dev\/cluster=main -n neon$/);
+    expect(text).toMatch(/rescue -n neon .* approve -l safekeeper.dev\/cluster=main -n neon$/);
     expect(text).not.toContain('force-donor');
   });
 

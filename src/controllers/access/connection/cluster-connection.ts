@@ -38,7 +38,7 @@ interface Applied {
 }
 
 /**
- * Connections of one cluster to its safekeepers and its storage controller, with the credentials that its spec refers
+ * Connections of one cluster to its safekeepers, storage controller and pageservers, with the credentials that its spec refers
  * to. Secrets and ConfigMaps are read by name at every {@link read}, on a request when they are older than
  * `limits.secretRecheckMs`, and at once after a refusal. They are not watched, because that would need permission to
  * list all Secrets. A new token is used from the next request on, and new TLS material opens new connections.
@@ -46,7 +46,9 @@ interface Applied {
 export class ClusterConnection implements AsyncDisposable {
   readonly safekeepers: HttpSender;
   readonly storageController: HttpSender;
+  readonly pageservers: HttpSender;
   private readonly options: ClusterConnectionOptions;
+  private readonly toPageservers: RenewableHttpClient;
   private readonly toSafekeepers: RenewableHttpClient;
   private readonly toStorageController: RenewableHttpClient;
   private readonly closing = new AbortController();
@@ -60,6 +62,8 @@ export class ClusterConnection implements AsyncDisposable {
     this.options = options;
     this.toSafekeepers = new RenewableHttpClient(options.openHttp);
     this.toStorageController = new RenewableHttpClient(options.openHttp);
+    this.toPageservers = new RenewableHttpClient(options.openHttp);
+    this.pageservers = this.toPageservers;
     this.safekeepers = this.toSafekeepers;
     this.storageController = this.toStorageController;
   }
@@ -106,6 +110,7 @@ export class ClusterConnection implements AsyncDisposable {
       ...(tls.ca === undefined ? {} : { ca: tls.ca }),
     };
     this.toStorageController.renew(controller);
+    this.toPageservers.renew({ ...controller, token: this.tokenSource((current) => current.pageserverToken) });
   }
 
   /** Aborted by {@link close}. */
@@ -118,11 +123,13 @@ export class ClusterConnection implements AsyncDisposable {
     this.closing.abort();
     this.toSafekeepers.close();
     this.toStorageController.close();
+    this.toPageservers.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
-    await Promise.all([this.toSafekeepers[Symbol.asyncDispose](), this.toStorageController[Symbol.asyncDispose]()]);
+    const clients = [this.toSafekeepers, this.toStorageController, this.toPageservers];
+    await Promise.all(clients.map((client) => client[Symbol.asyncDispose]()));
   }
 
   /** Requests do not wait for the API server, which may be away for hours. Only a refused request does. */
@@ -170,8 +177,8 @@ function sameReferences(a: CredentialSettings | undefined, b: CredentialSettings
   return a !== undefined && referenceKey(a) === referenceKey(b);
 }
 
-function referenceKey({ tokenSecretRef, tls, storageController }: CredentialSettings): string {
-  return JSON.stringify([tokenSecretRef, tls, storageController?.tokenSecretRef]);
+function referenceKey({ tokenSecretRef, tls, storageController, pageservers }: CredentialSettings): string {
+  return JSON.stringify([tokenSecretRef, tls, storageController?.tokenSecretRef, pageservers?.tokenSecretRef]);
 }
 
 /** Everything that connections depend on. */

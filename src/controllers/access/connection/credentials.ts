@@ -8,12 +8,13 @@ import type { KubeClient } from '../../../kube/kube-client.ts';
 import { CONFIG_MAPS, SECRETS } from '../../../kube/core-objects.ts';
 
 /** The fields of a cluster's spec about credentials. */
-export type CredentialSettings = Pick<ClusterSpec, 'tokenSecretRef' | 'tls' | 'storageController'>;
+export type CredentialSettings = Pick<ClusterSpec, 'tokenSecretRef' | 'tls' | 'storageController' | 'pageservers'>;
 
 /** Tokens and TLS material. Never log or show them. */
 export interface Credentials {
   readonly token: string | undefined;
   readonly storageControllerToken: string | undefined;
+  readonly pageserverToken: string | undefined;
   readonly tls: ClientTls;
   /** Versions of the objects that these were read from. */
   readonly versions: string;
@@ -28,7 +29,7 @@ export type CredentialsRead =
   | { readonly kind: 'Read'; readonly credentials: Credentials }
   | { readonly kind: 'Problem'; readonly problem: CredentialProblem };
 
-type Slot = 'token' | 'storageControllerToken' | 'ca' | 'cert' | 'key';
+type Slot = 'token' | 'storageControllerToken' | 'pageserverToken' | 'ca' | 'cert' | 'key';
 
 /** One referenced value, and the field that refers to it. */
 interface Reference {
@@ -83,6 +84,7 @@ function referencesOf({
   tokenSecretRef,
   tls,
   storageController,
+  pageservers,
 }: CredentialSettings): Partial<Record<Slot, Reference>> {
   const certificate = tls?.clientCertSecretRef;
   const certificatePath = 'spec.tls.clientCertSecretRef';
@@ -98,6 +100,11 @@ function referencesOf({
             kind: 'Secret',
             ...storageController.tokenSecretRef,
           },
+        }),
+    ...(pageservers?.tokenSecretRef === undefined
+      ? {}
+      : {
+          pageserverToken: { path: 'spec.pageservers.tokenSecretRef', kind: 'Secret', ...pageservers.tokenSecretRef },
         }),
     ...(tls?.caSecretRef === undefined
       ? {}
@@ -188,7 +195,7 @@ function parse(
       );
     }
   };
-  const token = (slot: 'token' | 'storageControllerToken') => {
+  const token = (slot: 'token' | 'storageControllerToken' | 'pageserverToken') => {
     const given = text(slot);
     if (given === undefined) return undefined;
     return attempt(slot, 'nothing that could be a bearer token', () => parseBearerToken(given));
@@ -197,6 +204,7 @@ function parse(
   return {
     token: token('token'),
     storageControllerToken: token('storageControllerToken'),
+    pageserverToken: token('pageserverToken'),
     tls: {
       ...(ca === undefined ? {} : { ca: attempt('ca', 'no CA certificates in PEM', () => parseCaBundle([ca])) }),
       ...(cert === undefined || key === undefined

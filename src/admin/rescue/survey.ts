@@ -1,0 +1,135 @@
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../api/names.ts';
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { badUsage } from '../../base/failure.ts';
+import { countOf } from '../../base/text.ts';
+import type { Selection } from '../../kube/kube-client.ts';
+import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import { nameSafekeepers } from '../../status/model/words.ts';
+import { listObjects } from '../../status/objects/objects.ts';
+import type { Target } from '../../status/objects/targets.ts';
+import { findOne } from '../find.ts';
+import type { Session } from '../session.ts';
+
+/** Which timelines a person means. Without names and labels, all of the namespace. */
+export interface Choice {
+  /** Timelines, and clusters with all their timelines. */
+  readonly targets: readonly Target[];
+  readonly selector: string | undefined;
+}
+
+/** Something that a person has to do first. */
+export interface Note {
+  readonly problem: string;
+  readonly command?: string | undefined;
+}
+
+export interface Survey {
+  /** Those with a plan, a rescue that is under way, or a lost quorum that waits for a person. */
+  readonly timelines: readonly SafekeeperTimeline[];
+  /** What keeps other timelines from having a plan. */
+  readonly notes: readonly Note[];
+}
+
+/** Pods need this long to find that all disks are empty, and the operator to read them. */
+const SETTLE_MS_MAX = 45_000;
+const POLL_MS = 1_000;
+
+/** Waits a while for plans that the operator is about to make. */
+export async function survey(session: Session, { targets, selector }: Choice): Promise<Survey> {
+  const { clock, console, signal } = session;
+  const named = await Promise.all(targets.map((target) => findOne(session, target)));
+  const isNamed = (kind: 'cluster' | 'timeline', name: string) =>
+    named.some((each) => each.kind === kind && each.object.metadata.name === name);
+  const endMs = clock.monotonicMs() + SETTLE_MS_MAX;
+  for (let isFirst = true; ; isFirst = false) {
+    const all = await listAll<SafekeeperCluster>(session, CLUSTER_RESOURCE, {});
+    if (all.length === 0) throw badUsage(`namespace ${session.namespace} has no SafekeeperCluster`);
+    const isChosen = ({ metadata, spec }: SafekeeperTimeline) =>
+      named.length === 0 || isNamed('timeline', metadata.name) || isNamed('cluster', spec.clusterRef.name);
+    const timelines = await listTimelines(session, selector, (each) => isChosen(each) && isInTrouble(each));
+    const isOfNamed = (name: string) =>
+      named.some(({ object }) => 'clusterRef' in object.spec && object.spec.clusterRef.name === name);
+    const clusters = all.filter(
+      ({ metadata: { name } }) => named.length === 0 || isNamed('cluster', name) || isOfNamed(name),
+    );
+    const isSettled = timelines.every(hasPlan) && !clusters.some(isChanging);
+    if (isSettled || clock.monotonicMs() >= endMs) {
+      const isWhole = selector === undefined && named.every(({ kind }) => kind === 'cluster');
+      return { timelines, notes: clusters.flatMap((cluster) => notesOn(session, cluster, isWhole)) };
+    }
+    if (isFirst) console.warn('Waiting until the operator has read what is left…');
+    await clock.sleep(POLL_MS, signal);
+  }
+}
+
+export async function listTimelines(
+  session: Session,
+  selector: string | undefined,
+  fits: (timeline: SafekeeperTimeline) => boolean,
+): Promise<SafekeeperTimeline[]> {
+  return await listAll(session, TIMELINE_RESOURCE, selector === undefined ? {} : { labelSelector: selector }, fits);
+}
+
+async function listAll<T extends KubeObject>(
+  { client, namespace, signal }: Session,
+  type: ResourceType<T>,
+  selection: Selection,
+  fits: (object: T) => boolean = () => true,
+): Promise<T[]> {
+  const found: T[] = [];
+  for await (const object of listObjects(
+    client,
+    type,
+    { ...selection, namespace },
+    signal,
+    () => void (found.length = 0),
+  ))
+    if (fits(object)) found.push(object);
+  return found;
+}
+
+function hasPlan({ status }: SafekeeperTimeline): boolean {
+  return status?.rescue !== undefined && status.rescue.phase !== 'Done' && status.rescue.phase !== 'Abandoned';
+}
+
+function isInTrouble(timeline: SafekeeperTimeline): boolean {
+  const stalled = findCondition(timeline.status?.conditions, 'Stalled');
+  return (
+    hasPlan(timeline) || (stalled?.status === 'True' && ['QuorumLost', 'AllReplicasLost'].includes(stalled.reason))
+  );
+}
+
+/** Whether more timelines may turn out to be lost in a moment. */
+function isChanging({ metadata, status }: SafekeeperCluster): boolean {
+  return (
+    status?.observedGeneration !== metadata.generation ||
+    findCondition(status?.conditions, 'Ready')?.reason === 'Observing' ||
+    status?.safekeepers?.some(({ waiting }) => waiting === true) === true
+  );
+}
+
+function notesOn({ namespace }: Session, { metadata, spec, status }: SafekeeperCluster, isWhole: boolean): Note[] {
+  const waiting = status?.safekeepers?.flatMap((each) => (each.waiting === true ? each.id : [])) ?? [];
+  const notes: Note[] = [];
+  if (status?.observedGeneration !== metadata.generation)
+    notes.push({
+      problem: `The operator has not read cluster ${metadata.name}. Is it running?`,
+      command: 'kubectl get pods -A -l app.kubernetes.io/name=safekeeper-operator',
+    });
+  for (const id of waiting) {
+    const { slot = '', dataDirectory = 'DATA' } = status?.protection?.identities.find((each) => each.id === id) ?? {};
+    notes.push({
+      problem: `The pod of ${nameSafekeepers([id])} waits in restore, whose log says for what. If that will not come, start it as it is.`,
+      command: `kubectl exec -n ${namespace} ${slot.replace(/^pod\//, '') || 'POD'} -c restore -- touch ${dataDirectory}/safekeeper-operator.start-now`,
+    });
+  }
+  const unshown = status?.missing?.count ?? 0;
+  const hasLostQuorum = findCondition(status?.conditions, 'QuorumIntact')?.status === 'False';
+  if (isWhole && spec.inventory?.timelines === 'None' && hasLostQuorum)
+    notes.push({
+      problem: `A rescue needs the timeline's object, and cluster ${metadata.name} makes none${unshown > 0 ? ` for ${countOf(unshown, 'lost timeline')}` : ''}.`,
+      command: `kubectl patch skc ${metadata.name} -n ${namespace} --type merge -p '{"spec":{"inventory":{"timelines":"UnderReplicated"}}}'`,
+    });
+  return notes;
+}

@@ -1,0 +1,218 @@
+import { z } from 'zod';
+import { INVALID_LSN, formatLsn, type Lsn, parseLsn } from '../domain/lsn.ts';
+import { generation } from '../domain/membership.ts';
+import { lostBytesOf, type RescuePlan, type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
+import type { ComputeState, Rescue, RescuePhase } from '../domain/rescue/rescue-step.ts';
+import type { Seed } from '../domain/rescue/seed.ts';
+import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
+import { bounds } from './bounds.ts';
+import {
+  choice,
+  count,
+  DECIMAL_FORM,
+  flag,
+  LSN_FORM,
+  message,
+  patterned,
+  safekeeperId,
+  timestamp,
+  toSafekeeperId,
+  whole,
+} from './fields.ts';
+import { atomicList } from './lists.ts';
+
+// A rescue as the status stores it, and a seed as the roster names it.
+
+export type RescueEntry = z.output<typeof rescueSchema>;
+export type SeedEntry = z.output<typeof seedSchema>;
+
+const PHASES = [
+  'Planned',
+  'Uploading',
+  'Copying',
+  'Probing',
+  'Replaying',
+  'Seeding',
+  'Resuming',
+  'Done',
+  'Abandoned',
+] as const satisfies readonly (RescuePhase | 'Planned')[];
+const COMPUTE_STATES = ['Found', 'Fenced', 'Resumed', 'Stuck', 'Foreign'] as const satisfies readonly ComputeState[];
+const REFUSALS = [
+  'PageserverNotNamed',
+  'PageserverUnreachable',
+  'NotOnPageserver',
+  'TooFewSafekeepers',
+  'ConfigurationUnknown',
+  'WalBehindGap',
+  'ShardsDiffer',
+  'NoPreviousRecord',
+] as const satisfies readonly RescueRefusal[];
+
+const ids = () => atomicList(safekeeperId(), bounds.memberCountMax);
+const lsn = () => patterned(LSN_FORM);
+const decimal = () => patterned(DECIMAL_FORM);
+const foreignTerm = () =>
+  decimal()
+    .describe('Term of a compute that has started on outdated replicas, and written another history.')
+    .optional();
+
+export const rescueSchema = z
+  .object({
+    id: z
+      .string()
+      .max(bounds.proposalIdLengthMax)
+      .describe('Identifies the plan: its source, its members, and all that it gives up.'),
+    decision: z
+      .string()
+      .max(bounds.handledValueLengthMax)
+      .describe('The value of the annotation safekeeper.dev/rescue that carries the plan out. Absent after its start.')
+      .optional(),
+    phase: choice(PHASES).describe(
+      'Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is copied. ' +
+        'Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the members get new replicas. ' +
+        'Resuming: a running compute is taken over. Done. Abandoned: what is left has changed, and is planned anew.',
+    ),
+    since: timestamp().describe('When the phase began.').optional(),
+    survivor: safekeeperId()
+      .describe("The safekeeper that is copied. Absent when the timeline goes on at the pageserver's position.")
+      .optional(),
+    lsn: lsn().describe('Where the timeline goes on, at least.'),
+    committedLsn: lsn().describe('The furthest position that is known to have been committed.'),
+    pageserverLsn: lsn().describe("The pageserver's position at the plan. Absent when none was asked.").optional(),
+    remoteLsn: lsn()
+      .describe('End of further WAL in remote storage; 0/0 without any. Absent while no replica could look.')
+      .optional(),
+    walLostBytes: count().describe('Committed WAL that is known to be nowhere, unless a running compute has it.'),
+    hasCompute: flag().describe('Whether the plan has seen a compute that ran after the loss.'),
+    absent: ids().describe('Members that may have more, and that the decision gives up.'),
+    deletes: ids().describe(
+      'Members whose outdated replica is deleted, because no restore container can quarantine it.',
+    ),
+    refusal: choice(REFUSALS).describe('Why it cannot go on.').optional(),
+    problem: message().describe('What keeps it from going on without a person, in one sentence.').optional(),
+    command: message().describe('The command for that.').optional(),
+    checkpointTimeout: z
+      .string()
+      .max(bounds.handledValueLengthMax)
+      .describe("Set while the tenant's checkpoint_timeout may be changed: the value to put back, empty for none.")
+      .optional(),
+    isReplayed: flag().describe('Set once the pageserver has all that remote storage could give it.').optional(),
+    term: decimal().describe('Term of the compute that has written last.').optional(),
+    foreignTerm: foreignTerm(),
+    compute: choice(COMPUTE_STATES)
+      .describe(
+        'A running compute. Found, Fenced: it is being taken over. Resumed: it goes on. Stuck: it does not send its WAL. ' +
+          'Foreign: it has written another history. Absent while none has shown itself.',
+      )
+      .optional(),
+  })
+  .meta({ 'x-kubernetes-map-type': 'atomic' })
+  .describe('How a timeline whose quorum is lost would go on, or the progress and the result of that.');
+
+export const seedSchema = z
+  .object({
+    lsn: lsn().describe('Where it begins.'),
+    relayUntilLsn: lsn().describe('Set if it serves the WAL up to here from remote storage.').optional(),
+    term: decimal().describe('Term of the compute that has written last.'),
+    foreignTerm: foreignTerm(),
+    pgVersion: whole(1, 99).describe('Major version of Postgres.'),
+    generation: whole(0, 2 ** 32 - 1).describe('Of its membership configuration; 0 without one.'),
+    members: atomicList(
+      z.object({
+        id: safekeeperId().describe('Id of the member.'),
+        host: z.string().max(bounds.urlLengthMax).describe('Where computes reach it.'),
+        pgPort: whole(0, 65_535).describe('Its port for computes.'),
+      }),
+      bounds.memberCountMax,
+    ).describe('Those of that configuration.'),
+    gone: ids().describe('Members that a person has given up.'),
+  })
+  .describe('A replica without WAL, with which a rescue lets the timeline go on.');
+
+export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 'phase'> {
+  return {
+    id: plan.id,
+    survivor: plan.survivor === undefined ? undefined : Number(plan.survivor),
+    lsn: formatLsn(plan.lsn),
+    committedLsn: formatLsn(plan.committedLsn),
+    pageserverLsn: optionalLsn(plan.pageserverLsn),
+    remoteLsn: optionalLsn(plan.remoteLsn),
+    walLostBytes: Math.min(Number(lostBytesOf(plan)), Number.MAX_SAFE_INTEGER),
+    hasCompute: plan.hasCompute,
+    absent: plan.absent.map(Number),
+    deletes: plan.deletes.map(Number),
+    foreignTerm: plan.foreignTerm?.toString(),
+  };
+}
+
+export function rescueEntry(rescue: Rescue): RescueEntry {
+  const { phase, sinceMs, checkpointTimeout, isReplayed, term, compute } = rescue;
+  const entry = planEntry(rescue);
+  return {
+    ...entry,
+    // Remote storage has given what it had, and a compute that goes on has sent the rest.
+    ...(isReplayed ? { walLostBytes: planEntry({ ...rescue, remoteLsn: undefined }).walLostBytes } : {}),
+    ...(compute === 'Resumed' ? { walLostBytes: 0 } : {}),
+    phase,
+    since: new Date(sinceMs).toISOString(),
+    checkpointTimeout,
+    isReplayed: isReplayed || undefined,
+    term: String(term),
+    compute,
+  };
+}
+
+/** Undefined for a plan that waits for its decision. */
+export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
+  if (entry === undefined || entry.phase === 'Planned') return undefined;
+  const { id, phase, hasCompute, checkpointTimeout, compute } = entry;
+  return {
+    id,
+    phase,
+    hasCompute,
+    checkpointTimeout,
+    compute,
+    sinceMs: Date.parse(entry.since ?? '') || 0,
+    survivor: entry.survivor === undefined ? undefined : toSafekeeperId(entry.survivor),
+    lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
+    committedLsn: parseLsn(entry.committedLsn) ?? INVALID_LSN,
+    pageserverLsn: parseLsn(entry.pageserverLsn ?? ''),
+    remoteLsn: parseLsn(entry.remoteLsn ?? ''),
+    absent: entry.absent.map(toSafekeeperId),
+    deletes: entry.deletes.map(toSafekeeperId),
+    isReplayed: entry.isReplayed ?? false,
+    term: parseTerm(entry.term ?? '') ?? INITIAL_TERM,
+    foreignTerm: parseTerm(entry.foreignTerm ?? ''),
+  };
+}
+
+export function seedEntry(seed: Seed): SeedEntry {
+  return {
+    lsn: formatLsn(seed.lsn),
+    relayUntilLsn: optionalLsn(seed.relayUntilLsn),
+    term: String(seed.term),
+    foreignTerm: seed.foreignTerm?.toString(),
+    pgVersion: seed.pgVersion,
+    generation: seed.membership.generation,
+    members: seed.membership.members.map((member) => ({ ...member, id: Number(member.id) })),
+    gone: seed.gone.map(Number),
+  };
+}
+
+export function seedOf(entry: SeedEntry): Seed {
+  const members = entry.members.map((member) => ({ ...member, id: toSafekeeperId(member.id) }));
+  return {
+    lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
+    relayUntilLsn: parseLsn(entry.relayUntilLsn ?? ''),
+    term: parseTerm(entry.term) ?? INITIAL_TERM,
+    foreignTerm: parseTerm(entry.foreignTerm ?? ''),
+    pgVersion: entry.pgVersion,
+    membership: { generation: generation(entry.generation), members, newMembers: null },
+    gone: entry.gone.map(toSafekeeperId),
+  };
+}
+
+function optionalLsn(value: Lsn | undefined): string | undefined {
+  return value === undefined ? undefined : formatLsn(value);
+}

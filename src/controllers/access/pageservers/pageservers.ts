@@ -1,0 +1,67 @@
+import { bounds } from '../../../api/bounds.ts';
+import type { PageserverSettings } from '../../../api/pageservers.ts';
+import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
+import { Failure } from '../../../base/failure.ts';
+import { PODS } from '../../../kube/core-objects.ts';
+import type { KubeClient } from '../../../kube/kube-client.ts';
+import { PageserverClient } from '../../../safekeeper/pageserver.ts';
+import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
+import type { ClusterConnection } from '../connection/cluster-connection.ts';
+import { Positions, type PositionsOptions } from './positions.ts';
+import { ShardDirectory } from './shard-directory.ts';
+import { Uploads } from './uploads.ts';
+
+export interface PageserversOptions extends Pick<PositionsOptions, 'tenants' | 'onMoved' | 'clock'> {
+  readonly settings: PageserverSettings;
+  readonly controllerUrl: string | undefined;
+  readonly connection: Pick<ClusterConnection, 'pageservers' | 'storageController' | 'closed'>;
+  readonly client: Pick<KubeClient, 'list'>;
+  readonly namespace: string;
+}
+
+/** The pageservers of a cluster, as its spec names them. They are read from the start until it is disposed. */
+export class Pageservers implements Disposable {
+  readonly directory: ShardDirectory;
+  readonly positions: Positions;
+  readonly uploads: Uploads;
+  private readonly closing = new AbortController();
+
+  constructor(options: PageserversOptions) {
+    const { connection, controllerUrl: url, clock } = options;
+    const closed = AbortSignal.any([connection.closed, this.closing.signal]);
+    const directory = new ShardDirectory({
+      http: connection.pageservers,
+      findUrls: (signal) => findUrls(options, signal),
+      clock,
+    });
+    const controller =
+      url === undefined ? undefined : new PageserverClient({ http: connection.storageController, url });
+    this.directory = directory;
+    this.positions = new Positions({ ...options, directory, closed });
+    this.uploads = new Uploads({ directory, controller, clock });
+    void this.positions.run();
+  }
+
+  [Symbol.dispose](): void {
+    this.closing.abort();
+  }
+}
+
+async function findUrls(options: PageserversOptions, signal: AbortSignal): Promise<readonly string[]> {
+  const { settings, controllerUrl: url, connection, client, namespace } = options;
+  const { urls, pods } = settings;
+  let found: readonly string[] = urls ?? [];
+  if (pods !== undefined) {
+    const { items } = await client.list(
+      PODS,
+      { namespace, labelSelector: formatSelector(pods.selector) },
+      undefined,
+      signal,
+    );
+    found = items.flatMap((pod) => (pod.status?.phase === 'Running' ? (urlOf(pod, namespace, pods) ?? []) : []));
+  } else if (urls === undefined && url !== undefined) {
+    found = await new StorageControllerClient({ http: connection.storageController, url }).pageserverUrls(signal);
+  }
+  if (found.length <= bounds.pageserverCountMax) return found;
+  throw new Failure('TooManyPageservers', `there are more than ${bounds.pageserverCountMax} pageservers`);
+}

@@ -1,0 +1,191 @@
+import type { Clock } from '../../../base/clock.ts';
+import { Semaphore } from '../../../base/concurrency.ts';
+import { describeError } from '../../../base/failure.ts';
+import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
+import { INVALID_LSN, maxLsn, minLsn } from '../../../domain/lsn.ts';
+import type { Ingested, PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
+import type { ShardTimeline } from '../../../safekeeper/pageserver.ts';
+import type { ShardDirectory } from './shard-directory.ts';
+
+export interface PositionsOptions {
+  readonly directory: ShardDirectory;
+  /** Those of the cluster's timelines. */
+  readonly tenants: () => Iterable<TenantId>;
+  /** Called when a timeline's position is another than before. */
+  readonly onMoved: (key: string, position: Ingested) => void;
+  readonly clock: Clock;
+  readonly closed: AbortSignal;
+}
+
+/** What the pageservers have last said of a timeline. */
+export interface PageserverReading {
+  readonly answer: PageserverAnswer;
+  readonly ageMs: number;
+  /** For how long they have said the same position. */
+  readonly unmovedMs: number;
+}
+
+interface Known extends PageserverPosition {
+  readonly movedAtMs: number;
+}
+
+interface TenantReading {
+  /** When it began. */
+  readonly readAtMs: number;
+  /** Of the last reading that succeeded. */
+  readonly timelines: ReadonlyMap<TimelineId, Known | 'Inactive'>;
+  readonly problem: string | undefined;
+}
+
+const SWEEP_INTERVAL_MS = 5 * 60_000;
+const SWEEP_RETRY_MS = 30_000;
+/** Largest share of the time during which a sweep keeps a pageserver busy. */
+const SWEEP_SHARE_MAX = 1 / 20;
+const TICK_MS = 1_000;
+const READS_MAX = 4;
+const READING_AGE_MIN_MS = 1_000;
+
+/** How far the pageservers have got with each timeline. It is read in the background, so that nobody waits for them. */
+export class Positions {
+  private readonly options: PositionsOptions;
+  private readonly tenants = new Map<TenantId, TenantReading>();
+  /** Tenants that are being read out of turn, with who wants to hear of it by `tenant/timeline`. */
+  private readonly wanted = new Map<TenantId, Map<string, () => void>>();
+  private readonly permits = new Semaphore(READS_MAX);
+  private sweepAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: PositionsOptions) {
+    this.options = options;
+  }
+
+  /** The last position that was read, however long ago: what was committed then, a majority must still have. */
+  ingested({ tenantId, timelineId }: TenantTimelineId): Ingested | undefined {
+    const known = this.tenants.get(tenantId)?.timelines.get(timelineId);
+    return known === 'Inactive' ? undefined : known;
+  }
+
+  /** The last reading, undefined before the first. A newer one is begun, and `onRead` is called at its end. */
+  read(timeline: TenantTimelineId, onRead?: () => void): PageserverReading | undefined {
+    const nowMs = this.options.clock.monotonicMs();
+    const reading = this.tenants.get(timeline.tenantId);
+    const ageMs = nowMs - (reading?.readAtMs ?? Number.NEGATIVE_INFINITY);
+    if (ageMs >= READING_AGE_MIN_MS) this.want(timeline, onRead);
+    if (reading === undefined) return undefined;
+    const known = reading.timelines.get(timeline.timelineId);
+    const problem = reading.problem ?? (known === 'Inactive' ? 'the pageserver has not activated it' : undefined);
+    if (problem !== undefined) return { answer: { kind: 'Unknown', problem }, ageMs, unmovedMs: 0 };
+    if (typeof known !== 'object') return { answer: { kind: 'NoTimeline' }, ageMs, unmovedMs: 0 };
+    return { answer: { kind: 'Position', ...known }, ageMs, unmovedMs: reading.readAtMs - known.movedAtMs };
+  }
+
+  /** WAL goes back only while a safekeeper is stopped, so call this when one has started. */
+  sweepSoon(): void {
+    this.sweepAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Reads all tenants again and again, until the cluster is closed. Never rejects. */
+  async run(): Promise<void> {
+    const { clock, closed } = this.options;
+    while (!closed.aborted) {
+      if (clock.monotonicMs() >= this.sweepAtMs) await this.sweep();
+      await clock.sleep(TICK_MS, closed).catch(() => undefined);
+    }
+  }
+
+  private async sweep(): Promise<void> {
+    const { directory, clock, closed } = this.options;
+    const tenants = new Set(this.options.tenants());
+    this.sweepAtMs = clock.monotonicMs() + SWEEP_INTERVAL_MS;
+    await directory.refresh(closed);
+    if (directory.problem !== undefined)
+      this.sweepAtMs = Math.min(this.sweepAtMs, clock.monotonicMs() + SWEEP_RETRY_MS);
+    for (const tenant of this.tenants.keys()) if (!tenants.has(tenant)) this.tenants.delete(tenant);
+    let owedMs = 0;
+    for (const tenant of tenants) {
+      if (closed.aborted) return;
+      const startedMs = clock.monotonicMs();
+      await this.readTenant(tenant);
+      owedMs += (clock.monotonicMs() - startedMs) * (1 / SWEEP_SHARE_MAX - 1);
+      if (owedMs < TICK_MS) continue;
+      await clock.sleep(Math.min(owedMs, SWEEP_RETRY_MS), closed).catch(() => undefined);
+      owedMs = 0;
+    }
+  }
+
+  private want(timeline: TenantTimelineId, onRead: (() => void) | undefined): void {
+    const { tenantId } = timeline;
+    const isUnderWay = this.wanted.has(tenantId);
+    const listeners = this.wanted.get(tenantId) ?? new Map<string, () => void>();
+    if (onRead !== undefined) listeners.set(formatTenantTimelineId(timeline), onRead);
+    this.wanted.set(tenantId, listeners);
+    if (isUnderWay) return;
+    const { directory, closed } = this.options;
+    const readNow = async () => {
+      using _permit = await this.permits.acquire(closed);
+      const last = this.tenants.get(tenantId);
+      // The tenant may have moved.
+      if (last === undefined || last.problem !== undefined) await directory.refresh(closed);
+      await this.readTenant(tenantId);
+    };
+    const end = () => {
+      this.wanted.delete(tenantId);
+      for (const listener of listeners.values()) listener();
+    };
+    void readNow().then(end, () => undefined);
+  }
+
+  /** Never rejects. */
+  private async readTenant(tenantId: TenantId): Promise<void> {
+    const { directory, onMoved, clock, closed } = this.options;
+    const readAtMs = clock.monotonicMs();
+    const read = async () =>
+      await Promise.all(directory.shardsOf(tenantId).map((shard) => shard.client.timelinesOf(shard, closed)));
+    const lists = await read().catch(describeError);
+    const before = this.tenants.get(tenantId);
+    if ((before?.readAtMs ?? readAtMs) > readAtMs) return;
+    if (typeof lists === 'string') {
+      // As of its end, or a pageserver that times out would never have a recent reading.
+      const failed = { readAtMs: clock.monotonicMs(), timelines: before?.timelines ?? new Map(), problem: lists };
+      this.tenants.set(tenantId, failed);
+      return;
+    }
+    const timelines = new Map<TimelineId, Known | 'Inactive'>();
+    this.tenants.set(tenantId, { readAtMs, timelines, problem: undefined });
+    for (const [timelineId, shards] of byTimeline(lists)) {
+      const position = shards.length === lists.length ? sumUp(shards) : undefined;
+      const last = before?.timelines.get(timelineId);
+      const unmoved =
+        typeof last === 'object' && last.lowestLsn === position?.lowestLsn && last.highestLsn === position.highestLsn
+          ? last
+          : undefined;
+      timelines.set(
+        timelineId,
+        position === undefined ? 'Inactive' : { ...position, movedAtMs: unmoved?.movedAtMs ?? readAtMs },
+      );
+      if (position !== undefined && unmoved === undefined)
+        onMoved(formatTenantTimelineId({ tenantId, timelineId }), position);
+    }
+  }
+}
+
+function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineId, ShardTimeline[]> {
+  const timelines = new Map<TimelineId, ShardTimeline[]>();
+  for (const each of lists.flat()) timelines.set(each.timelineId, [...(timelines.get(each.timelineId) ?? []), each]);
+  return timelines;
+}
+
+/** Undefined while a shard does not serve the timeline. */
+function sumUp(shards: readonly ShardTimeline[]): PageserverPosition | undefined {
+  const [first] = shards;
+  if (first === undefined || shards.some((each) => !each.isActive || each.lastRecordLsn === INVALID_LSN))
+    return undefined;
+  const ends = shards.map(({ lastRecordLsn }) => lastRecordLsn);
+  return {
+    lowestLsn: ends.reduce(minLsn),
+    highestLsn: ends.reduce(maxLsn),
+    uploadedLsn: shards.map(({ uploadedLsn }) => uploadedLsn).reduce(minLsn),
+    isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
+    isStartable: shards.every(({ isStartable }) => isStartable),
+    pgVersion: first.pgVersion,
+  };
+}

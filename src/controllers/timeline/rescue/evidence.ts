@@ -1,0 +1,88 @@
+import type { SafekeeperId } from '../../../domain/ids.ts';
+import { INVALID_LSN, type Lsn, lsn, maxLsn } from '../../../domain/lsn.ts';
+import type { Members } from '../../../domain/members/members.ts';
+import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
+import { answersOf, type ReplicaStatus } from '../../../domain/observation.ts';
+import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
+import { hasWal } from '../../../domain/rescue/seed.ts';
+import { limits } from '../../../base/limits.ts';
+import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
+import type { Observed } from '../steps.ts';
+
+// What a rescue reads beyond the replicas' statuses.
+
+/** Segments between two looks at a long run of remote WAL. */
+const STRIDE = 64n;
+const STRIDES_MAX = 1_024;
+const TAIL_BYTES = 8n;
+const USUAL_PG_PORT = 5454;
+
+/**
+ * See `RescueInput.remoteLsn`. A safekeeper reads from remote storage what is not on its disk, so the operator needs no access to
+ * the bucket. A replica with a file of the segment in question cannot look behind it.
+ */
+export async function findRemoteWal(
+  { observation, cluster, timeline }: Observed,
+  pageserver: PageserverAnswer,
+  signal: AbortSignal,
+): Promise<Lsn | undefined> {
+  if (pageserver.kind !== 'Position') return undefined;
+  const replicas = answersOf(observation);
+  const end = replicas
+    .map(({ status }) => (hasWal(status) ? status.flushLsn : INVALID_LSN))
+    .reduce(maxLsn, pageserver.lowestLsn);
+  const able = replicas.filter(({ status }) => status.flushLsn !== INVALID_LSN && status.timelineStartLsn <= end);
+  const hasFile = ({ flushLsn, walSegmentSize, termHistory = [], ...status }: ReplicaStatus) =>
+    flushLsn / BigInt(walSegmentSize) >= end / BigInt(walSegmentSize) &&
+    !(status.timelineStartLsn === flushLsn && flushLsn === end && termHistory.length <= 1);
+  const reader = able.find(({ status }) => !hasFile(status)) ?? able[0];
+  const client = reader === undefined ? undefined : cluster.safekeepers.get(reader.id)?.client;
+  if (reader === undefined || client === undefined) return undefined;
+  const size = BigInt(reader.status.walSegmentSize);
+  const exists = async (segment: bigint) => {
+    const until = lsn((segment + 1n) * size);
+    const range = { from: maxLsn(end, lsn(until - TAIL_BYTES)), until };
+    return (await client.walDigest(timeline, range, limits.probeTimeoutMs, signal)).kind === 'Read';
+  };
+  const isShadowed = hasFile(reader.status);
+  let last = end / size + (isShadowed ? 1n : 0n);
+  try {
+    if (!(await exists(last))) return isShadowed ? undefined : INVALID_LSN;
+    for (let strides = 0; strides < STRIDES_MAX && (await exists(last + STRIDE)); strides++) last += STRIDE;
+    for (const limit = last + STRIDE; last < limit && (await exists(last + 1n)); ) last++;
+    return lsn((last + 1n) * size);
+  } catch {
+    signal.throwIfAborted();
+    return undefined;
+  }
+}
+
+/** See `RescueInput.membership`. The storage controller knows best, then a replica, then the baseline. */
+export async function findMembership(
+  { record, cluster, timeline }: Observed,
+  members: Members,
+  signal: AbortSignal,
+): Promise<Membership | undefined> {
+  const { baseline } = record.positions;
+  const known = Math.max(members.membership.generation, baseline?.generation ?? 0) as Membership['generation'];
+  if (known === 0 && baseline !== undefined) return NO_MEMBERSHIP;
+  const url = cluster.spec.storageController?.url;
+  const controller =
+    url === undefined ? undefined : new StorageControllerClient({ http: cluster.connection.storageController, url });
+  const placement = await controller?.locate(timeline, signal).catch(() => 'NoAnswer' as const);
+  if (placement === 'NoAnswer') return undefined;
+  const placed =
+    typeof placement === 'object' ? placement : { generation: known, members: members.all, newMembers: undefined };
+  if (placed.generation === 0) return record.memberFacts.isConfigured ? undefined : NO_MEMBERSHIP;
+  const isSame = placed.members.length === members.all.length && placed.members.every((id) => members.all.includes(id));
+  if (placed.newMembers !== undefined || !isSame) return undefined;
+  // Computes find members by their ids, so a guessed address does no harm.
+  const memberOf = async (id: SafekeeperId): Promise<Member> =>
+    members.membership.members.find((member) => member.id === id) ??
+    (await controller?.member(id, signal).catch(() => undefined)) ?? {
+      id,
+      host: new URL(cluster.safekeepers.get(id)?.peerUrl ?? `http://safekeeper-${id}`).hostname,
+      pgPort: USUAL_PG_PORT,
+    };
+  return { generation: placed.generation, members: await Promise.all(placed.members.map(memberOf)), newMembers: null };
+}

@@ -1,0 +1,67 @@
+import { formatLsn, INVALID_LSN, type Lsn } from '../lsn.ts';
+import { witnessBound } from '../membership.ts';
+import type { ReplicaStatus } from '../observation.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
+
+// "The pageserver's position" in docs/internals/safety.md.
+
+/** The lowest and the highest `last_record_lsn` of a timeline's shards. */
+export interface Ingested {
+  readonly lowestLsn: Lsn;
+  readonly highestLsn: Lsn;
+}
+
+export interface PageserverPosition extends Ingested {
+  /** The lowest position that a shard would have after a crash. */
+  readonly uploadedLsn: Lsn;
+  /** Whether no shard would go back in a crash. */
+  readonly isUploaded: boolean;
+  /** Postgres starts only where the previous record is known, or where a branch begins. */
+  readonly isStartable: boolean;
+  /** Major version. */
+  readonly pgVersion: number;
+}
+
+export type PageserverAnswer =
+  | ({ readonly kind: 'Position' } & PageserverPosition)
+  | { readonly kind: 'NotConfigured' }
+  /** Its tenant is attached, and does not list it. */
+  | { readonly kind: 'NoTimeline' }
+  | { readonly kind: 'Unknown'; readonly problem: string };
+
+/** A compute begins a timeline behind the header of a WAL page, and the pageserver before it. */
+export const PAGE_HEADER_BYTES_MAX = 40n;
+
+/** Whether the pageserver can go on from this replica, and a compute start on it. */
+export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): boolean {
+  return describeMisfit(status, ingested) === undefined;
+}
+
+/**
+ * Makes witnesses hollow that do not reach the pageserver, unless they may merely lag. The pageserver takes only committed
+ * WAL, so a majority once had it. It must have been read before the replicas.
+ */
+export function judgeByPageserver(ingested: Ingested | undefined, replicas: readonly Replica[]): readonly Replica[] {
+  // A compute begins a timeline at the pageserver's position while no replica has one.
+  if (ingested === undefined || replicas.every(({ status }) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN))
+    return replicas;
+  const isBehind = ({ status }: Replica) => status !== undefined && status.flushLsn < ingested.highestLsn;
+  const mayReach = ({ state, status }: Replica) =>
+    status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
+  const isAnyLeft = replicas.some(mayReach);
+  if (isAnyLeft && replicas.filter(isBehind).length < witnessBound(replicas.length)) return replicas;
+  return replicas.map((replica) => {
+    const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;
+    return message === undefined || (isAnyLeft && !isBehind(replica))
+      ? replica
+      : { ...replica, state: 'Hollow', message };
+  });
+}
+
+function describeMisfit({ flushLsn, timelineStartLsn }: ReplicaStatus, { lowestLsn, highestLsn }: Ingested) {
+  if (flushLsn < highestLsn)
+    return `its WAL ends at ${formatLsn(flushLsn)}, though the pageserver has WAL up to ${formatLsn(highestLsn)}`;
+  if (timelineStartLsn > lowestLsn + PAGE_HEADER_BYTES_MAX)
+    return `its WAL begins at ${formatLsn(timelineStartLsn)}, though the pageserver needs it from ${formatLsn(lowestLsn)}`;
+  return undefined;
+}

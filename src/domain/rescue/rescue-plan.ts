@@ -1,0 +1,251 @@
+import { createHash } from 'node:crypto';
+import type { SafekeeperId } from '../ids.ts';
+import { mostAdvanced } from '../log-position.ts';
+import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import type { Members } from '../members/members.ts';
+import { areMajority, type Membership } from '../membership.ts';
+import type { ReplicaStatus } from '../observation.ts';
+import type { PlanInput } from '../recovery/plan.ts';
+import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
+import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
+import type { Planned } from '../recovery/recovery-plan.ts';
+import { gracePeriodOf } from '../recovery/recovery-rules.ts';
+import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
+import type { Term } from '../term.ts';
+import { type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import { hasWal, isRelay } from './seed.ts';
+
+// What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
+
+/** What a rescue knows beyond the input of an ordinary plan. */
+export interface RescueInput
+  extends Pick<PlanInput, 'observation' | 'memory' | 'recorded' | 'baseline' | 'committedLsn' | 'policy' | 'nowMs'> {
+  readonly wallTimeMs: number;
+  readonly members: Members;
+  /** As the ordinary plan has judged them. */
+  readonly replicas: readonly Replica[];
+  readonly pageserver: PageserverAnswer;
+  /** End of the whole segments in remote storage behind every replica; 0 without any. Undefined when no replica could look. */
+  readonly remoteLsn: Lsn | undefined;
+  /** The configuration that a new replica needs; undefined when there is one, and it is not known. */
+  readonly membership: Membership | undefined;
+  /** Members whose pod the operator can restart behind `restore`, which moves replicas to quarantine. */
+  readonly managed: readonly SafekeeperId[];
+}
+
+/** What no rescue can mend, or not yet. */
+export type RescueRefusal =
+  | 'PageserverNotNamed'
+  | 'PageserverUnreachable'
+  | 'NotOnPageserver'
+  | 'TooFewSafekeepers'
+  | 'ConfigurationUnknown'
+  | 'WalBehindGap'
+  | 'ShardsDiffer'
+  | 'NoPreviousRecord';
+
+export interface RescuePlan {
+  /** 12 hex digits. */
+  readonly id: string;
+  /** The replica that is copied. Without one the timeline goes on at the pageserver's position. */
+  readonly survivor: SafekeeperId | undefined;
+  /** Where it goes on, at least. */
+  readonly lsn: Lsn;
+  /** The furthest position that is known to have been committed. */
+  readonly committedLsn: Lsn;
+  /** Undefined when no pageserver was asked. */
+  readonly pageserverLsn: Lsn | undefined;
+  /** See {@link RescueInput.remoteLsn}. */
+  readonly remoteLsn: Lsn | undefined;
+  /** Whether a compute has shown its term on a replica. Behind seals none can. */
+  readonly hasCompute: boolean;
+  /** See {@link foreignTermOf}. */
+  readonly foreignTerm: Term | undefined;
+  /** Members that may have more. A person has to give them up. */
+  readonly absent: readonly SafekeeperId[];
+  /** Members whose outdated WAL can only be deleted. A person has to allow that. */
+  readonly deletes: readonly SafekeeperId[];
+  readonly refusal: RescueRefusal | undefined;
+}
+
+/** The annotation: `ID`, `ID gone=3` or `ID gone=3 delete-outdated`. */
+export interface RescueDecision {
+  readonly id: string;
+  readonly gone: readonly string[];
+  readonly deletesOutdated: boolean;
+}
+
+const ID_HEX_DIGITS = 12;
+const RESCUED: ReadonlySet<string> = new Set([
+  'QuorumLost',
+  'AllReplicasLost',
+  'StormBrake',
+  'RecoveryDisabled',
+  'WaitingForWitnesses',
+]);
+
+/** Whether too few witnesses are left for any recovery, and not only because members are away. */
+export function needsRescue({ plan, members, replicas }: Planned): boolean {
+  return (
+    'reason' in plan &&
+    RESCUED.has(plan.reason) &&
+    members !== undefined &&
+    !hasWitnessBound(members, witnessesOf(replicas)) &&
+    replicas.some((replica) => !isWitness(replica) && !isUnheard(replica))
+  );
+}
+
+/** A pure function. `salt` is the last decision that was handled, so that it fits no later loss. */
+export function planRescue(input: RescueInput, salt = ''): RescuePlan {
+  const { replicas, pageserver, remoteLsn, members, managed } = input;
+  const position = pageserver.kind === 'Position' ? pageserver : undefined;
+  const best = bestReplica(input);
+  const survivor =
+    best !== undefined && (position === undefined || (remoteLsn ?? 0n) <= best.flushLsn) ? best : undefined;
+  const known = replicas.flatMap(({ status }) =>
+    status === undefined || !hasWal(status) || isForeign(input, status) ? [] : status.commitLsn,
+  );
+  const plan = {
+    survivor: survivor?.id,
+    lsn: survivor?.flushLsn ?? position?.lowestLsn ?? INVALID_LSN,
+    committedLsn: [input.committedLsn, input.baseline?.commitLsn ?? INVALID_LSN, ...known].reduce(maxLsn),
+    pageserverLsn: position?.highestLsn,
+    remoteLsn,
+    hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
+    foreignTerm: foreignTermOf(input),
+    absent: replicas.flatMap((replica) => (isUnheard(replica) || replica.state === 'Corrupt' ? replica.id : [])),
+    deletes: replicas.flatMap(({ id, status }) =>
+      survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
+    ),
+  };
+  const bound = [
+    salt,
+    plan.survivor,
+    members.sets.join('|'),
+    members.membership.generation,
+    plan.absent.join('+'),
+    plan.deletes.join('+'),
+    lostBytesOf(plan),
+    position === undefined,
+  ];
+  return {
+    ...plan,
+    id: createHash('sha256').update(bound.join(' ')).digest('hex').slice(0, ID_HEX_DIGITS),
+    refusal: refusalOf(input, plan),
+  };
+}
+
+/** Committed WAL that is known to be nowhere, unless a running compute has it. */
+export function lostBytesOf({ committedLsn, lsn, remoteLsn }: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'remoteLsn'>) {
+  const kept = maxLsn(lsn, remoteLsn ?? INVALID_LSN);
+  return committedLsn > kept ? committedLsn - kept : 0n;
+}
+
+/** Whether the person has decided on exactly this plan, and on all that it gives up. */
+export function isDecided(plan: RescuePlan, decision: RescueDecision | undefined): boolean {
+  return (
+    decision?.id === plan.id &&
+    plan.refusal === undefined &&
+    plan.absent.every((id) => decision.gone.includes(String(id))) &&
+    (plan.deletes.length === 0 || decision.deletesOutdated)
+  );
+}
+
+/** Whether going on gives up nothing that is known to exist, and the disks have had the grace period to return. */
+export function needsNobody(input: RescueInput, plan: RescuePlan): boolean {
+  const { memory, observation, nowMs, replicas, policy } = input;
+  return (
+    policy.mode === 'Automatic' &&
+    plan.refusal === undefined &&
+    plan.pageserverLsn !== undefined &&
+    plan.foreignTerm === undefined &&
+    plan.absent.length + plan.deletes.length === 0 &&
+    plan.committedLsn <= plan.lsn &&
+    replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
+  );
+}
+
+export function formatDecision({ id, gone, deletesOutdated }: RescueDecision): string {
+  return [
+    id,
+    ...(gone.length > 0 ? [`gone=${gone.join(',')}`] : []),
+    ...(deletesOutdated ? ['delete-outdated'] : []),
+  ].join(' ');
+}
+
+export function parseDecision(text: string): RescueDecision {
+  const [id = '', ...words] = text.trim().toLowerCase().split(/\s+/);
+  const gone = words.flatMap((word) => (word.startsWith('gone=') ? word.slice('gone='.length).split(',') : []));
+  return { id, gone, deletesOutdated: words.includes('delete-outdated') };
+}
+
+/**
+ * The most advanced replica from which the timeline can go on. What the operator remembers does not count against it: it may
+ * be the most that still exists. Without a pageserver nothing shows that, so it has to be a witness.
+ */
+export function bestReplica(input: Pick<RescueInput, 'replicas' | 'pageserver' | 'recorded'>) {
+  const { replicas, pageserver } = input;
+  const usable = replicas.flatMap((replica) => {
+    const { id, state, status } = replica;
+    if (status === undefined || state === 'Damaged' || isForeign(input, status, id) || isRelay(status)) return [];
+    const fits = pageserver.kind === 'Position' ? reachesPageserver(status, pageserver) : isWitness(replica);
+    return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
+  });
+  return mostAdvanced(usable)[0];
+}
+
+/** The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. */
+export function foreignTermOf(input: Pick<RescueInput, 'replicas' | 'pageserver' | 'recorded'>): Term | undefined {
+  return input.replicas.find(({ id, status }) => status !== undefined && isForeign(input, status, id))?.status
+    ?.lastLogTerm;
+}
+
+function isForeign(
+  { pageserver, recorded }: Pick<RescueInput, 'pageserver' | 'recorded'>,
+  status: ReplicaStatus,
+  id?: SafekeeperId,
+): boolean {
+  if (id !== undefined && isRewritten(status, recorded.get(id))) return true;
+  // A compute that refills a replica tells it that all members once had more.
+  const isLevelWithCompute =
+    status.compute === 'Streaming' && status.lastLogTerm === status.term && status.peerHorizonLsn <= status.flushLsn;
+  return (
+    pageserver.kind === 'Position' && status.flushLsn < pageserver.highestLsn && hasWal(status) && isLevelWithCompute
+  );
+}
+
+/** Whether a compute has written its history to the replica since the loss: it is connected, or has created the replica. */
+export function showsCompute(status: ReplicaStatus): boolean {
+  const { termHistory, term, computes, hasMetCompute } = status;
+  return hasMetCompute === true && termHistory?.at(-1)?.term === term && (computes > 0 || !hasWal(status));
+}
+
+function isUnheard({ state }: Replica): boolean {
+  return state === 'Unreachable' || state === 'Unknown';
+}
+
+function refusalOf(input: RescueInput, plan: Omit<RescuePlan, 'id' | 'refusal'>): RescueRefusal | undefined {
+  const { pageserver, members, replicas, membership } = input;
+  const present = members.all.filter((id) => !plan.absent.includes(id));
+  if (!areMajority(present, members.sets)) return 'TooFewSafekeepers';
+  if (pageserver.kind === 'Unknown') return 'PageserverUnreachable';
+  if (pageserver.kind === 'NoTimeline') return 'NotOnPageserver';
+  if (plan.survivor !== undefined) return undefined;
+  if (pageserver.kind === 'NotConfigured') return 'PageserverNotNamed';
+  if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
+  const end = maxLsn(pageserver.highestLsn, plan.remoteLsn ?? INVALID_LSN);
+  const isCutOff = ({ id, status }: Replica) =>
+    status !== undefined && hasWal(status) && status.flushLsn > end && !isForeign(input, status, id);
+  if (replicas.some(isCutOff)) return 'WalBehindGap';
+  // Remote WAL may still change the position.
+  return plan.remoteLsn === INVALID_LSN ? refusalOfPosition(pageserver, plan.hasCompute) : undefined;
+}
+
+/** Why no timeline can go on at the pageserver's final position. A running compute needs no start. */
+export function refusalOfPosition(
+  { lowestLsn, highestLsn, isStartable }: Extract<PageserverAnswer, { kind: 'Position' }>,
+  hasCompute: boolean,
+): RescueRefusal | undefined {
+  if (lowestLsn !== highestLsn) return 'ShardsDiffer';
+  return isStartable || hasCompute ? undefined : 'NoPreviousRecord';
+}

@@ -1,0 +1,102 @@
+import type { SafekeeperId } from '../ids.ts';
+import { formatLsn, type Lsn } from '../lsn.ts';
+import { generation, type Membership, NO_MEMBERSHIP } from '../membership.ts';
+import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
+import { INITIAL_TERM, type Term } from '../term.ts';
+
+// "A rescue" in docs/internals/safety.md. A seed is a replica without WAL at the pageserver's position.
+
+/** Neon's pageservers support no other size. */
+export const SEGMENT_BYTES = 16 * 1024 * 1024;
+
+export interface Seed {
+  readonly lsn: Lsn;
+  /** Makes it a relay: it claims the WAL up to here, and its safekeeper serves that from remote storage. */
+  readonly relayUntilLsn: Lsn | undefined;
+  /** Of the compute that has written last, as far as that is known. The seed names it as its writer, and no higher one. */
+  readonly term: Term;
+  /** Of a compute that has started on outdated replicas, and written another history there. */
+  readonly foreignTerm: Term | undefined;
+  readonly membership: Membership;
+  /** Major version. */
+  readonly pgVersion: number;
+  /** Members that a person has given up. */
+  readonly gone: readonly SafekeeperId[];
+}
+
+/** What a safekeeper needs to create it. The first compute that comes tells it the id of its Postgres. */
+export function seedSettings({ lsn, relayUntilLsn, membership, pgVersion }: Seed) {
+  const server = { pgVersion: pgVersion * 10_000, systemId: 0n, walSegmentSize: SEGMENT_BYTES };
+  return { membership, server, startLsn: lsn, commitLsn: relayUntilLsn ?? lsn };
+}
+
+/** A relay names no writer, so that nobody takes it for a replica with WAL. */
+export function writerOf({ relayUntilLsn, term }: Seed): Term {
+  return relayUntilLsn === undefined ? term : INITIAL_TERM;
+}
+
+export function hasWal({ flushLsn, timelineStartLsn, lastLogTerm }: ReplicaStatus): boolean {
+  return flushLsn > timelineStartLsn && lastLogTerm > INITIAL_TERM;
+}
+
+export function isRelay(status: ReplicaStatus): boolean {
+  return status.flushLsn > status.timelineStartLsn && !hasWal(status);
+}
+
+/** Whether the replica is this seed, and no compute was elected on it. */
+export function isSeed(status: ReplicaStatus, { lsn, relayUntilLsn }: Pick<Seed, 'lsn' | 'relayUntilLsn'>): boolean {
+  const { timelineStartLsn, flushLsn, termHistory = [] } = status;
+  return timelineStartLsn === lsn && flushLsn === (relayUntilLsn ?? lsn) && termHistory.length <= 1 && !hasWal(status);
+}
+
+/** Whether a compute was elected on the seed. */
+export function hasGoneOn(status: ReplicaStatus, { lsn }: Pick<Seed, 'lsn'>): boolean {
+  return status.timelineStartLsn === lsn && (hasWal(status) || (status.termHistory ?? []).length > 1);
+}
+
+/** Whether the replica has WAL of the timeline that the seed would cut off. */
+export function isBeyond(status: ReplicaStatus, { lsn, foreignTerm }: Pick<Seed, 'lsn' | 'foreignTerm'>): boolean {
+  return hasWal(status) && status.flushLsn > lsn && status.lastLogTerm !== foreignTerm;
+}
+
+/**
+ * Why a stopped safekeeper must not plant the seed that its roster names. The roster may be old: then the timeline has gone
+ * on, and the seed would vote without its history.
+ */
+export function objectionToSeed(
+  seed: Seed,
+  own: { readonly id: SafekeeperId; readonly status: ReplicaStatus | undefined },
+  peers: Observation,
+): { readonly isFinal: boolean; readonly message: string } | undefined {
+  const statuses = new Map([[own.id, own.status]]);
+  for (const { id, answer } of peers.values()) {
+    if (id === own.id || seed.gone.includes(id)) continue;
+    if (answer.kind !== 'Status' && answer.kind !== 'NotFound')
+      return { isFinal: false, message: `safekeeper ${id} does not say what it has` };
+    statuses.set(id, answer.kind === 'Status' ? answer.status : undefined);
+  }
+  const end = { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn };
+  for (const [id, status] of statuses) {
+    const hasMore = status !== undefined && (isBeyond(status, id === own.id ? seed : end) || hasGoneOn(status, seed));
+    if (hasMore) return { isFinal: true, message: `safekeeper ${id} has the timeline from ${formatLsn(seed.lsn)} on` };
+  }
+  return undefined;
+}
+
+const BORROWED_HOST = 'rescue.invalid';
+
+/** Only a generation above 0 gets past a tombstone. With the second member no compute that sees it can be elected. */
+export function borrowedBy(id: SafekeeperId): Membership {
+  const members = [id, (id + 1n) as SafekeeperId].map((each) => ({ id: each, host: BORROWED_HOST, pgPort: 0 }));
+  return { generation: generation(1), members, newMembers: null };
+}
+
+/** The reads during a rescue, whose exclusions are no deletions, and whose borrowed generations no configurations. */
+export function withoutTraces(observation: Observation): Observation {
+  const read = (answer: Answer): Answer => {
+    if (answer.kind === 'Deleted') return { kind: 'NotFound', isExcluded: true };
+    if (answer.kind !== 'Status' || answer.status.membership.members[0]?.host !== BORROWED_HOST) return answer;
+    return { kind: 'Status', status: { ...answer.status, membership: NO_MEMBERSHIP, hasBorrowedGeneration: true } };
+  };
+  return new Map([...observation].map(([id, reading]) => [id, { ...reading, answer: read(reading.answer) }]));
+}

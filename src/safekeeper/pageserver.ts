@@ -1,0 +1,146 @@
+import { Failure } from '../base/failure.ts';
+import { limits } from '../base/limits.ts';
+import { printable } from '../base/text.ts';
+import { parseTenantId, type TenantId, type TenantTimelineId, type TimelineId } from '../domain/ids.ts';
+import { INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
+import type { HttpRequest, HttpSender } from '../http/client.ts';
+import { parseErrorMessage } from './http-api/api.ts';
+import { anything, type Decode, list, optional, record, scalar, text } from './http-api/decode.ts';
+import { decodeResponse, decoders } from './http-api/wire.ts';
+
+/** A tenant, or one of its shards, that is attached to a pageserver. */
+export interface Shard {
+  /** As in paths: `TENANT`, or `TENANT-0102` for the second of two. */
+  readonly id: string;
+  readonly tenantId: TenantId;
+  readonly number: number;
+  /** At least 1. */
+  readonly count: number;
+  /** Of two attachments the higher one counts. */
+  readonly generation: number;
+  readonly isActive: boolean;
+}
+
+/** What one shard has of a timeline. */
+export interface ShardTimeline {
+  readonly timelineId: TimelineId;
+  readonly isActive: boolean;
+  readonly lastRecordLsn: Lsn;
+  readonly flushedLsn: Lsn;
+  readonly uploadedLsn: Lsn;
+  /** The previous record is known, or a branch begins here. */
+  readonly isStartable: boolean;
+  readonly pgVersion: number;
+}
+
+const { lsn, timelineId, u32 } = decoders;
+
+const shardId = scalar('a tenant id, with or without a shard', (json) => {
+  const [id, tenant = '', number = '0', count = '0'] =
+    (typeof json === 'string' ? /^([0-9a-f]{32})(?:-([0-9a-f]{2})([0-9a-f]{2}))?$/.exec(json) : null) ?? [];
+  const tenantId = parseTenantId(tenant);
+  if (id === undefined || tenantId === undefined) return undefined;
+  return { id, tenantId, number: Number.parseInt(number, 16), count: Math.max(1, Number.parseInt(count, 16)) };
+});
+
+const stateName = record((field) => field('slug', text));
+
+const shards = list(
+  record<Shard>((field) => ({
+    ...field('id', shardId),
+    generation: field('generation', optional(u32, 0)),
+    isActive: field('state', stateName) === 'Active',
+  })),
+);
+
+const timelines = list(
+  record<ShardTimeline>((field) => {
+    const position = (name: string) => field(name, optional(lsn, INVALID_LSN));
+    const lastRecordLsn = field('last_record_lsn', lsn);
+    return {
+      timelineId: field('timeline_id', timelineId),
+      isActive: field('state', anything) === 'Active',
+      lastRecordLsn,
+      flushedLsn: position('disk_consistent_lsn'),
+      // The first is 0/0 after a restart.
+      uploadedLsn: maxLsn(position('remote_consistent_lsn'), position('remote_consistent_lsn_visible')),
+      isStartable: position('prev_record_lsn') !== INVALID_LSN || position('ancestor_lsn') === lastRecordLsn,
+      pgVersion: field('pg_version', u32),
+    };
+  }),
+);
+
+const layersInMemory = record((field) => field('in_memory_layers', list(anything)).length);
+const overrides = record((field) => field('checkpoint_timeout', optional(text, '')));
+const checkpointTimeout = record((field) => field('tenant_specific_overrides', overrides));
+
+/**
+ * The management API of a pageserver. A storage controller has the same routes for a tenant's settings. Every call throws a
+ * Failure: `Unreachable` or `DeadlineExceeded` without a response, `CredentialsInvalid` for 401 and 403, `TenantNotFound`
+ * for 404, `PageserverRefused` for any other unexpected status, `UnexpectedAnswer` for an unreadable body.
+ */
+export class PageserverClient {
+  readonly url: string;
+  private readonly http: HttpSender;
+
+  constructor(options: { readonly http: HttpSender; readonly url: string }) {
+    this.http = options.http;
+    this.url = options.url.replace(/\/+$/, '');
+  }
+
+  shards(signal: AbortSignal): Promise<Shard[]> {
+    return this.read('/v1/tenant', shards, signal);
+  }
+
+  /** Without those that are offloaded. */
+  timelinesOf(shard: Shard, signal: AbortSignal): Promise<ShardTimeline[]> {
+    return this.read(`/v1/tenant/${shard.id}/timeline`, timelines, signal);
+  }
+
+  /** Whether the shard has data of the timeline that is in no file yet. */
+  async hasLayersInMemory(
+    shard: Shard,
+    timeline: TenantTimelineId['timelineId'],
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    return (await this.read(`/v1/tenant/${shard.id}/timeline/${timeline}/layer`, layersInMemory, signal)) > 0;
+  }
+
+  /** The tenant's own value; empty when it has none. */
+  checkpointTimeout(tenant: TenantId, signal: AbortSignal): Promise<string> {
+    return this.read(`/v1/tenant/${tenant}/config`, checkpointTimeout, signal);
+  }
+
+  /** The empty value removes the tenant's own. */
+  async setCheckpointTimeout(tenant: TenantId, value: string, signal: AbortSignal): Promise<void> {
+    const body = JSON.stringify({ tenant_id: tenant, checkpoint_timeout: value === '' ? null : value });
+    await this.send(
+      '/v1/tenant/config',
+      { method: 'PATCH', body, headers: { 'content-type': 'application/json' } },
+      signal,
+    );
+  }
+
+  /** Attaches the shard again, which drops what it has in memory. */
+  async reset(shard: Shard, signal: AbortSignal): Promise<void> {
+    await this.send(`/v1/tenant/${shard.id}/reset`, { method: 'POST', isSentOnce: true }, signal);
+  }
+
+  private async read<Value>(path: string, decode: Decode<Value>, signal: AbortSignal): Promise<Value> {
+    return decodeResponse(decode, `${this.url}${path}`, await this.send(path, { method: 'GET' }, signal));
+  }
+
+  private async send(
+    path: string,
+    request: Omit<HttpRequest, 'url' | 'timeoutMs'>,
+    signal: AbortSignal,
+  ): Promise<string> {
+    const bounds = { timeoutMs: limits.timelineListTimeoutMs, bodyBytesMax: limits.timelineListBytesMax };
+    const { status, text: body } = await this.http.request({ ...request, ...bounds, url: this.url + path }, signal);
+    if (status === 200) return body;
+    const words = printable(parseErrorMessage(body) ?? body).slice(0, 200);
+    const reason =
+      status === 401 || status === 403 ? 'CredentialsInvalid' : status === 404 ? 'TenantNotFound' : 'PageserverRefused';
+    throw new Failure(reason, `${this.url}: responded ${status}${words === '' ? '' : `: ${words}`}`);
+  }
+}

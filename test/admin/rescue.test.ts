@@ -1,0 +1,81 @@
+// @own-process
+import { expect, test } from 'vitest';
+import { annotations, TIMELINE_RESOURCE } from '../../src/api/names.ts';
+import type { SafekeeperTimeline } from '../../src/api/resources.ts';
+import { runKubectlPlugin } from '../../src/cli/program.ts';
+import { runHere } from '../support/cli/run-here.ts';
+import type { ExampleCluster } from '../support/docs/example-cluster.ts';
+import { beforeWorstHour } from '../support/docs/worst-hour.ts';
+
+async function rescue({ kubeconfigPath }: ExampleCluster, ...flags: string[]) {
+  const words = ['rescue', '-n', 'neon', '-o', 'json', ...flags];
+  const { code, output, errors } = await runHere(words, { KUBECONFIG: kubeconfigPath }, runKubectlPlugin);
+  return { code, errors, ...JSON.parse(output.toString() || '{}') };
+}
+
+const objectsOf = (cluster: ExampleCluster) =>
+  cluster.list(TIMELINE_RESOURCE.plural) as unknown as SafekeeperTimeline[];
+const decided = (cluster: ExampleCluster) =>
+  objectsOf(cluster).filter(({ metadata }) => metadata.annotations?.[annotations.rescue] !== undefined).length;
+const resultsOf = ({ timelines }) => timelines.map(({ result }) => result);
+
+test('nothing is written for a healthy cluster, in a dry run, or without a confirmation', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  expect(await rescue(cluster, '--yes')).toMatchObject({ code: 0, timelines: [], notes: [] });
+  await cluster.loseDisks(1, 2, 3);
+  await cluster.pass(5);
+  const planned = await rescue(cluster, '--dry-run');
+  expect([planned.code, resultsOf(planned)]).toEqual([0, ['Ready', 'Ready', 'Ready']]);
+  expect(await rescue(cluster)).toMatchObject({ code: 3, errors: expect.stringContaining('--yes') });
+  expect((await rescue(cluster, '--yes', '-l', '')).code).toBe(2);
+  expect(decided(cluster)).toBe(0);
+});
+
+test('only the named timeline is rescued, and a second call follows what the first has left', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.loseDisks(1, 2, 3);
+  await cluster.pass(60);
+  const { name } = objectsOf(cluster)[0]!.metadata;
+  const begun = await rescue(cluster, name, '--yes', '--timeout=2s');
+  expect([begun.code, resultsOf(begun)]).toEqual([4, ['UnderWay']]);
+  const ended = await rescue(cluster, name);
+  expect([ended.code, resultsOf(ended), decided(cluster)]).toEqual([0, ['Rescued'], 1]);
+});
+
+test('an absent member has to be given up by the command that the refusal prints', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.change((world) => world.deletePod(world.neon.safekeeper(3)));
+  await cluster.change(({ neon }) => (neon.timelines[0]!.compute = undefined));
+  await cluster.loseDisks(2);
+  await cluster.pass(90);
+  const refused = await rescue(cluster, '--yes');
+  expect(refused).toMatchObject({ code: 3 });
+  expect(refused.timelines[0].command).toBe('kubectl safekeepers rescue -n neon --gone 3');
+  expect(decided(cluster)).toBe(0);
+  expect(resultsOf(await rescue(cluster, '--yes', '--gone', '3'))).toEqual(['Rescued', 'Rescued', 'Rescued']);
+});
+
+test.each([
+  ['PageserverNotNamed', { pageservers: undefined }, /kubectl patch skc main -n neon .*pageservers/],
+  ['PageserverUnreachable', { pageservers: { urls: ['http://elsewhere.invalid'] } }, /kubectl get skc main/],
+])('%s is refused with the next command', async (refusal, spec, command) => {
+  await using hour = await beforeWorstHour({ protection: { injectRestore: true }, ...spec });
+  await hour.cluster.loseDisks(1, 2, 3);
+  await hour.cluster.pass(60);
+  const { code, timelines } = await rescue(hour.cluster, '--yes');
+  expect([code, timelines[0].rescue.refusal]).toEqual([3, refusal]);
+  expect(timelines[0].command).toMatch(command);
+});
+
+test('a cluster without objects is told how to get them', async () => {
+  await using hour = await beforeWorstHour({ protection: { injectRestore: true }, inventory: { timelines: 'None' } });
+  await hour.cluster.loseDisks(1, 2, 3);
+  await hour.cluster.pass(60);
+  expect(await rescue(hour.cluster, '--yes')).toMatchObject({
+    code: 3,
+    notes: [{ command: expect.stringContaining('UnderReplicated') }],
+  });
+});

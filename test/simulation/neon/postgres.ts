@@ -1,0 +1,49 @@
+import { Compute } from './compute.ts';
+import { continueIn, compareLogs, lastTermOf, type Log, prefixOf } from './log.ts';
+import type { Replica } from './safekeeper.ts';
+
+/**
+ * A compute as it behaves when the quorum is lost: its WAL outlives its walproposer, it has none from before its start, and it
+ * panics when it is elected with the log of another.
+ */
+export class Postgres extends Compute {
+  hasPanicked = false;
+  /** The end of its WAL. */
+  end = 0;
+  private startedAt: number | undefined;
+  private lastElected: number | undefined;
+
+  protected override takeOver(term: number, voters: readonly Replica[]): Log | undefined {
+    const best = voters
+      .map(({ log }) => log)
+      .sort(compareLogs)
+      .at(-1)!;
+    if (this.lastElected !== undefined && lastTermOf(best) !== this.lastElected) {
+      this.hasPanicked = true;
+      this.timeline.compute = undefined;
+      return undefined;
+    }
+    this.startedAt ??= best.end;
+    this.lastElected = term;
+    this.end = Math.max(this.end, best.end);
+    return prefixOf(continueIn(term, best), this.end);
+  }
+
+  /** By the terms' numbers, as the walproposer compares them. A safekeeper never cuts committed WAL. */
+  protected override streamFrom(replica: Replica, log: Log): number | undefined {
+    this.end = Math.max(this.end, log.end);
+    const own = replica.log.history.filter(({ start }) => start <= replica.log.end);
+    let shared = 0;
+    while (shared < own.length && own[shared]!.term === log.history[shared]?.term) shared++;
+    if (own.slice(0, shared).some(({ start }, at) => start !== log.history[at]!.start)) return undefined;
+    const ends = [log.history[shared]?.start ?? Infinity, own[shared]?.start ?? replica.log.end];
+    const from = shared === 0 ? log.history[0]!.start : Math.min(...ends);
+    if (from < replica.commit) return undefined;
+    const hasPeer = [...this.connections.values()].some(
+      (other) => other.status === 'Streaming' && (other.replica.start ?? 0) <= from,
+    );
+    if (from >= this.startedAt! || hasPeer) return from;
+    replica.log = prefixOf(log, from);
+    return undefined;
+  }
+}

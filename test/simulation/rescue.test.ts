@@ -1,0 +1,261 @@
+import { expect, test } from 'vitest';
+import { annotations } from '../../src/api/names.ts';
+import { Random } from './machine/random.ts';
+import { Pageserver, PAGESERVER_URL } from './neon/pageserver.ts';
+import { Postgres } from './neon/postgres.ts';
+import { snapshotOf } from './neon/safekeeper.ts';
+import type { Timeline } from './neon/timeline.ts';
+import { PLAIN_SETUP, type Setup } from './setup.ts';
+import { World } from './world.ts';
+
+// The real controllers and `restore` in the worst hour, beside a pageserver. RESCUES=1000 plays that many histories.
+
+const TYPICAL = { isProtected: true, source: 'Pods', timelines: 2 } as const;
+
+class Hour {
+  readonly world: World;
+  readonly pageserver: Pageserver;
+  readonly computes = new Map<Timeline, Postgres>();
+
+  constructor(setup: Partial<Setup>, seed: number) {
+    this.world = new World({ ...PLAIN_SETUP, ...setup }, seed, process.env['TRACE'] ? console.log : undefined);
+    this.pageserver = new Pageserver(this.world);
+    this.world.resources.edit({ pageservers: { urls: [PAGESERVER_URL] } });
+  }
+
+  get timelines(): Timeline[] {
+    return this.world.neon.timelines;
+  }
+
+  /** Begins with timelines that two computes have written to, of which the second runs. */
+  async play(script: (hour: Hour) => Promise<void>): Promise<void> {
+    const { world } = this;
+    await world.time.run(async () => {
+      try {
+        world.operator.start();
+        for (const timeline of this.timelines) timeline.remoteEnd = 0;
+        await this.restartComputes(20);
+        world.backUp();
+        await this.restartComputes(70);
+        await script(this);
+        expect(world.bugs).toEqual([]);
+      } finally {
+        world.shutDown();
+      }
+    });
+  }
+
+  async restartComputes(seconds: number): Promise<void> {
+    for (const timeline of this.timelines)
+      this.computes.set(timeline, (timeline.compute = new Postgres(this.world.neon, timeline)));
+    await this.world.pass(seconds);
+  }
+
+  async stopComputes(timelines = this.timelines): Promise<void> {
+    for (const timeline of timelines) timeline.compute = undefined;
+    await this.world.pass(1);
+  }
+
+  /** All stop at once, and those `ids` return on other disks. */
+  strike(ids: readonly number[], how: 'Empty' | 'Snapshot' = 'Empty', meanwhile = () => {}): void {
+    const { world } = this;
+    for (const safekeeper of world.inService) world.deletePod(safekeeper);
+    meanwhile();
+    for (const safekeeper of world.inService) {
+      const other = how === 'Empty' ? new Map() : snapshotOf(world.backups.get(safekeeper)!);
+      world.restart(safekeeper, ids.includes(safekeeper.id) ? other : safekeeper.disk);
+    }
+  }
+
+  entryOf(timeline: Timeline) {
+    return this.world.resources.objectOf(timeline)?.status?.rescue;
+  }
+
+  async untilPlanned(): Promise<void> {
+    const arePlanned = () => this.timelines.every((each) => this.entryOf(each)?.phase === 'Planned');
+    expect(await this.world.within(120, arePlanned), this.describe()).toBe(true);
+    await this.world.pass(35);
+  }
+
+  decide(timelines = this.timelines): void {
+    for (const timeline of timelines) {
+      const decision = this.entryOf(timeline)?.decision;
+      if (decision !== undefined) this.world.resources.annotate(timeline, annotations.rescue, decision);
+    }
+  }
+
+  async untilSafe(seconds = 240): Promise<void> {
+    expect(await this.world.within(seconds, () => this.world.resources.saysSafe), this.describe()).toBe(true);
+  }
+
+  /** After a crash of the pageserver, it and the computes get beyond all that was left. */
+  async expectToGoOn(kept: ReadonlyMap<Timeline, number>): Promise<void> {
+    const { world, pageserver } = this;
+    await world.pass(10);
+    expect(pageserver.checkpointTimeout).toBe('9m');
+    pageserver.crash();
+    await world.pass(30);
+    for (const [timeline, end] of kept) {
+      expect(this.computes.get(timeline)!.hasPanicked, `the compute of ${timeline.name} has panicked`).toBe(false);
+      expect(pageserver.of(timeline).memory, `${timeline.name} lacks WAL. ${this.describe()}`).toBeGreaterThanOrEqual(
+        end,
+      );
+    }
+    const before = this.timelines.map((timeline) => pageserver.of(timeline).memory);
+    await this.restartComputes(30);
+    for (const [at, timeline] of this.timelines.entries())
+      expect(pageserver.of(timeline).memory, `${timeline.name} does not go on`).toBeGreaterThan(before[at]!);
+    await this.untilSafe();
+  }
+
+  /** The most that a compute, a replica, remote storage or the pageserver's upload has of each timeline. */
+  whatIsLeft(): Map<Timeline, number> {
+    const left = (timeline: Timeline) => [
+      timeline.compute === undefined ? 0 : timeline.acknowledged.end,
+      Math.floor(timeline.remoteEnd!),
+      this.pageserver.of(timeline).uploaded,
+      ...this.world.inService.map((safekeeper) => Math.floor(safekeeper.replica(timeline)?.commit ?? 0)),
+    ];
+    return new Map(this.timelines.map((timeline) => [timeline, Math.max(...left(timeline))]));
+  }
+
+  describe(): string {
+    const { resources } = this.world;
+    const each = this.timelines.map(
+      (timeline) => `${resources.describe(timeline)} ${JSON.stringify(this.entryOf(timeline))}`,
+    );
+    return [resources.describe(), ...each].join('\n');
+  }
+}
+
+const hour = (setup: Partial<Setup>, script: (hour: Hour) => Promise<void>, seed = 1) =>
+  new Hour(setup, seed).play(script);
+
+const SEEDS = Array.from({ length: Number(process.env['RESCUES'] ?? 25) }, (_, at) => at + 1);
+
+test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (seed) => {
+  const random = new Random(seed).fork();
+  const generations = random.pick(['None', 'None', 'Everywhere'] as const);
+  const isProtected = random.chance(0.6);
+  const setup = { ...TYPICAL, isProtected, generations, storageController: generations !== 'None' };
+  const [lost, how] = random.pick([
+    [[1, 2, 3], 'Empty'],
+    [[1, 2, 3], 'Empty'],
+    [[2, 3], 'Empty'],
+    [[1, 2, 3], 'Snapshot'],
+    ...(isProtected ? [[[1, 2], 'Snapshot']] : []),
+  ] as Array<[number[], 'Empty' | 'Snapshot']>);
+  await hour(
+    setup,
+    async (it) => {
+      const { world, pageserver } = it;
+      if (random.chance(0.5)) pageserver.upload();
+      if (random.chance(0.4)) for (const { compute } of it.timelines) compute!.cutOffFrom = [1];
+      await world.pass(random.between(1, 60));
+      await it.stopComputes(it.timelines.filter(() => random.chance(0.5)));
+      // A compute keeps its WAL only since its start.
+      const mayCrash = (timeline: Timeline) => !timeline.compute || pageserver.of(timeline).uploaded > 1;
+      it.strike(lost, how, () => random.chance(0.5) && it.timelines.every(mayCrash) && pageserver.crash());
+      const left = it.whatIsLeft();
+      const reachedAtS = random.pick([0, 0, 0, 40]);
+      for (const { compute } of it.timelines) if (compute) compute.cutOffFrom = reachedAtS > 0 ? [1, 2, 3] : [];
+      world.time.after(reachedAtS * 1_000, () =>
+        it.timelines.forEach(({ compute }) => compute && (compute.cutOffFrom = [])),
+      );
+      await world.pass(45);
+      const crashChance = random.pick([0, 0.15]);
+      for (let seconds = 0; seconds < 900 && !world.resources.saysSafe; seconds++) {
+        if (seconds % 10 === 0) it.decide();
+        if (seconds < 200 && random.chance(crashChance)) world.operator.start();
+        await world.pass(1);
+      }
+      await it.untilSafe(1);
+      await it.expectToGoOn(left);
+    },
+    seed,
+  );
+});
+
+test('replicas behind the pageserver are never safe, also when a person forgets the loss', async () => {
+  await hour(TYPICAL, async (it) => {
+    const { world, timelines } = it;
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot');
+    await it.untilPlanned();
+    for (const timeline of timelines) world.resources.deleteObject(timeline);
+    expect(await world.within(60, () => world.resources.saysSafe)).toBe(false);
+    world.operator.start();
+    expect(await world.within(60, () => world.resources.saysSafe)).toBe(false);
+    expect(world.resources.objectOf(timelines[0]!)?.status).toMatchObject({ state: 'QuorumLost', remedy: 'Rescue' });
+  });
+});
+
+test('a survivor behind the pageserver is no donor', async () => {
+  await hour({ timelines: 1 }, async (it) => {
+    const [timeline] = it.timelines as [Timeline];
+    timeline.compute!.cutOffFrom = [1];
+    await it.world.pass(10);
+    await it.stopComputes();
+    it.strike([2, 3]);
+    await it.untilPlanned();
+    const { proposal, rescue } = it.world.resources.objectOf(timeline)!.status!;
+    expect([proposal, rescue?.survivor, rescue?.deletes]).toEqual([undefined, undefined, [1]]);
+  });
+});
+
+test('a decision counts only for its plan, with all that it gives up, and once', async () => {
+  await hour(TYPICAL, async (it) => {
+    const { world, timelines } = it;
+    const [first, second] = timelines as [Timeline, Timeline];
+    await it.stopComputes();
+    world.deletePod(world.neon.safekeeper(3));
+    world.wipe(world.neon.safekeeper(2));
+    await it.untilPlanned();
+    const { id, decision } = it.entryOf(first)!;
+    expect(decision).toBe(`${id} gone=3`);
+    world.resources.annotate(first, annotations.rescue, id);
+    world.resources.annotate(second, annotations.rescue, '0123456789ab gone=3');
+    await world.pass(60);
+    expect(timelines.map((each) => it.entryOf(each)?.phase)).toEqual(['Planned', 'Planned']);
+    it.decide([first]);
+    expect(await world.within(120, () => it.entryOf(first)?.phase === 'Done'), it.describe()).toBe(true);
+    expect(world.neon.holdersOf(second)).not.toContain(2);
+    world.wipe(world.neon.safekeeper(2));
+    await world.pass(120);
+    expect(it.entryOf(first)).toMatchObject({ phase: 'Planned' });
+  });
+});
+
+test('autoRescue goes on only where nothing that is known is given up', async () => {
+  await hour(TYPICAL, async (it) => {
+    const { world, pageserver } = it;
+    const [level, behind] = it.timelines as [Timeline, Timeline];
+    world.resources.edit({ pageservers: { autoRescue: true } });
+    await it.stopComputes();
+    await world.pass(70);
+    it.strike([1, 2, 3], 'Empty', () => (pageserver.of(behind).memory -= 1));
+    expect(await world.within(240, () => it.entryOf(level)?.phase === 'Done'), it.describe()).toBe(true);
+    expect(it.entryOf(behind)).toMatchObject({ phase: 'Planned', walLostBytes: 2 ** 16 });
+  });
+});
+
+test('a pageserver that does not respond delays no recovery, and is reported', async () => {
+  await hour({ timelines: 3 }, async (it) => {
+    const { world, pageserver } = it;
+    await it.stopComputes();
+    pageserver.isDown = true;
+    world.wipe(world.neon.safekeeper(2));
+    await world.pass(15);
+    await it.untilSafe(45);
+    expect(await world.within(120, () => world.resources.condition('PageserverSilent') === 'True')).toBe(true);
+  });
+});
+
+test('a healthy cluster costs the pageserver two requests in five minutes', async () => {
+  await hour({ timelines: 3 }, async ({ world }) => {
+    const methods: string[] = [];
+    world.network.observers.add(({ url, method }) => url.startsWith(PAGESERVER_URL) && methods.push(method));
+    await world.pass(1_500);
+    expect(methods).toEqual(Array.from({ length: 10 }, () => 'GET'));
+  });
+});
