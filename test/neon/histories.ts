@@ -4,6 +4,7 @@ import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import type { Branch } from './branch.ts';
 import { ask, seconds, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
+import { RESCUE_HISTORIES } from './rescues.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 
 export interface History extends SiteOptions {
@@ -290,4 +291,6 @@ export const HISTORIES: Readonly<Record<string, History>> = {
       );
     },
   },
+
+  ...RESCUE_HISTORIES,
 };

@@ -1,9 +1,10 @@
+import type { ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
 import { PROGRAM } from '../support/cli/run-built.ts';
 import { type KubeApiserver, kubeconfigOf, startKubeApiserver } from '../support/kubernetes/kube-apiserver.ts';
-import { DIRECTORY, run, start, until } from './machine.ts';
+import { DIRECTORY, kill, run, start, until } from './machine.ts';
 
 export const PODS = '/api/v1/namespaces/default/pods';
 
@@ -16,6 +17,7 @@ const KUBECONFIG = `--kubeconfig=${join(DIRECTORY, 'kubeconfig')}`;
 export class Kubernetes {
   private readonly server: KubeApiserver;
   private readonly agent: Agent;
+  private operator: ChildProcess | undefined;
 
   private constructor(server: KubeApiserver) {
     this.server = server;
@@ -40,9 +42,14 @@ export class Kubernetes {
       spec,
     };
     await until('the cluster object', () => kubernetes.call(`${API}/safekeeperclusters`, 'POST', cluster));
-    const flags = ['--kubeconfig=operator-kubeconfig', '--no-leader-elect', `--webhook=${SYSTEM}-webhook`];
-    start('operator', [process.execPath, PROGRAM, 'operator', ...flags], { HOSTNAME: 'operator' });
+    await kubernetes.restartOperator();
     return kubernetes;
+  }
+
+  async restartOperator(): Promise<void> {
+    await kill(this.operator);
+    const flags = ['--kubeconfig=operator-kubeconfig', '--no-leader-elect', `--webhook=${SYSTEM}-webhook`];
+    this.operator = start('operator', [process.execPath, PROGRAM, 'operator', ...flags], { HOSTNAME: 'operator' });
   }
 
   /** The JSON of a successful response; otherwise undefined. */
@@ -59,8 +66,16 @@ export class Kubernetes {
     return (await this.call(`${API}/safekeeperclusters/neon`)).status ?? {};
   }
 
+  async timelines() {
+    return (await this.call(`${API}/safekeepertimelines`)).items;
+  }
+
+  async deleteTimelines(): Promise<void> {
+    await this.call(`${API}/safekeepertimelines`, 'DELETE');
+  }
+
   async timelineObject(timelineId: string) {
-    return (await this.call(`${API}/safekeepertimelines`)).items.find(({ spec }) => spec.timelineId === timelineId);
+    return (await this.timelines()).find(({ spec }) => spec.timelineId === timelineId);
   }
 
   /** Of all events so far. */

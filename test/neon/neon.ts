@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parseLsn } from '../../src/domain/lsn.ts';
 import { ask, DIRECTORY, ENVIRONMENT, killDaemon, run, until } from './machine.ts';
 import { CONTROLLERS_POSTGRES, NEON_BIN, POSTGRES } from './programs.ts';
 
@@ -21,9 +22,11 @@ export const gatePortOf = (id: number) => 6450 + id;
 export class Neon {
   readonly tenant = randomBytes(16).toString('hex');
   readonly hasGenerations: boolean;
+  private readonly flushesSoon: boolean;
   private nextPort = 25_000;
 
-  constructor(hasGenerations: boolean) {
+  constructor(hasGenerations: boolean, flushesSoon: boolean) {
+    this.flushesSoon = flushesSoon;
     this.hasGenerations = hasGenerations;
   }
 
@@ -64,6 +67,20 @@ export class Neon {
       'an active pageserver',
       async () => (await ask(`${CONTROLLER_URL}/control/v1/node/1`))?.availability === 'Active',
     );
+  }
+
+  /** Has the pageserver upload all that it has now. */
+  async upload(): Promise<void> {
+    const list = () => until('the timelines', () => ask(`${PAGESERVER_URL}/v1/tenant/${this.tenant}/timeline`));
+    const set = (value: string | null) =>
+      until('the setting', () =>
+        ask(`${CONTROLLER_URL}/v1/tenant/config`, 'PATCH', { tenant_id: this.tenant, checkpoint_timeout: value }),
+      );
+    const goals = new Map<string, string>((await list()).map((each) => [each.timeline_id, each.last_record_lsn]));
+    await set('1s');
+    const isUploaded = (each) => parseLsn(each.remote_consistent_lsn)! >= parseLsn(goals.get(each.timeline_id)!)!;
+    await until('the upload', async () => (await list()).every(isUploaded));
+    await set(null);
   }
 
   killPageserver(): Promise<void> {
@@ -115,7 +132,7 @@ export class Neon {
       grpc_auth_type = 'Trust'
       no_sync = false
       virtual_file_io_engine = 'std-fs'
-      tenant_config = { checkpoint_timeout = '5s', compaction_period = '5s' }
+      ${this.flushesSoon ? "tenant_config = { checkpoint_timeout = '5s', compaction_period = '5s' }" : ''}
       ${safekeepers.join('\n')}`;
   }
 }

@@ -1,7 +1,7 @@
 import { Branch } from './branch.ts';
 import { Kubernetes } from './kubernetes.ts';
 import { say, until, within } from './machine.ts';
-import { CONTROLLER_URL, IDS, Neon, SPARE_ID } from './neon.ts';
+import { CONTROLLER_URL, IDS, Neon, PAGESERVER_URL, SPARE_ID } from './neon.ts';
 import { POD_LABELS, Safekeeper } from './safekeeper.ts';
 
 /** `Operator`: it heals, but pods get no `restore`. `Plain`: Neon by itself. */
@@ -10,6 +10,8 @@ export type Mode = 'Protected' | 'Operator' | 'Plain';
 export interface SiteOptions {
   readonly hasGenerations?: boolean;
   readonly namesController?: boolean;
+  /** The pageserver keeps WAL in memory for as long as it usually does. Plain Neon has no such history. */
+  readonly isRescue?: boolean;
 }
 
 /** How a history has ended. */
@@ -44,14 +46,19 @@ export class Site {
   /** With the branch `main`, whose compute writes. All timers have their defaults. */
   static async start(
     mode: Mode,
-    { hasGenerations = false, namesController = hasGenerations }: SiteOptions,
+    { hasGenerations = false, isRescue = false, namesController = hasGenerations || isRescue }: SiteOptions,
   ): Promise<Site> {
     const spec = {
       discovery: { pods: { selector: { matchLabels: POD_LABELS } } },
       ...(mode === 'Protected' && { protection: { injectRestore: true } }),
+      pageservers: hasGenerations ? {} : { urls: [PAGESERVER_URL] },
       ...(namesController && { storageController: { url: CONTROLLER_URL } }),
     };
-    const site = new Site(mode, new Neon(hasGenerations), mode === 'Plain' ? undefined : await Kubernetes.start(spec));
+    const site = new Site(
+      mode,
+      new Neon(hasGenerations, !isRescue),
+      mode === 'Plain' ? undefined : await Kubernetes.start(spec),
+    );
     const startSafekeepers = async () => {
       if (mode === 'Protected') await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
       await Promise.all(IDS.map((id) => site.safekeeper(id).start()));

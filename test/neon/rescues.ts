@@ -1,0 +1,262 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseLsn } from '../../src/domain/lsn.ts';
+import type { Branch } from './branch.ts';
+import type { History } from './histories.ts';
+import { ask, say, seconds, sleep, until, within } from './machine.ts';
+import { CONTROLLER_URL, IDS, PAGESERVER_URL, urlOf } from './neon.ts';
+import type { Site } from './site.ts';
+
+// The worst hour. The pageserver flushes by its default timers, and crashes right after each rescue.
+
+const FILL = "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 260)";
+const SEGMENT = 16n << 20n;
+
+async function used(site: Site, name: string): Promise<Branch> {
+  const branch = await site.branch(name);
+  await branch.start();
+  await branch.commits();
+  return branch;
+}
+
+async function restart(branch: Branch): Promise<void> {
+  await branch.kill();
+  await branch.start();
+  await branch.commits();
+}
+
+async function rest(branch: Branch): Promise<void> {
+  branch.isWriting = false;
+  await sleep(1);
+  await branch.suspend();
+}
+
+/** Its last rows are in whole remote segments, and nowhere else once the pageserver has crashed. */
+async function uploadedOnly(branch: Branch): Promise<void> {
+  await branch.sql(FILL);
+  await branch.commits();
+  branch.isWriting = false;
+  await sleep(1);
+  await branch.sql(FILL);
+  const end = parseLsn((await branch.replica(1)).flush_lsn)!;
+  await until('the uploads', async () => parseLsn((await branch.replica(1)).backup_lsn)! >= (end / SEGMENT) * SEGMENT);
+  await branch.kill();
+}
+
+async function strike(site: Site, ids: number[], meanwhile?: () => Promise<unknown>, snapshots: string[] = []) {
+  await site.untilWhole();
+  await Promise.all(IDS.map((id) => site.safekeeper(id).stop()));
+  await meanwhile?.();
+  for (const [at, id] of ids.entries()) await site.safekeeper(id).replaceDisk(snapshots[at]);
+  await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+}
+
+async function untilLost(site: Site, count = site.branches.length): Promise<void> {
+  const kubernetes = site.kubernetes!;
+  await until('the plans', async () => (await kubernetes.timelines()).filter(isPlanned).length >= count);
+  say((await kubernetes.clusterStatus()).message);
+}
+
+const isPlanned = ({ status }) => status?.rescue?.phase === 'Planned';
+
+async function rescue(site: Site, ...flags: string[]): Promise<void> {
+  const startedS = seconds();
+  await site.kubernetes!.command('rescue', '--yes', ...flags);
+  site.measure('seconds for the rescue', seconds() - startedS);
+  await afterRescue(site);
+}
+
+async function afterRescue(site: Site): Promise<void> {
+  const { neon } = site;
+  const { tenant_specific_overrides: settings } = await ask(`${CONTROLLER_URL}/v1/tenant/${neon.tenant}/config`);
+  site.check(!settings.checkpoint_timeout, `checkpoint_timeout stays ${settings.checkpoint_timeout}`);
+  await crashPageserver(site);
+}
+
+async function crashPageserver({ neon }: Site): Promise<void> {
+  await neon.killPageserver();
+  await neon.startPageserver();
+}
+
+/** A compute that runs is ahead of a pageserver that has crashed, and so is remote storage. */
+async function loseAll(site: Site): Promise<void> {
+  const [idle, remote] = [await used(site, 'idle'), await used(site, 'remote')];
+  await rest(idle);
+  // A timeline's first compute has all WAL, and would refill empty replicas by itself.
+  await restart(site.main);
+  await site.neon.upload();
+  await uploadedOnly(remote);
+  await site.main.commits();
+  await strike(site, IDS, () => crashPageserver(site));
+  await untilLost(site);
+}
+
+async function rescueAll(site: Site): Promise<void> {
+  await loseAll(site);
+  await rescue(site);
+  site.check(await site.main.commits(), 'the same compute does not go on');
+}
+
+async function rollBack(site: Site): Promise<void> {
+  const idle = await used(site, 'idle');
+  const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
+  for (const branch of [site.main, idle]) await restart(branch);
+  await rest(idle);
+  await site.main.untilIngested();
+  await strike(site, IDS, undefined, snapshots);
+  await untilLost(site);
+}
+
+const quarantined = (site: Site, id: number) => readdirSync(join(site.safekeeper(id).disk, 'quarantine')).length;
+
+const RESCUES: Readonly<Record<string, History>> = {
+  'all disks are lost: a compute and remote storage have more than the pageserver': { isQuick: true, play: rescueAll },
+  'all disks are lost, without restore containers': { mode: 'Operator', play: rescueAll },
+  'all disks are lost, with generations': { hasGenerations: true, play: rescueAll },
+  'all disks are lost, with generations and without restore containers': {
+    mode: 'Operator',
+    hasGenerations: true,
+    play: rescueAll,
+  },
+
+  ...Object.fromEntries(
+    (['Protected', 'Operator'] as const).map((mode): [string, History] => [
+      `the operator is killed at each step of a rescue (${mode})`,
+      {
+        mode,
+        async play(site) {
+          const kubernetes = site.kubernetes!;
+          await loseAll(site);
+          const run = { isOver: false };
+          const rescuing = rescue(site).finally(() => (run.isOver = true));
+          for (let before = ''; !run.isOver; await sleep(0.2)) {
+            const now = JSON.stringify((await kubernetes.timelines()).map(({ status }) => status.rescue));
+            if (before !== '' && now !== before) await kubernetes.restartOperator();
+            before = now;
+          }
+          await rescuing;
+          site.check(await site.main.commits(), 'the same compute does not go on');
+        },
+      },
+    ]),
+  ),
+
+  'all volumes go back to a snapshot': {
+    async play(site) {
+      await rollBack(site);
+      // Forgetting the loss does not make the timelines safe.
+      await site.kubernetes!.deleteTimelines();
+      await sleep(15);
+      await untilLost(site);
+      await rescue(site);
+      site.check(await site.main.commits(), 'the same compute does not go on');
+      for (const id of IDS) site.check(quarantined(site, id) === 2, `safekeeper ${id} has not kept its old replicas`);
+    },
+  },
+
+  'all volumes go back to a snapshot, without restore containers': {
+    mode: 'Operator',
+    async play(site) {
+      await rollBack(site);
+      const isRefused = await site.kubernetes!.command('rescue', '--yes').catch(() => true);
+      site.check(isRefused, 'replicas are deleted without consent');
+      await rescue(site, '--delete-outdated');
+      site.check(await site.main.commits(), 'the same compute does not go on');
+    },
+  },
+
+  'two disks are lost: one survivor is complete, and one behind the pageserver': {
+    async play(site) {
+      const behind = await used(site, 'behind');
+      await rest(site.main);
+      site.safekeeper(1).cutFromComputes();
+      await behind.commits();
+      await rest(behind);
+      site.safekeeper(1).cutFromComputes(false);
+      await strike(site, [2, 3]);
+      await untilLost(site);
+      const { name } = (await site.kubernetes!.timelineObject(behind.timeline)).metadata;
+      site.check(await site.kubernetes!.command('force-donor', name, '--yes').catch(() => true), 'a donor is forced');
+      await rescue(site);
+    },
+  },
+
+  'two disks are lost, and the third safekeeper does not return': {
+    async play(site) {
+      await rest(site.main);
+      await site.safekeeper(3).replaceDisk();
+      await site.safekeeper(2).replaceDisk();
+      await site.safekeeper(2).start();
+      await untilLost(site);
+      site.check(await site.kubernetes!.command('rescue', '--yes').catch(() => true), 'an absent member is given up');
+      await rescue(site, '--gone=3');
+      await site.safekeeper(3).start();
+    },
+  },
+
+  'a compute reaches the safekeepers only after their rescue': {
+    async play(site) {
+      await strike(site, IDS, async () => IDS.forEach((id) => site.safekeeper(id).cutFromComputes()));
+      await untilLost(site);
+      await rescue(site);
+      for (const id of IDS) site.safekeeper(id).cutFromComputes(false);
+      site.check(await site.main.commits(), 'the same compute does not go on');
+    },
+  },
+
+  'all disks are lost behind a record without data, and nobody is asked': {
+    async play(site) {
+      const { main, kubernetes, neon } = site;
+      await kubernetes!.editCluster({ pageservers: { autoRescue: true } });
+      main.isWriting = false;
+      await sleep(1);
+      await main.untilIngested();
+      await neon.upload();
+      await main.sql("select pg_logical_emit_message(false, 'empty', 'x', true)");
+      await main.untilIngested();
+      await main.kill();
+      await strike(site, IDS);
+      await untilLost(site);
+      await site.untilWhole();
+      await afterRescue(site);
+      // A seed that no compute has written to is healed like any replica.
+      await site.safekeeper(2).replaceDisk();
+      await site.safekeeper(2).start();
+      await site.untilWhole();
+    },
+  },
+
+  'all disks with 200 timelines are lost': {
+    async play(site) {
+      const { main, neon } = site;
+      await rest(main);
+      const { last_record_lsn: start } = await ask(`${PAGESERVER_URL}${main.path}`);
+      for (let number = 1; number < 200; number++) {
+        const ids = { tenant_id: neon.tenant, timeline_id: number.toString(16).padStart(32, 'a') };
+        const branch = {
+          new_timeline_id: ids.timeline_id,
+          ancestor_timeline_id: main.timeline,
+          ancestor_start_lsn: start,
+        };
+        await until('a branch', () => ask(`${PAGESERVER_URL}/v1/tenant/${neon.tenant}/timeline`, 'POST', branch));
+        const replica = {
+          ...ids,
+          mconf: { generation: 0, members: [], new_members: null },
+          pg_version: 170_000,
+          start_lsn: start,
+        };
+        await Promise.all(IDS.map((id) => ask(`${urlOf(id)}/v1/tenant/timeline`, 'POST', replica)));
+      }
+      const areWhole = async () => (await site.kubernetes!.clusterStatus()).timelines.redundant === 200;
+      await until('200 timelines', areWhole);
+      await strike(site, IDS);
+      await untilLost(site, 200);
+      await rescue(site);
+      site.check(await within(60, areWhole), 'not all are whole');
+    },
+  },
+};
+
+export const RESCUE_HISTORIES = Object.fromEntries(
+  Object.entries(RESCUES).map(([name, history]) => [`rescue: ${name}`, { ...history, isRescue: true }]),
+);
