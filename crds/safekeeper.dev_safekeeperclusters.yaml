@@ -1760,6 +1760,25 @@ spec:
                   description: The safekeepers, as last observed.
                   items:
                     properties:
+                      disk:
+                        description: Its disk, read once a minute. Updated when a hundredth of it has changed. Absent while it does not say.
+                        properties:
+                          capacityBytes:
+                            description: Size of the file system.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          freeBytes:
+                            description: Free space.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                        required:
+                          - freeBytes
+                          - capacityBytes
+                        type: object
                       id:
                         description: Id of the safekeeper.
                         format: int64
@@ -1777,6 +1796,16 @@ spec:
                         maximum: 9007199254740991
                         minimum: 0
                         type: integer
+                      node:
+                        description: The node of that pod.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                        type: string
+                      pod:
+                        description: Name of its pod, if that is known.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                        type: string
                       podRestarts:
                         description: Restarts of that pod's containers before the last scan. Absent without any.
                         format: int64

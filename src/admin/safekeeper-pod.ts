@@ -26,6 +26,10 @@ export async function idOfSafekeeper(
 ): Promise<SafekeeperId> {
   if (typeof named !== 'object') return named;
   const cluster = await findCluster(session, clusterName);
+  // Without discovery the addresses name the pods.
+  const listed = cluster.spec.discovery === undefined ? cluster.status?.safekeepers : undefined;
+  const known = parseSafekeeperId(String(listed?.find(({ pod }) => pod === named.pod)?.id));
+  if (known !== undefined) return known;
   const { pods, idOf } = await listPods(session, cluster);
   const pod = pods.find(({ metadata }) => metadata.name === named.pod);
   if (pod === undefined) throw refused(`cluster ${cluster.metadata.name} has no pod ${named.pod}`);

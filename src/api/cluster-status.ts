@@ -14,6 +14,7 @@ import {
   statusState,
   TIMELINE_FORM,
   timestamp,
+  whole,
 } from './fields.ts';
 import { atomicList, listMap } from './lists.ts';
 import { protectionStatusSchema } from './protection.ts';
@@ -23,6 +24,8 @@ export type SafekeeperClusterStatus = z.output<typeof clusterStatusSchema>;
 const safekeeperStatusSchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
   url: z.string().max(bounds.urlLengthMax).describe('Where the operator reaches it.'),
+  pod: patterned(OBJECT_NAME_FORM).describe('Name of its pod, if that is known.').optional(),
+  node: patterned(OBJECT_NAME_FORM).describe('The node of that pod.').optional(),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of its pod, if it was found by that.').optional(),
   podRestarts: count()
     .describe("Restarts of that pod's containers before the last scan. Absent without any.")
@@ -32,6 +35,13 @@ const safekeeperStatusSchema = z.object({
   waiting: flag().describe('Set while it does not respond because restore runs first.').optional(),
   timelines: count().describe('Timelines that it listed when it last responded.').optional(),
   lost: count().describe('Timelines that it has lost.').optional(),
+  disk: z
+    .object({
+      freeBytes: whole(0, Number.MAX_SAFE_INTEGER).describe('Free space.'),
+      capacityBytes: whole(0, Number.MAX_SAFE_INTEGER).describe('Size of the file system.'),
+    })
+    .describe('Its disk, read once a minute. Updated when a hundredth of it has changed. Absent while it does not say.')
+    .optional(),
   lastSeen: timestamp()
     .describe('When it last responded. Updated only when another field of this entry changes.')
     .optional(),

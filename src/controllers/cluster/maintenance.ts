@@ -37,6 +37,8 @@ export function maintenanceOf(
     safekeepers: [...cluster.presence.views.values()].map(({ id, url, state, lastSeenMs }) => ({
       id: Number(id),
       url,
+      ...placeOf(cluster, id, url),
+      disk: state.kind === 'Reachable' ? diskOf(cluster, id) : undefined,
       podUid: podWatch.runOf(id)?.uid,
       podRestarts: podWatch.runOf(id)?.restarts === 0 ? undefined : podWatch.runOf(id)?.restarts,
       reachable: state.kind === 'Reachable',
@@ -55,4 +57,19 @@ export function maintenanceOf(
           }
         : undefined,
   };
+}
+
+function placeOf({ pods, safekeepers }: ClusterRuntime, id: SafekeeperId, url: string) {
+  // The old address of a safekeeper without a pod may belong to another one.
+  const pod =
+    safekeepers.get(id)?.isAbsent === true
+      ? undefined
+      : pods.find((each) => each.url === url && each.uid !== undefined);
+  return { pod: pod?.name, node: pod?.node };
+}
+
+function diskOf({ safekeepers }: ClusterRuntime, id: SafekeeperId) {
+  const usage = safekeepers.get(id)?.space.lastUsage;
+  if (usage === undefined) return undefined;
+  return { freeBytes: Math.max(0, usage.capacityBytes - usage.usedBytes), capacityBytes: usage.capacityBytes };
 }

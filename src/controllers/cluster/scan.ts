@@ -35,6 +35,7 @@ export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortS
     ),
     ownership?.refresh([...safekeepers.keys()], signal),
   ]);
+  for (const { id, state } of now.views.values()) if (state.kind === 'Reachable') safekeepers.get(id)?.space.refresh();
   return cluster.finishScan(now);
 }
 

@@ -104,9 +104,11 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [missing?.count, missing?.names],
       [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
       [maintenance?.needed, maintenance?.detached, maintenance?.gone],
-      safekeepers?.map(({ id, url, podUid, podRestarts, reachable, verified, waiting, timelines: count, lost }) => {
-        return [id, url, podUid, podRestarts, reachable, verified, waiting, count, lost];
-      }),
+      safekeepers?.map(
+        ({ id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, timelines: count, lost }) => {
+          return [id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, count, lost];
+        },
+      ),
       ownConditions(status.conditions, [...CONDITION_TYPES, ...NOTICE_REASONS])?.map(
         ({ type, status, reason, observedGeneration: of, message }) => [
           type,
@@ -129,10 +131,20 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
   const arePositionsOld = Math.abs(seenAtMs(after) - seenAtMs(before)) >= POSITIONS_AGE_MS_MAX;
   return (
     significantFields(before) !== significantFields(after) ||
+    hasDiskChanged(before, after) ||
     !semanticEqual(before.lease, after.lease) ||
     !semanticEqual(before.records?.groups, after.records?.groups) ||
     (arePositionsOld && !semanticEqual(before.records, after.records))
   );
+}
+
+function hasDiskChanged(before: SafekeeperClusterStatus, { safekeepers = [] }: SafekeeperClusterStatus): boolean {
+  return safekeepers.some(({ id, disk }) => {
+    const known = before.safekeepers?.find((each) => each.id === id)?.disk;
+    // A restarted operator has not read it yet.
+    if (disk === undefined || known === undefined) return disk !== undefined;
+    return Math.abs(disk.freeBytes - known.freeBytes) > disk.capacityBytes / 100;
+  });
 }
 
 /** Events for a new status: another reason of Ready, or the begin or end of a pause. */

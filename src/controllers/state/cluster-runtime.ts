@@ -130,7 +130,7 @@ export class ClusterRuntime {
   }
 
   /** The pods of the safekeepers, as far as they are known. */
-  get pods(): readonly Pick<SafekeeperPod | NamedPod, 'url' | 'name' | 'uid'>[] {
+  get pods(): readonly Pick<SafekeeperPod | NamedPod, 'url' | 'name' | 'uid' | 'node'>[] {
     return this.knownPods;
   }
 

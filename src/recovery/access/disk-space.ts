@@ -1,10 +1,13 @@
 import type { Clock } from '../../base/clock.ts';
+import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { SharedReading } from '../../base/shared-reading.ts';
 import type { MeasuredSpace } from '../../domain/observation.ts';
 import { spaceFor } from '../../domain/recovery/recovery-rules.ts';
 
 /** Longest time of a reading. */
 const READING_MS_MAX = 10_000;
+/** For people, who watch a disk fill up. */
+const REFRESH_MS = 60_000;
 
 interface Reservation {
   readonly sizeBytes: number;
@@ -30,6 +33,8 @@ export class DiskSpace {
   private readonly read: (signal: AbortSignal) => Promise<DatedReading>;
   private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly reservations = new Set<Reservation>();
+  private last: DatedReading['usage'];
+  private refreshedMs = Number.NEGATIVE_INFINITY;
 
   /**
    * `readUsage` returns undefined when the safekeeper does not report its disk, and must have its own deadline. A remote
@@ -44,6 +49,22 @@ export class DiskSpace {
     const shared = new SharedReading(read, clock);
     this.clock = clock;
     this.read = where === 'Local' ? read : (signal) => shared.get(signal);
+  }
+
+  /** The result of the last {@link refresh}, for people. No decision rests on it. */
+  get lastUsage(): DatedReading['usage'] {
+    return this.last;
+  }
+
+  /** Reads the disk in the background, if that is due. */
+  refresh(): void {
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs - this.refreshedMs < REFRESH_MS) return;
+    this.refreshedMs = nowMs;
+    this.read(NEVER_ABORTED).then(
+      ({ usage }) => (this.last = usage),
+      () => (this.last = undefined),
+    );
   }
 
   /** Rejects with the reading's failure or the signal's reason. */

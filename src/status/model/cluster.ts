@@ -3,7 +3,7 @@ import type { SafekeeperCluster } from '../../api/resources.ts';
 import { countOf, formatCount } from '../../base/text.ts';
 import { keyOf } from '../../kube/object.ts';
 import type { Style } from '../../terminal/line.ts';
-import { ageOf } from '../../terminal/quantities.ts';
+import { ageOf, formatBytes } from '../../terminal/quantities.ts';
 import { asKnown } from './operator-notice.ts';
 import type { Overview } from './overview.ts';
 import {
@@ -48,6 +48,8 @@ export interface SafekeeperView {
   readonly id: number;
   readonly url: string;
   readonly timelines: string;
+  /** Its pod, node and free space, as far as they are known. */
+  readonly facts: readonly string[];
   readonly state: string;
   readonly style: Style;
 }
@@ -99,8 +101,8 @@ function answersOf(facts: ClusterFacts, context: ViewContext): ClusterView['answ
 type SafekeeperEntry = NonNullable<SafekeeperClusterStatus['safekeepers']>[number];
 type Counts = NonNullable<SafekeeperClusterStatus['timelines']>;
 
-function viewSafekeeper(
-  { id, url, timelines, reachable, waiting, lost = 0, lastSeen }: SafekeeperEntry,
+export function viewSafekeeper(
+  { id, url, pod, node, disk, timelines, reachable, waiting, lost = 0, lastSeen }: SafekeeperEntry,
   nowMs: number,
 ): SafekeeperView {
   const age = ageOf(lastSeen, nowMs);
@@ -113,6 +115,15 @@ function viewSafekeeper(
     id,
     url,
     timelines: timelines === undefined ? '? timelines' : countOf(timelines, 'timeline'),
+    facts: [
+      ...(pod === undefined ? [] : [`pod ${pod}`]),
+      ...(node === undefined ? [] : [`node ${node}`]),
+      ...(disk === undefined
+        ? []
+        : [
+            `${formatBytes(disk.freeBytes)} free (${Math.floor((100 * disk.freeBytes) / Math.max(1, disk.capacityBytes))}%)`,
+          ]),
+    ],
     state: faults.join(', ') || 'ok',
     style: faults.length === 0 ? 'green' : 'red',
   };

@@ -1,6 +1,6 @@
 import { labels } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { countOf } from '../../base/text.ts';
+import { countOf, shellWord } from '../../base/text.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
@@ -63,7 +63,8 @@ function needsRescue(group: TimelineGroup): boolean {
 function restoreSteps({ cluster }: ClusterFacts, context: ViewContext): Note[] {
   const ids = waitingIds(cluster);
   const text = `The log of restore says what ${nameSafekeepers(ids)} ${ids.length === 1 ? 'waits' : 'wait'} for.`;
-  return ids.length === 0 ? [] : [{ text, command: kubectl(cluster, 'logs POD -c restore', context) }];
+  const pod = cluster.status?.safekeepers?.find(({ id }) => id === ids[0])?.pod ?? 'POD';
+  return ids.length === 0 ? [] : [{ text, command: kubectl(cluster, `logs ${shellWord(pod)} -c restore`, context) }];
 }
 
 /** Problems of the cluster itself, and of timelines that are not among the groups. */

@@ -33,16 +33,17 @@ function columnsOf({ safekeepers, groups }: Grid): SafekeeperView[] {
   const others = new Set(groups.slice(0, ROWS_MAX).flatMap(({ replicas }) => [...replicas.keys()]));
   for (const { id } of safekeepers) others.delete(id);
   const unknown = [...others].map(
-    (id): SafekeeperView => ({ id, url: '', timelines: '', state: 'unknown', style: 'dim' }),
+    (id): SafekeeperView => ({ id, url: '', timelines: '', facts: [], state: 'unknown', style: 'dim' }),
   );
   const columns = [...safekeepers, ...unknown];
   const rank = ({ style }: SafekeeperView) => (columns.length > COLUMNS_IN_SIGHT && style === 'green' ? 1 : 0);
   return columns.sort((a, b) => rank(a) - rank(b) || a.id - b.id);
 }
 
-function columnHead({ id, url, timelines, state, style }: SafekeeperView): Html {
+function columnHead({ id, url, timelines, facts, state, style }: SafekeeperView): Html {
   return html`<th scope="col" title="${url}"><b>Safekeeper ${id}</b>
-    <small class="state ${style}">${phrases(state.split(/(?<=,) /))}</small><small>${timelines}</small></th>`;
+    <small class="state ${style}">${phrases(state.split(/(?<=,) /))}</small><small>${timelines}</small>
+    ${facts.map((fact) => html`<small>${fact}</small>`)}</th>`;
 }
 
 function groupRow(group: TimelineGroup, columns: readonly SafekeeperView[], context: ViewContext): Html {

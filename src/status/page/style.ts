@@ -46,7 +46,7 @@ tr > :last-child { padding-right: .9rem; }
 th:first-child { width: auto; min-width: 18rem; padding-inline: .9rem; text-align: left; overflow-wrap: anywhere; }
 thead th { vertical-align: top; white-space: nowrap; }
 thead th:first-child { vertical-align: bottom; color: var(--dim); }
-thead small { white-space: normal; }
+thead small { white-space: normal; overflow-wrap: anywhere; }
 tbody tr, li + li { border-top: 1px solid var(--line); }
 tbody th > :is(a, b:not(.mark)) { margin-right: .5rem; font-weight: 600; }
 .cell { display: block; padding: .3rem .5rem; border-radius: .3rem; text-align: center; font-size: .8rem; white-space: nowrap;

@@ -2,6 +2,7 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import { keyOf } from '../../kube/object.ts';
 import { adviceOf } from '../model/advice.ts';
+import { viewSafekeeper } from '../model/cluster.ts';
 import {
   describeHistory,
   describeState,
@@ -33,7 +34,10 @@ export function timelinePage(
   const severity = severityOf(timeline);
   const cluster = clusterKeyOf(timeline);
   const safekeepers = clusters.find((each) => keyOf(each) === cluster)?.status?.safekeepers;
-  const urlOf = ({ entry }: ReplicaPosition) => safekeepers?.find(({ id }) => id === entry.safekeeperId)?.url;
+  const whereIs = ({ entry }: ReplicaPosition) => {
+    const found = safekeepers?.find(({ id }) => id === entry.safekeeperId);
+    return found === undefined ? [] : [found.url, ...viewSafekeeper(found, context.nowMs).facts];
+  };
   const advice = [...guideOf(reasonOf(timeline)), ...adviceOf(timeline, context)];
   return document(
     { title: `${keyOf(timeline)}: ${describeState(timeline)}`, nowMs: context.nowMs, notices },
@@ -44,7 +48,7 @@ export function timelinePage(
           ${messagesOf(timeline, context).map((text) => note({ text }))}</article>
         ${advice.length === 0 ? undefined : html`<article class="dim"><h3>What should I do?</h3>${advice.map(note)}</article>`}
       </div>
-      <div class="cards">${replicaPositions(status).map((each) => replicaCard(each, urlOf(each), timeline, context))}</div>
+      <div class="cards">${replicaPositions(status).map((each) => replicaCard(each, whereIs(each), timeline, context))}</div>
       ${history.length === 0 ? undefined : html`<h3>Last recoveries</h3>`}
       ${history.map((entry) => note({ text: describeHistory(entry, context.nowMs) }))}
       ${eventList(events, context.nowMs)}
@@ -61,7 +65,7 @@ function guideOf(reason: string): Array<{ readonly text: string }> {
 
 function replicaCard(
   position: ReplicaPosition,
-  url: string | undefined,
+  where: readonly string[],
   timeline: SafekeeperTimeline,
   context: ViewContext,
 ): Html {
@@ -75,5 +79,5 @@ function replicaCard(
     <h3>Safekeeper ${entry.safekeeperId}</h3><strong>${entry.state}</strong>${bar(fraction)}
     <p class="facts">${phrases(replicaFacts(position, true, context))}</p>
     <p>${isRecipient ? `Restoring ${describeRecovery(keyOf(timeline), recovery, context)}` : replicaMessage(entry)}</p>
-    <small>${url}</small></article>`;
+    ${where.map((fact) => html`<small>${fact}</small>`)}</article>`;
 }

@@ -57,3 +57,16 @@ test('a safekeeper that does not report its disk has space for everything', asyn
   expect(await space.measure(never)).toEqual({ kind: 'NotOffered' });
   expect(await space.reserve(CAPACITY, never)).toBeDefined();
 });
+
+test('the usage for people is read once a minute', async () => {
+  const { space, clock, disk } = diskOf(500);
+  const refreshed = async (nowMs) => {
+    clock.nowMs = nowMs;
+    space.refresh();
+    await space.measure(never);
+    return space.lastUsage?.usedBytes;
+  };
+  expect(await refreshed(0)).toBe(500);
+  disk.usedBytes = 600;
+  expect([await refreshed(59_000), await refreshed(60_000)]).toEqual([500, 600]);
+});

@@ -18,7 +18,7 @@ import {
   timelineIdOf,
   timelineObject,
 } from '../../support/status/objects.ts';
-import { dataOf, healthy, lostDisk, outage, type Scene } from '../../support/status/scenes.ts';
+import { dataOf, healthy, lostDisk, outage, type Scene, withStatus } from '../../support/status/scenes.ts';
 
 const HOSTILE = '<script>alert(1)</script><img src=x onerror="alert(2)">';
 
@@ -140,3 +140,11 @@ test.skipIf(CHROMIUM === undefined)(
     expect(/<title>(.*?)</.exec(dump)?.[1]?.split(',')).toEqual(frames.map(() => 'fits'));
   },
 );
+
+test('a safekeeper is shown with its pod, its node and its free space', () => {
+  const [first, ...others] = healthy(1).cluster.status.safekeepers;
+  const placed = { ...first, pod: 'sk-0', node: 'worker-a', disk: { freeBytes: 2 ** 30, capacityBytes: 2 ** 33 } };
+  const scene = withStatus(healthy(1), { safekeepers: [placed, ...others] });
+  for (const text of [page(scene), details(scene)])
+    expect(text).toMatch(/pod sk-0.*node worker-a.*1\.0 GiB free \(12%\)/s);
+});

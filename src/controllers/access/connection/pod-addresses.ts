@@ -13,6 +13,7 @@ export interface NamedPod {
   readonly name: string;
   readonly uid: string | undefined;
   readonly ip: string | undefined;
+  readonly node?: string | undefined;
 }
 
 /** The pod of this namespace that a URL names, if it names one. */
@@ -37,8 +38,8 @@ export async function listNamedPods(
   const { items } = await client.list(PODS, { namespace, labelSelector }, undefined, signal);
   const pods = new Map(items.map((pod) => [pod.metadata.name, pod]));
   return named.map(({ url, name }) => {
-    const { metadata, status } = pods.get(name) ?? {};
-    return { url, name, uid: metadata?.uid, ip: status?.podIP };
+    const { metadata, spec, status } = pods.get(name) ?? {};
+    return { url, name, uid: metadata?.uid, ip: status?.podIP, node: spec?.nodeName };
   });
 }
 

@@ -15,6 +15,7 @@ export interface SafekeeperPod {
   readonly url: string | undefined;
   /** Why its safekeeper does not run, if that is known. */
   readonly trouble?: string | undefined;
+  readonly node?: string | undefined;
   readonly ip?: string | undefined;
   /** Of its containers. */
   readonly restarts?: number;
@@ -57,6 +58,7 @@ export async function listPods(
         uid,
         url,
         ip,
+        node: pod.spec?.nodeName,
         restarts: restartsOf(pod),
         isTerminating: isTerminating(pod),
         trouble: podTrouble(pod),
