@@ -27,24 +27,34 @@ function conditionTable(versions: readonly SafekeeperTimeline[]): string {
   return table([['', ...versions.map(({ status }) => status!.state!)], ...rows]);
 }
 
-test('the operator restores a replica while a compute writes', async () => {
-  await using cluster = await ExampleCluster.start(manifest('cluster'), { generations: 'Everywhere', busy: 1 });
-  expectSample('get-cluster', kubectlGet(cluster, 'skc'));
-  expectSample('whole-cluster', yamlOf(cluster.list(CLUSTERS)[0]!));
+async function samplesOfRecovery(seed: number) {
+  await using cluster = await ExampleCluster.start(manifest('cluster'), { generations: 'Everywhere', busy: 1, seed });
+  const before = { 'get-cluster': kubectlGet(cluster, 'skc'), 'whole-cluster': yamlOf(cluster.list(CLUSTERS)[0]!) };
   const watched = kubectlWatch(cluster);
   const versions = cluster.list(TIMELINES);
   cluster.watch(TIMELINES, (version) => versions.push(version));
 
   await cluster.loseDisks(2);
   await cluster.pass(15);
-  expectSample('status-grace-period', await type('kubectl safekeepers -n neon', { cluster }));
+  const waiting = await type('kubectl safekeepers -n neon', { cluster });
   await cluster.pass(45);
-
   expect(watched()).toMatch(/3\/3[^]*2\/3.*GracePeriod[^]*2\/3.*Pulling[^]*3\/3/);
-  expectSample('watch', watched());
-  expectSample('conditions', conditionTable(versions as never));
-  expectSample('events', eventTable(cluster, versions[0]!.metadata.name));
-  expectSample('whole-timeline', yamlOf(versions.at(-1)!));
+  return {
+    ...before,
+    'status-grace-period': waiting,
+    watch: watched(),
+    conditions: conditionTable(versions as never),
+    events: eventTable(cluster, versions[0]!.metadata.name),
+    'whole-timeline': yamlOf(versions.at(-1)!),
+  };
+}
+
+test('the operator restores a replica while a compute writes', async () => {
+  // Which peer is ahead changes all the time. The manual tells the first history in which the donor stays the same.
+  let samples = await samplesOfRecovery(1);
+  for (let seed = 2; !/Present .*\n.*GracePeriod +(\d) .*\n.*Pulling +\1 .*\n.*Present/.test(samples.watch); seed++)
+    samples = await samplesOfRecovery(seed);
+  for (const [name, text] of Object.entries(samples)) expectSample(name, text);
 });
 
 test('a protected pod refills its disk while a compute writes', async () => {

@@ -48,8 +48,12 @@ export class ExampleCluster implements AsyncDisposable {
   });
 
   /** Three safekeepers in pods, five minutes after somebody applied the SafekeeperCluster. */
-  static async start(manifest: object, setup: Partial<Setup> = {}, timelines: object[] = []): Promise<ExampleCluster> {
-    const cluster = new ExampleCluster({ ...PLAIN_SETUP, ...TYPICAL_SETUP, isProtected: true, ...setup });
+  static async start(
+    manifest: object,
+    { seed = 1, ...setup }: Partial<Setup> & { seed?: number } = {},
+    timelines: object[] = [],
+  ): Promise<ExampleCluster> {
+    const cluster = new ExampleCluster({ ...PLAIN_SETUP, ...TYPICAL_SETUP, isProtected: true, ...setup }, seed);
     await cluster.listen();
     cluster.world.kubernetes.delete(CLUSTER_RESOURCE.plural, 'main');
     cluster.apply(CLUSTER_RESOURCE.plural, manifest);
@@ -64,8 +68,8 @@ export class ExampleCluster implements AsyncDisposable {
     return cluster;
   }
 
-  private constructor(setup: Setup) {
-    this.world = new World(setup, 1);
+  private constructor(setup: Setup, seed: number) {
+    this.world = new World(setup, seed);
   }
 
   get url(): string {
