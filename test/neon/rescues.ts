@@ -232,7 +232,7 @@ const RESCUES: Readonly<Record<string, History>> = {
       await rest(main);
       const { last_record_lsn: start } = await ask(`${PAGESERVER_URL}${main.path}`);
       for (let number = 1; number < 200; number++) {
-        const ids = { tenant_id: neon.tenant, timeline_id: number.toString(16).padStart(32, 'a') };
+        const ids = { tenant_id: neon.tenant, timeline_id: String(number).padStart(32, 'a') };
         const branch = {
           new_timeline_id: ids.timeline_id,
           ancestor_timeline_id: main.timeline,

@@ -111,13 +111,17 @@ test('two disks are lost without a compute: both start sealed, and force-donor h
   });
 });
 
-test('when all volumes are new the pods wait, and the status says so', async () => {
+test('when all volumes are new the pods start with every timeline sealed', async () => {
   await scenario(TYPICAL, async (world) => {
     for (const each of world.inService) world.wipe(each);
     await world.pass(240);
-    expect(world.inService.filter(({ process }) => process !== undefined)).toEqual([]);
-    expect(world.resources.status.safekeepers?.map(({ waiting }) => waiting)).toEqual([true, true, true]);
-    expect(world.resources.describe()).not.toContain('unreachable');
+    const sealed = [true, 0, world.neon.timelines.length];
+    expect(world.inService.map(({ process, disk, seals }) => [process !== undefined, disk.size, seals.size])).toEqual([
+      sealed,
+      sealed,
+      sealed,
+    ]);
+    expect(world.resources.status.message).toContain('kubectl safekeepers rescue');
   });
 });
 
