@@ -1,4 +1,4 @@
-# What spec.protection needs. Nothing here touches a pod until deploy/protection binds the two ClusterRoles.
+# What spec.protection needs. Nothing here touches a pod until deploy/protection binds the ClusterRoles.
 apiVersion: v1
 kind: Service
 metadata:
@@ -45,10 +45,9 @@ metadata:
   labels:
     app.kubernetes.io/name: safekeeper-operator
 rules:
-  # Pods are created only in dry runs, which show whether the next one would be admitted. A policy enforces that.
   - apiGroups: [""]
     resources: [pods]
-    verbs: [create, patch, delete]
+    verbs: [patch, delete]
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
@@ -58,6 +57,19 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list]
+---
+# Dry runs show whether the next pod would be admitted. A role of its own, so that it is never bound without the policy that
+# refuses real pods.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: safekeeper-operator-dry-runs
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [create]
 ---
 # The webhook's certificate, and the operator's own pod, whose image it injects.
 apiVersion: rbac.authorization.k8s.io/v1

@@ -85,7 +85,7 @@ describe.skipIf(!hasKubectl)('deploy/', () => {
     const first = await kubectl('apply', '-k', 'deploy');
     // Pod security would print warnings here.
     expect(first.stderr).toBe('');
-    expect(first.stdout.split('\n').filter((line) => line.endsWith('created'))).toHaveLength(20);
+    expect(first.stdout.split('\n').filter((line) => line.endsWith('created'))).toHaveLength(21);
     await kubectl('wait', '--for=condition=Established', 'crd', '--all', '--timeout=20s');
     const second = await output('apply', '-k', 'deploy');
     // kubectl sends the selector of a PodDisruptionBudget each time, which changes nothing: the diff is empty.

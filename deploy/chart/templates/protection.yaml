@@ -21,7 +21,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    verbs: [create, patch, delete]
+    verbs: [patch, delete]
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
@@ -31,6 +31,16 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ $name }}-dry-runs
+  labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [create]
 {{- if dig "webhook" true (.Values.protection | default dict) }}
 ---
 apiVersion: v1
@@ -87,19 +97,21 @@ metadata:
   labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
 {{- end }}
 {{- with (.Values.protection | default dict).namespaces }}
-{{- range . }}
+{{- range $namespace := . }}
+{{- range list "pods" "dry-runs" }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
-  name: {{ $name }}-pods
-  namespace: {{ . | quote }}
+  name: {{ $name }}-{{ . }}
+  namespace: {{ $namespace | quote }}
   labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: {{ $name }}-pods
+  name: {{ $name }}-{{ . }}
 subjects: {{- include "safekeeper-operator.account" $ | nindent 2 }}
+{{- end }}
 {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

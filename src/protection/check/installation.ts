@@ -70,6 +70,7 @@ export function permissionsFor({ name, account, guard, release }: Installation, 
   });
   const manifests = [
     binding('RoleBinding', `${name}-pods`, { namespace }),
+    binding('RoleBinding', `${name}-dry-runs`, { namespace }),
     binding('ClusterRoleBinding', `${name}-admission`, {}),
     ...(guard === 'Unsupported'
       ? []
