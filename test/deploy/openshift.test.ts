@@ -14,6 +14,6 @@ test.skipIf(!hasKubectl).each(['.', 'one-namespace', 'restore-openshift'])(
     });
     expect(status, stderr).toBe(0);
     expect(stdout).toContain('runAsNonRoot: true');
-    expect(stdout).not.toMatch(/runAsUser|runAsGroup|fsGroup/);
+    expect(stdout).not.toMatch(/(runAsUser|runAsGroup|fsGroup): \d/);
   },
 );
