@@ -100,7 +100,8 @@ async function rescueAll(site: Site): Promise<void> {
 async function rollBack(site: Site): Promise<void> {
   const idle = await used(site, 'idle');
   const snapshots = IDS.map((id) => site.safekeeper(id).snapshot());
-  for (const branch of [site.main, idle]) await restart(branch);
+  // A compute that starts right where the snapshots end would refill them by itself.
+  for (const branch of [site.main, idle]) await branch.commits().then(() => restart(branch));
   await rest(idle);
   await site.main.untilIngested();
   await strike(site, IDS, undefined, snapshots);
