@@ -26,6 +26,13 @@ export const LOCAL_LIMITS: Readonly<Record<string, readonly LocalLimit[]>> = {
     ['OFFLOADED_INTERVAL_MS', 'Time between two checks that the WAL of an offloaded timeline can be read.'],
     ['CLUSTER_NAME_LENGTH_MAX', 'Characters of the name of a SafekeeperCluster, because it is a label value.'],
   ],
+  Rescues: [
+    ['SWEEP_INTERVAL_MS', "Time between two reads of a healthy timeline's position on the pageserver."],
+    ['READING_AGE_MAX_MS', 'Age of that position beyond which no step of a rescue rests on it.'],
+    ['SEEDS_MAX', 'Timelines that one restart of a protected pod rescues. More take further restarts.'],
+    ['RESUME_MS_MAX', 'Wait for a running compute to send its WAL; up to ten times as long while WAL arrives.'],
+    ['PHASE_MS_MAX', 'Time in one phase after which a rescue reports `Stalled`. It goes on trying.'],
+  ],
   'The webhook': [
     [
       'WEBHOOK_TIMEOUT_SECONDS',
