@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
+import { proposePageservers } from '../../src/protection/check/find-pageservers.ts';
 import { groupSafekeepers, proposeSpec, selectorFor } from '../../src/protection/check/find-safekeepers.ts';
 import { permissionsFor } from '../../src/protection/check/installation.ts';
 import { runChecks } from '../../src/protection/findings/checks.ts';
@@ -169,4 +170,18 @@ test('check prints what deploy/protection has', () => {
     'neon',
   );
   expect(printed).toEqual(shipped.map((document) => document.toJS()));
+});
+
+test('check finds pageservers by their container, and selects no other pod', () => {
+  const pageserver = (id: number, container: object, labels = { app: 'ps' }) => pod(id, { labels, container });
+  const found = (...pods: ReturnType<typeof pod>[]) => proposePageservers([...threePods(), ...pods]);
+  const selector = { matchLabels: { app: 'ps' } };
+  expect(found()).toBeUndefined();
+  expect(found(pageserver(4, { command: ['/usr/local/bin/pageserver'] }))).toEqual({
+    pods: { selector, port: 9898 },
+    autoRescue: false,
+  });
+  const ports = [{ name: 'http', containerPort: 8080 }];
+  expect(found(pageserver(4, { name: 'neon-pageserver', ports }))?.pods).toEqual({ selector, port: 8080 });
+  expect(found(pageserver(4, { name: 'pageserver' }, { app: 'sk' }))).toBeUndefined();
 });

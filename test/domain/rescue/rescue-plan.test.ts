@@ -1,0 +1,126 @@
+import { expect, test } from 'vitest';
+import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
+import type { Answer } from '../../../src/domain/observation.ts';
+import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
+import {
+  formatDecision,
+  isDecided,
+  lostBytesOf,
+  needsNobody,
+  needsRescue,
+  parseDecision,
+  planRescue,
+  type RescueInput,
+} from '../../../src/domain/rescue/rescue-plan.ts';
+import { CORRUPT, ids, LOST, planInput, present, SILENT, statusOf } from '../../support/domain/observations.ts';
+
+type Answers = Record<number, Answer>;
+
+const at = (flushLsn: number, more = {}) => present({ flushLsn, commitLsn: flushLsn, ...more });
+/** As a compute creates it again. */
+const from = (start: bigint, flushLsn: number) =>
+  ({ kind: 'Status', status: { ...statusOf({ flushLsn, commitLsn: flushLsn }), timelineStartLsn: start } }) as Answer;
+const ALL_LOST = { 1: LOST, 2: LOST, 3: LOST };
+
+function position(lowestLsn: bigint, more = {}) {
+  const usual = { highestLsn: lowestLsn, uploadedLsn: lowestLsn, isUploaded: true, isStartable: true, pgVersion: 17 };
+  return { kind: 'Position', lowestLsn, ...usual, ...more };
+}
+
+/** The pageserver is at 1,000, remote storage has nothing, and all pods are protected. */
+function situation(answers: Answers, { pageserver = position(1_000n), ...changes }: Record<string, any> = {}) {
+  const input = planInput(answers, { ingested: pageserver.kind === 'Position' ? pageserver : undefined, ...changes });
+  const planned = planRecovery(input);
+  const { members, replicas } = planned;
+  const usual = { remoteLsn: 0n, membership: NO_MEMBERSHIP, managed: ids(1, 2, 3) };
+  const rescueInput = { ...usual, ...input, members, replicas, pageserver } as RescueInput;
+  const plan = planRescue(rescueInput);
+  return { planned, plan, needsNobody: needsNobody(rescueInput, plan) };
+}
+
+test.each<[string, Answers, string]>([
+  ['all reach it', { 1: at(1_000), 2: at(1_000), 3: at(1_200) }, 'Present Present Present'],
+  ['a minority may merely lag', { 1: at(1_000), 2: at(1_000), 3: at(800) }, 'Present Present Present'],
+  ['a majority once had its WAL', { 1: at(1_000), 2: at(800), 3: at(800) }, 'Present Hollow Hollow'],
+  ['all end before it', { 1: at(800), 2: at(800), 3: at(800) }, 'Hollow Hollow Hollow'],
+  ['the survivor ends before it', { 1: at(800), 2: LOST, 3: LOST }, 'Hollow Lost Lost'],
+  ['all begin behind it', { 1: from(2_000n, 3_000), 2: from(2_000n, 3_000), 3: LOST }, 'Hollow Hollow Lost'],
+  ['a page header is no gap', { 1: from(1_040n, 3_000), 2: from(1_040n, 3_000), 3: LOST }, 'Present Present Lost'],
+])('replicas and the pageserver: %s', (_name, answers, states) => {
+  expect(situation(answers).planned.replicas.map(({ state }) => state)).toEqual(states.split(' '));
+});
+
+test('members that are only away need no rescue', () => {
+  expect(needsRescue(situation({ 1: at(1_000), 2: SILENT, 3: SILENT }).planned)).toBe(false);
+  expect(needsRescue(situation({ 1: at(1_000), 2: at(1_000), 3: LOST }).planned)).toBe(false);
+  expect(needsRescue(situation({ 1: at(1_000), 2: LOST, 3: LOST }).planned)).toBe(true);
+});
+
+test.each<[string, Answers, object, object]>([
+  ['a survivor', { 1: LOST, 2: at(1_200), 3: LOST }, {}, { survivor: 2n, lsn: 1_200n }],
+  ['a survivor behind the pageserver', { 1: LOST, 2: at(800), 3: LOST }, {}, { survivor: undefined, lsn: 1_000n }],
+  ['remote WAL behind a survivor', { 1: LOST, 2: at(1_200), 3: LOST }, { remoteLsn: 5_000n }, { survivor: undefined }],
+  ['an unreachable member', { 1: at(1_200), 2: LOST, 3: SILENT }, {}, { survivor: 1n, absent: [3n] }],
+  ['a replica that does not load', { 1: LOST, 2: LOST, 3: CORRUPT }, {}, { absent: [3n] }],
+  ['outdated WAL without restore', { 1: at(800), 2: LOST, 3: LOST }, { managed: [] }, { deletes: [1n] }],
+  [
+    'a compute that has started on outdated replicas',
+    { 1: at(800, { compute: 'Streaming' }), 2: at(800, { compute: 'Streaming' }), 3: LOST },
+    {},
+    { survivor: undefined, foreignTerm: 3n, committedLsn: 0n },
+  ],
+])('the plan for %s', (_name, answers, changes, expected) => {
+  expect(situation(answers, changes).plan).toMatchObject({ ...expected, refusal: undefined });
+});
+
+test('a replica that another compute has written past the pageserver is no survivor', () => {
+  const termHistory = [
+    { term: 3n, lsn: 1n },
+    { term: 4n, lsn: 800n },
+  ];
+  const status = { ...statusOf({ term: 4, lastLogTerm: 4, flushLsn: 1_500 }), termHistory };
+  const recorded = new Map([[1n, { ...statusOf({ commitLsn: 1_000 }), generation: 0 }]]);
+  const { plan } = situation({ ...ALL_LOST, 1: { kind: 'Status', status } as Answer }, { recorded });
+  expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, lsn: 1_000n, refusal: undefined });
+});
+
+test.each<[string, Answers, object]>([
+  ['TooFewSafekeepers', { 1: LOST, 2: SILENT, 3: SILENT }, {}],
+  ['PageserverNotNamed', ALL_LOST, { pageserver: { kind: 'NotConfigured' } }],
+  ['PageserverUnreachable', { ...ALL_LOST, 1: at(1_200) }, { pageserver: { kind: 'Unknown', problem: 'timeout' } }],
+  ['NotOnPageserver', ALL_LOST, { pageserver: { kind: 'NoTimeline' } }],
+  ['ConfigurationUnknown', ALL_LOST, { membership: undefined }],
+  ['WalBehindGap', { ...ALL_LOST, 1: from(2_000n, 3_000) }, {}],
+  ['ShardsDiffer', ALL_LOST, { pageserver: position(1_000n, { highestLsn: 1_100n }) }],
+  ['NoPreviousRecord', ALL_LOST, { pageserver: position(1_000n, { isStartable: false }) }],
+])('%s is refused, whoever decides', (refusal, answers, changes) => {
+  const found = situation(answers, changes);
+  expect(found.plan.refusal).toBe(refusal);
+  expect(isDecided(found.plan, { id: found.plan.id, gone: ['2', '3'], deletesOutdated: true })).toBe(false);
+  expect(found.needsNobody).toBe(false);
+});
+
+test('a decision names all that the plan gives up, and fits no plan that loses more', () => {
+  const answers = { 1: at(800), 2: LOST, 3: SILENT };
+  const { plan } = situation(answers, { managed: [] });
+  const decides = (text: string) => isDecided(plan, parseDecision(text));
+  const whole = formatDecision({ id: plan.id, gone: ['3'], deletesOutdated: true });
+  expect([whole, ` ${whole.toUpperCase()}\r\n`].map(decides)).toEqual([true, true]);
+  expect([plan.id, `${plan.id} gone=3`, `${plan.id} gone=2 delete-outdated`].some(decides)).toBe(false);
+
+  const worse = situation(answers, { managed: [], committedLsn: 1_300n }).plan;
+  expect([lostBytesOf(plan), lostBytesOf(worse)]).toEqual([0n, 300n]);
+  expect(isDecided(worse, parseDecision(whole))).toBe(false);
+});
+
+test.each<[string, Answers, object, boolean]>([
+  ['a survivor with every commit', { ...ALL_LOST, 1: at(1_200) }, { committedLsn: 1_200n }, true],
+  ['a pageserver with every commit', ALL_LOST, { committedLsn: 1_000n }, true],
+  ['a commit that neither has', { ...ALL_LOST, 1: at(1_200) }, { committedLsn: 1_201n }, false],
+  ['a member that is away', { 1: at(1_200), 2: LOST, 3: SILENT }, {}, false],
+  ['no pageserver', { ...ALL_LOST, 1: at(1_200) }, { pageserver: { kind: 'NotConfigured' } }, false],
+  ['disks that may still return', ALL_LOST, { sinceMs: 55_000 }, false],
+  ['recoveries that wait for approval', ALL_LOST, { policy: { mode: 'Propose' } }, false],
+])('whether nobody has to be asked: %s', (_name, answers, changes, expected) => {
+  expect(situation(answers, changes).needsNobody).toBe(expected);
+});
