@@ -177,7 +177,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'A repair leaves a majority': {
     edits: [
       [
-        'controllers/state/repairs.ts',
+        'domain/maintenance/timeline-verdict.ts',
         'if (!record.involves(id) || verdict?.isObsolete === true) return false;',
         'return false;',
       ],

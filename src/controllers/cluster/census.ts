@@ -6,8 +6,8 @@ import { type Assessment, assessor } from '../state/assessment.ts';
 import type { TimelineRecord } from '../state/record.ts';
 import type { TimelineTable } from '../state/table.ts';
 import type { Maintenance } from '../../api/maintenance.ts';
+import { dependsOn } from '../../domain/maintenance/timeline-verdict.ts';
 import type { Inventory } from '../access/inventory/inventory.ts';
-import { dependsOn } from '../state/repairs.ts';
 
 export type TimelineCounts = NonNullable<SafekeeperClusterStatus['timelines']>;
 

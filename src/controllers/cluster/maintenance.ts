@@ -1,8 +1,8 @@
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import { findRepairs, goneIds } from '../../domain/maintenance/repairs.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import { findRepairs, goneIds } from '../state/repairs.ts';
 import { timelineKey } from '../state/timeline-keys.ts';
 import { type Census, isUpIn, takeCensus } from './census.ts';
 

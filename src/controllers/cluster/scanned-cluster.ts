@@ -1,9 +1,10 @@
 import { toSafekeeperId } from '../../api/fields.ts';
+import { seedEntry } from '../../api/rescue.ts';
+import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { ClusterEntry } from '../state/registry.ts';
-import { acceptedLosses, badReplicas, isRepairBlocked } from '../state/repairs.ts';
 import { toldTimelines } from '../state/told-timelines.ts';
 import { isUpIn } from './census.ts';
 import { censusOf, maintenanceOf, repairsOf } from './maintenance.ts';
@@ -25,7 +26,10 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
       ),
     nextRepairOf: (id) => ({
       badReplicas: badReplicas(cluster.timelines.values(), toSafekeeperId(id)),
-      acceptedLosses: acceptedLosses(cluster.timelines.values(), toSafekeeperId(id)),
+      acceptedLosses: acceptedLosses(cluster.timelines.values(), toSafekeeperId(id)).map(({ seed, ...loss }) => ({
+        ...loss,
+        seed: seed === undefined ? undefined : seedEntry(seed),
+      })),
     }),
     expectRepairs: (outlooks) => expectRepairs(cluster, outlooks),
     timelines: () => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines)),

@@ -1,9 +1,10 @@
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { areMajority, quorumSize } from '../../domain/membership.ts';
+import { areMajority } from '../../domain/membership.ts';
 import type { Condition, ConditionType, Reason } from '../../domain/conditions/reasons.ts';
+import { hasNoneToSpare, type TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import { type Redundancy, redundancyLevel } from '../../observability/operator-metrics.ts';
 import type { Inventory } from '../access/inventory/inventory.ts';
-import { soundMembers, type TimelineRecord, type TimelineVerdict } from './record.ts';
+import type { TimelineRecord } from './record.ts';
 import { memoized } from './shared.ts';
 
 /** What a timeline means for its cluster's counts, budget and metrics. */
@@ -56,7 +57,6 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
   const { status, reason } = isAway ? AWAY : (find('Ready') ?? AWAY);
   // A stuck replica is there, but no commit reaches it.
   const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
-  const soundCount = soundMembers(verdict).filter((id) => stateOf(id) === 'Reachable').length;
   const isCounted =
     reason !== 'TimelineNotFound' && verdict.isLeftover !== true && !(isObsolete && status === 'Unknown');
   const isJudged = !isObsolete && sets.length > 0 && status !== 'Unknown';
@@ -74,7 +74,7 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
         : 'unknown',
     isUnavailable: isLostEverywhere || (isJudged && !areMajority(serving, sets)),
     commitsWait: find('Available')?.reason === 'CommitsWaiting',
-    holdsMaintenance: !isObsolete && soundCount < memberCount && soundCount <= quorumSize(memberCount),
+    holdsMaintenance: hasNoneToSpare(verdict, (id) => stateOf(id) === 'Reachable'),
   };
 }
 

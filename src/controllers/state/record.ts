@@ -1,7 +1,6 @@
-import type { SeedEntry } from '../../api/rescue.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
-import type { Condition } from '../../domain/conditions/reasons.ts';
+import type { JudgedTimeline, TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
 import {
   NO_POSITIONS,
@@ -22,56 +21,6 @@ export interface Facts {
   readonly losses: Losses;
 }
 
-type Ids = readonly SafekeeperId[];
-
-/** The result of a timeline's last reconcile, without texts and positions. */
-export interface TimelineVerdict {
-  readonly conditions: readonly Omit<Condition, 'message'>[];
-  /** Empty while the members are not known. */
-  readonly sets: readonly Ids[];
-  /** Of unknown members: all that may be one, at least three, and an odd number. */
-  readonly memberCount: number;
-  /** Members with their own history, and those that may serve a compute. */
-  readonly witnesses: Ids;
-  readonly serving: Ids;
-  /** Safekeepers that have shown a replica, and those that gave no usable response. Lists have to agree with that. */
-  readonly having: Ids;
-  readonly unanswered: Ids;
-  readonly sealed?: Ids | undefined;
-  /** Whether it was deleted or never existed, so that it needs no safekeeper. */
-  readonly isObsolete: boolean;
-  /** Its deletion is beyond doubt: the storage controller has said so, or only a minority still has it. */
-  readonly isLeftover?: boolean;
-  /** Whether there is more to say than its cluster says, which reports unreachable safekeepers. */
-  readonly isRemarkable: boolean;
-  /** Whether it has to be read again before its next periodic check. */
-  readonly needsAttention: boolean;
-  /** Witnesses that the compute does not stream to, or that have not caught up. */
-  readonly detached?: Ids | undefined;
-  /** The member whose restart would repair its replica. */
-  readonly repair?: SafekeeperId | undefined;
-  /** The member that its next `restore` should replace, even while too few witnesses respond. */
-  readonly bad?: SafekeeperId | undefined;
-  /** Id of the proposal by which a person has allowed that repair. */
-  readonly acceptedLoss?: string | undefined;
-  /** What that repair puts in place of the replica, if no copy. */
-  readonly seed?: SeedEntry | undefined;
-  /** Set during a rescue. `Preparing`: it will soon need a restart. */
-  readonly rescue?: 'Preparing' | 'Running' | undefined;
-  /** The members that it has given up. */
-  readonly gone?: Ids | undefined;
-  /** Whether the timeline's settings let the operator restart that one. */
-  readonly allowsRestart?: boolean;
-  readonly isTermAhead: boolean;
-  /** Why the storage controller has not changed its members yet. */
-  readonly migrationProblem: string | undefined;
-}
-
-/** The members that would go on committing without another one. Every decision to stop a safekeeper rests on this. */
-export function soundMembers({ witnesses, detached = [] }: TimelineVerdict): Ids {
-  return witnesses.filter((id) => !detached.includes(id));
-}
-
 /** The object that shows a timeline. */
 interface ShowingObject {
   readonly uid: string | undefined;
@@ -81,7 +30,7 @@ interface ShowingObject {
 }
 
 /** All that is known of one timeline, whether it has an object or not. */
-export class TimelineRecord {
+export class TimelineRecord implements JudgedTimeline {
   readonly name: TimelineName;
   /** Whether a former operator has seen it, even if nothing else of it was stored. */
   readonly isInherited: boolean;

@@ -1,6 +1,7 @@
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type SafekeeperId, sortedIds, type TenantTimelineId } from '../../domain/ids.ts';
+import { soundMembers } from '../../domain/maintenance/timeline-verdict.ts';
 import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
 import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { listedBefore } from '../access/discovery/discover.ts';
@@ -11,7 +12,7 @@ import { parseTimelineKey, TimelineNames } from '../../recovery/access/timeline-
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from './timeline-keys.ts';
 import { StoredRecords } from './stored-records.ts';
-import { type Facts, soundMembers, TimelineRecord } from './record.ts';
+import { type Facts, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
 

@@ -12,13 +12,14 @@ import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { describeError } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import type { ConditionType, Reason } from '../../domain/conditions/reasons.ts';
+import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import type { Reflector } from '../../kube/watching/reflector.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import type { TimelineRecord, TimelineVerdict } from '../state/record.ts';
+import type { TimelineRecord } from '../state/record.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
 export interface ObjectsOptions {

@@ -1,11 +1,12 @@
 import type { RecoverySettings } from '../../api/recovery.ts';
-import type { RescueEntry, SeedEntry } from '../../api/rescue.ts';
+import type { RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { TimelineSpec } from '../../api/timeline-spec.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Action, Veto } from '../../domain/recovery/actions.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import type { Migration } from '../../domain/members/migration.ts';
 import type { Observation } from '../../domain/observation.ts';
 import type { PlanInput } from '../../domain/recovery/plan.ts';
@@ -13,10 +14,11 @@ import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
 import type { Ingested } from '../../domain/rescue/pageserver.ts';
 import { isUnderWay, type Rescue } from '../../domain/rescue/rescue-step.ts';
+import type { Seed } from '../../domain/rescue/seed.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { Migrations } from '../recoveries/migrations.ts';
-import type { TimelineRecord, TimelineVerdict } from '../state/record.ts';
+import type { TimelineRecord } from '../state/record.ts';
 import type { Observer } from '../recoveries/replica-reads.ts';
 import type { Tracking } from '../state/tracking.ts';
 
@@ -74,7 +76,7 @@ export interface Rescuing {
   /** Undefined unless it is under way. `Preparing`: it will soon need a restart, for which others wait to share it. */
   readonly stage?: 'Preparing' | 'Running';
   /** For the safekeeper that is to be restarted. */
-  readonly seed?: SeedEntry | undefined;
+  readonly seed?: Seed | undefined;
   /** Takes the place of all that is remembered of the replicas. */
   readonly baseline?: Baseline | undefined;
   /** The annotation by which it has just begun. */

@@ -1,6 +1,6 @@
 import { cut } from '../../../api/bounds.ts';
 import { annotations } from '../../../api/names.ts';
-import { planEntry, type RescueEntry, rescueEntry, rescueOf, seedEntry } from '../../../api/rescue.ts';
+import { planEntry, type RescueEntry, rescueEntry, rescueOf } from '../../../api/rescue.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import type { Logger } from '../../../base/log.ts';
 import type { Members } from '../../../domain/members/members.ts';
@@ -266,7 +266,7 @@ function inProgress(
     rescuing: {
       entry: { ...rescueEntry(rescue), ...(problem === undefined ? {} : stored(problem)) },
       stage: isPreparing ? 'Preparing' : 'Running',
-      seed: step.kind === 'Restart' && step.seed !== undefined ? seedEntry(step.seed) : undefined,
+      seed: step.kind === 'Restart' ? step.seed : undefined,
       baseline: rescue.phase === before?.phase ? undefined : baselineAfter(input, rescue),
     },
   };

@@ -1,32 +1,21 @@
-import type { AcceptedLoss } from '../../api/protection.ts';
-import type { Reason } from '../../domain/conditions/reasons.ts';
-import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
-import { areMajority, quorumSize } from '../../domain/membership.ts';
-import { soundMembers, type TimelineRecord, type TimelineVerdict } from './record.ts';
+import type { Reason } from '../conditions/reasons.ts';
+import { type SafekeeperId, sortedIds } from '../ids.ts';
+import type { Seed } from '../rescue/seed.ts';
+import { dependsOn, type JudgedTimeline, soundMembers, type TimelineVerdict } from './timeline-verdict.ts';
+
+/** A repair that a person has allowed although it gives something up. */
+export interface AcceptedRepair {
+  readonly timeline: string;
+  readonly proposal: string;
+  readonly seed: Seed | undefined;
+}
 
 /** For one restart. Each is up to 500 bytes in the pod's annotation. */
 const SEEDS_MAX = 250;
 
-/**
- * Whether the timeline cannot do without the safekeeper now, or may not. `isUp`: it responded to the last scan, and is there to
- * stay. `status.maintenance` and the repairs rest on this alone.
- */
-export function dependsOn(record: TimelineRecord, id: SafekeeperId, isUp: (id: SafekeeperId) => boolean): boolean {
-  const { verdict } = record;
-  if (!record.involves(id) || verdict?.isObsolete === true) return false;
-  if (record.isStale || verdict === undefined) return true;
-  const { sets, memberCount, serving, unanswered, sealed = [] } = verdict;
-  const sound = soundMembers(verdict).filter(isUp);
-  // It has no replica to take away, or no better moment will come.
-  if (sealed.includes(id) || (sets.length === 1 && !serving.includes(id) && !unanswered.includes(id))) return false;
-  if (sound.length >= memberCount) return false;
-  const others = sound.filter((other) => other !== id);
-  return sets.length === 0 ? others.length < quorumSize(memberCount) : !areMajority(others, sets);
-}
-
 /** Timelines that need a restart of a safekeeper, for each one that may be restarted. */
 export function findRepairs(
-  records: readonly TimelineRecord[],
+  records: readonly JudgedTimeline[],
   isUp: (id: SafekeeperId) => boolean,
   crashing: readonly SafekeeperId[] = [],
   isBraked = false,
@@ -49,7 +38,7 @@ export function findRepairs(
   ]);
   const spare = [...wanted].filter((id) => !records.some((record) => dependsOn(record, id, isUp)));
   // Bad replicas on two safekeepers make each needed until the other is repaired. One restart may then pause commits.
-  const mayDoWithout = (record: TimelineRecord, id: SafekeeperId) =>
+  const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
     (isForRescue(id) ? hasNoQuorum(record) || mayPause(record, isUp, gone) : mayPause(record, isUp));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
@@ -65,11 +54,11 @@ export function findRepairs(
 }
 
 /** Safekeepers that a person has given up for a rescue that is under way. */
-export function goneIds(records: Iterable<TimelineRecord>): SafekeeperId[] {
+export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
   return sortedIds([...records].flatMap(({ verdict }) => verdict?.gone ?? []));
 }
 
-function hasNoQuorum({ verdict, isStale }: TimelineRecord): boolean {
+function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {
   return (
     !isStale && verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False') === true
   );
@@ -77,11 +66,11 @@ function hasNoQuorum({ verdict, isStale }: TimelineRecord): boolean {
 
 /** Whether the safekeeper's repair waits for a timeline that nothing will heal before it. */
 export function isRepairBlocked(
-  records: readonly TimelineRecord[],
+  records: readonly JudgedTimeline[],
   id: SafekeeperId,
   isUp: (id: SafekeeperId) => boolean,
 ): boolean {
-  const isInTrouble = ({ isStale, verdict }: TimelineRecord) =>
+  const isInTrouble = ({ isStale, verdict }: JudgedTimeline) =>
     !isStale &&
     (verdict?.repair !== undefined ||
       verdict?.conditions.some(({ type, status }) => type === 'Stalled' && status === 'True') === true);
@@ -112,7 +101,7 @@ function causeOf(verdict: TimelineVerdict | undefined): Reason | undefined {
  * votes with its true position. A hollow one could elect a leader that lacks commits.
  */
 function mayPause(
-  { verdict, isStale }: TimelineRecord,
+  { verdict, isStale }: JudgedTimeline,
   isUp: (id: SafekeeperId) => boolean,
   gone: readonly SafekeeperId[] = [],
 ): boolean {
@@ -125,13 +114,13 @@ function mayPause(
 }
 
 /** As `tenant/timeline`. */
-export function badReplicas(records: Iterable<TimelineRecord>, id: SafekeeperId): string[] {
+export function badReplicas(records: Iterable<JudgedTimeline>, id: SafekeeperId): string[] {
   const names: string[] = [];
   for (const { verdict, name } of records) if (verdict?.bad === id) names.push(name.key);
   return names;
 }
 
-export function acceptedLosses(records: Iterable<TimelineRecord>, id: SafekeeperId): AcceptedLoss[] {
+export function acceptedLosses(records: Iterable<JudgedTimeline>, id: SafekeeperId): AcceptedRepair[] {
   const accepted = [...records].flatMap(({ verdict, name }) =>
     verdict?.repair === id && verdict.acceptedLoss !== undefined
       ? { timeline: name.key, proposal: verdict.acceptedLoss, seed: verdict.seed }
