@@ -58,6 +58,28 @@ test('an absent member has to be given up by the command that the refusal prints
   expect(resultsOf(await rescue(cluster, '--yes', '--gone', '3'))).toEqual(['Rescued', 'Rescued', 'Rescued']);
 });
 
+test('a plan from before the return of a safekeeper is not shown', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.change((world) => world.deletePod(world.neon.safekeeper(3)));
+  await cluster.change(({ neon }) => (neon.timelines[0]!.compute = undefined));
+  await cluster.loseDisks(2);
+  await cluster.pass(90);
+  const [outdated] = cluster.world.kubernetes.list(TIMELINE_RESOURCE.plural);
+  expect(outdated).toMatchObject({ status: { rescue: { absent: [3] } } });
+  await cluster.loseDisks(3);
+  await cluster.pass(60);
+  // As if the operator had not got to it yet, among many.
+  const { kubernetes } = cluster.world;
+  const list = kubernetes.list.bind(kubernetes);
+  const untilMs = cluster.world.time.nowMs + 10_000;
+  kubernetes.list = (plural) =>
+    plural === TIMELINE_RESOURCE.plural && cluster.world.time.nowMs < untilMs
+      ? list(plural).with(0, outdated!)
+      : list(plural);
+  expect(resultsOf(await rescue(cluster, '--dry-run'))).toEqual(['Ready', 'Ready', 'Ready']);
+});
+
 test.each([
   ['PageserverNotNamed', { pageservers: undefined }, /kubectl patch skc main -n neon .*pageservers/],
   ['PageserverUnreachable', { pageservers: { urls: ['http://elsewhere.invalid'] } }, /kubectl get skc main/],

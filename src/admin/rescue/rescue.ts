@@ -125,9 +125,7 @@ async function follow(
       if (now.note === undefined) problemsSinceMs.delete(before);
       else if (!problemsSinceMs.has(before)) problemsSinceMs.set(before, nowMs);
       const isLasting = nowMs - (problemsSinceMs.get(before) ?? nowMs) >= PROBLEM_MS_MAX;
-      return isLasting || (now.note?.command !== undefined && nowMs > (problemsSinceMs.get(before) ?? nowMs))
-        ? { ...now, result: 'Refused' }
-        : now;
+      return isLasting ? { ...now, result: 'Refused' } : now;
     });
     const line = progressLine(cases);
     if (line !== shown) say([`${formatSeconds(nowMs - startedMs).padStart(7)}  ${line}`]);

@@ -31,7 +31,7 @@ export interface Survey {
   readonly notes: readonly Note[];
 }
 
-/** Pods need this long to find that all disks are empty, and the operator to read them. */
+/** Without progress. Pods need this long to find that all disks are empty, and the operator to read them. */
 const SETTLE_MS_MAX = 45_000;
 const POLL_MS = 1_000;
 
@@ -41,21 +41,29 @@ export async function survey(session: Session, { targets, selector }: Choice): P
   const named = await Promise.all(targets.map((target) => findOne(session, target)));
   const isNamed = (kind: 'cluster' | 'timeline', name: string) =>
     named.some((each) => each.kind === kind && each.object.metadata.name === name);
-  const endMs = clock.monotonicMs() + SETTLE_MS_MAX;
+  const isWhole = selector === undefined && named.every(({ kind }) => kind === 'cluster');
+  let fewest = { count: Infinity, atMs: clock.monotonicMs() };
   for (let isFirst = true; ; isFirst = false) {
     const all = await listAll<SafekeeperCluster>(session, CLUSTER_RESOURCE, {});
     if (all.length === 0) throw badUsage(`namespace ${session.namespace} has no SafekeeperCluster`);
     const isChosen = ({ metadata, spec }: SafekeeperTimeline) =>
       named.length === 0 || isNamed('timeline', metadata.name) || isNamed('cluster', spec.clusterRef.name);
-    const timelines = await listTimelines(session, selector, (each) => isChosen(each) && isInTrouble(each));
+    const isOutdated = outdatedIn(all);
+    const listed = await listTimelines(
+      session,
+      selector,
+      (each) => isChosen(each) && (isInTrouble(each) || isOutdated(each)),
+    );
     const isOfNamed = (name: string) =>
       named.some(({ object }) => 'clusterRef' in object.spec && object.spec.clusterRef.name === name);
     const clusters = all.filter(
       ({ metadata: { name } }) => named.length === 0 || isNamed('cluster', name) || isOfNamed(name),
     );
-    const isSettled = timelines.every(hasPlan) && !clusters.some(isChanging);
-    if (isSettled || clock.monotonicMs() >= endMs) {
-      const isWhole = selector === undefined && named.every(({ kind }) => kind === 'cluster');
+    const unlisted = isWhole ? clusters.reduce((sum, cluster) => sum + lostCountOf(cluster), 0) - listed.length : 0;
+    const count = listed.filter((each) => !hasPlan(each) || isOutdated(each)).length + Math.max(0, unlisted);
+    if (count > 0 && count < fewest.count) fewest = { count, atMs: clock.monotonicMs() };
+    if ((count === 0 && !clusters.some(isChanging)) || clock.monotonicMs() >= fewest.atMs + SETTLE_MS_MAX) {
+      const timelines = listed.filter(isInTrouble);
       return { timelines, notes: clusters.flatMap((cluster) => notesOn(session, cluster, isWhole)) };
     }
     if (isFirst) console.warn('Waiting until the operator has read what is left…');
@@ -98,6 +106,23 @@ function isInTrouble(timeline: SafekeeperTimeline): boolean {
   return (
     hasPlan(timeline) || (stalled?.status === 'True' && ['QuorumLost', 'AllReplicasLost'].includes(stalled.reason))
   );
+}
+
+/** Whether the timeline was last read while a safekeeper was away that has returned since. */
+function outdatedIn(clusters: readonly SafekeeperCluster[]): (timeline: SafekeeperTimeline) => boolean {
+  const entries = new Map(clusters.map(({ metadata, status }) => [metadata.name, status?.safekeepers ?? []]));
+  return ({ spec, status }) =>
+    (status?.replicas ?? []).some(
+      ({ safekeeperId, state }) =>
+        state === 'Unreachable' &&
+        entries.get(spec.clusterRef.name)?.some(({ id, reachable }) => id === safekeeperId && reachable) === true,
+    );
+}
+
+/** Timelines without a majority although all safekeepers respond. Of many, the cluster knows that before their objects do. */
+function lostCountOf({ spec, status }: SafekeeperCluster): number {
+  const isAllUp = status?.safekeepers?.every(({ reachable }) => reachable) === true;
+  return isAllUp && spec.inventory?.timelines !== 'None' ? (status.timelines?.unavailable ?? 0) : 0;
 }
 
 /** Whether more timelines may turn out to be lost in a moment. */

@@ -179,6 +179,9 @@ export class Rescuer {
         } catch (error) {
           signal.throwIfAborted();
           if (!(error instanceof Failure)) throw error;
+          // The rescue itself restarts safekeepers. One that stays away makes the phase late.
+          if (error.reason === 'Unreachable' && 'id' in step)
+            return inProgress(observed, planned, input, { kind: 'Wait', on: 'Member', id: step.id }, rescue);
           const isInTheWay = step.kind === 'Create' && /not empty|already exists/i.test(error.message);
           return show(
             rescue,
