@@ -161,7 +161,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Correct the Secret or ConfigMap that the message names; it is read again within 10 s. The token needs the scope `safekeeperdata`.',
   },
   StormBrake: {
-    todo: 'Find out what took several disks at once before anything is copied: a wrong volume, a restored backup, a network that hides safekeepers. Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set `maxLost` back afterwards (5% by default).',
+    todo: 'Find out what took several disks at once before anything is copied: a wrong volume, a restored backup, a network that hides safekeepers. Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set `maxLost` back afterwards (5% by default). Timelines that have lost their quorum need [a rescue](lost-timelines.md) instead, which the brake does not hold back.',
     commands: [
       'kubectl safekeepers skc/CLUSTER',
       `kubectl patch skc CLUSTER --type merge -p '{"spec":{"recovery":{"maxLost":"100%"}}}'`,
