@@ -90,7 +90,7 @@ export class Reporter {
     { pod: name, timelines, bytes, finishedAt }: RestoreEntry,
   ): PodEvent[] {
     const { metrics } = this.options;
-    const message = `Pod ${name} restored ${timelines} ${timelines === 1 ? 'timeline' : 'timelines'} from its peers before its safekeeper started.`;
+    const message = `Pod ${name} restored ${timelines} ${timelines === 1 ? 'timeline' : 'timelines'} before its safekeeper started.`;
     this.tell(
       round,
       'Disk restored',
