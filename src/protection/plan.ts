@@ -12,6 +12,7 @@ import { runChecks } from './findings/checks.ts';
 import { isAccepted } from './findings/finding.ts';
 import type { Observed } from './observe.ts';
 import { idOf } from './pods/cluster-view.ts';
+import { cannotPullRestore, findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
 import { hasPulled } from './proofs/image.ts';
 import { type Rehearsal, rehearsalName } from './proofs/rehearsals.ts';
@@ -102,7 +103,10 @@ function planWithholding(observed: Observed): Plan['withheld'] {
   if (before?.image === undefined && stuckOnImage(observed) !== undefined) return failedPull;
   if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
   const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  if (lacksSecret && !pods.some((pod) => hasPulled(pod, image))) return { reason: 'ImageNotPullable' };
+  // The proof goes with the pods. While all are away or starting, their disks are most likely to need the container.
+  const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
+  if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
+    return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
   const isOpen = rehearsals.some(({ admission }) => admission === undefined || admission.kind === 'Unknown');
   return isOpen && before?.image === undefined ? before : undefined;
 }

@@ -3,6 +3,7 @@ import { formatTimestamp } from '../../base/clock.ts';
 import { idOf, isReplaced, podAfter } from '../pods/cluster-view.ts';
 import { cannotPullRestore, findRestore, restoreReport } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
+import { hasPulled } from '../proofs/image.ts';
 import { whyNotRestartable } from './repair-plan.ts';
 import { inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
@@ -50,19 +51,25 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
   return isWithheld ? 'a restart would also update it (OnDelete)' : whyNotRestartable(view, pod);
 }
 
-/** The pod that the operator has restarted to add `restore`, if it cannot pull that image. Its disk is known to be intact. */
+/**
+ * The pod that the operator has evicted last, if it cannot pull the image of `restore`. Its disk is known to be intact. A rollout
+ * waits where other pods have pulled that image: they would all lose the container because a registry was down.
+ */
 export function stuckOnImage(view: RolloutView): Pod | undefined {
-  const last = lastOf(view, 'AddRestore');
-  const pod =
-    last?.action === 'Evicted' && last.result === undefined ? podAfter(view, last.safekeeper, last.podUid) : undefined;
-  const isOverdue = view.nowMs - Date.parse(pod?.metadata.creationTimestamp ?? '') >= STARTING_MS;
-  return pod !== undefined && isOverdue && cannotPullRestore(pod) ? pod : undefined;
+  const last = view.status.protection?.history?.find(
+    ({ action, cause }) => action === 'Evicted' && cause !== 'External',
+  );
+  const pod = last?.result === undefined ? podAfter(view, last?.safekeeper, last?.podUid) : undefined;
+  if (pod === undefined || !cannotPullRestore(pod) || whyNotRestartable(view, pod) !== undefined) return undefined;
+  const isOverdue = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= STARTING_MS;
+  const isPulled = view.pods.some((other) => hasPulled(other, findRestore(pod)?.image ?? ''));
+  return isOverdue && !(last?.cause === 'Rollout' && isPulled) ? pod : undefined;
 }
 
 /** No start has tried to reach a peer, as with the containers of an earlier release. */
 function needsProof(view: RolloutView): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;
-  return !isRecent && view.pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0);
+  return !isRecent && view.pods.length > 1 && view.pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0);
 }
 
 function whyNotAgain(view: RolloutView): string | undefined {

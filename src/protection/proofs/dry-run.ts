@@ -36,7 +36,7 @@ export async function dryRun(client: Client, pod: Pod, signal: AbortSignal, orde
     signal.throwIfAborted();
     if (!(error instanceof Failure)) throw error;
     const message = describeError(error).replace(/^POST \S+: /, '');
-    if (message.includes('exceeded quota')) return { kind: 'Admitted', pod: undefined };
+    if (message.includes('exceeded quota') && !isOverdrawn(message)) return { kind: 'Admitted', pod: undefined };
     if (/failed calling webhook "[^"]*\.safekeeper\.dev"/.test(message)) return { kind: 'NotInjected' };
     const isForbidden = message.includes('cannot create resource "pods"');
     const isRefusal = error instanceof KubeApiError && [400, 403, 422].includes(error.code) && !isForbidden;
@@ -46,12 +46,30 @@ export async function dryRun(client: Client, pod: Pod, signal: AbortSignal, orde
   }
 }
 
+/** Whether a quota was lowered below what is in use, so that it would not even admit a pod in place of another. */
+function isOverdrawn(refusal: string): boolean {
+  const [, used = '', limited = ''] = / used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
+  // Both name the same resources in the same order.
+  const amounts = (list: string) => list.split(',').map((each) => amountOf(each.split('=')[1] ?? ''));
+  return amounts(used).some((amount, index) => amount > (amounts(limited)[index] ?? Infinity));
+}
+
+function amountOf(quantity: string): number {
+  const power = quantity.endsWith('m')
+    ? -1
+    : 'kMGTPE'.indexOf(/[kKMGTPE]/.exec(quantity)?.[0].replace('K', 'k') ?? '-') + 1;
+  return Number.parseFloat(quantity) * (quantity.endsWith('i') ? 1024 : 1000) ** power;
+}
+
 /** For a pod that the webhook has to give its `restore`. */
 export async function dryRunInjection(client: Client, pod: Pod, signal: AbortSignal): Promise<Admission> {
-  const result = await dryRun(client, pod, signal, 'Inject');
+  let result = await dryRun(client, pod, signal, 'Inject');
   if (result.kind === 'PodRefused') {
     const control = await dryRun(client, pod, signal, 'Skip');
-    return control.kind === 'Admitted' ? { ...result, kind: 'RestoreRefused' } : control;
+    if (control.kind !== 'Admitted') return control;
+    // A webhook of others may have been down for a moment, which must cost no pod its `restore`.
+    result = await dryRun(client, pod, signal, 'Inject');
+    if (result.kind === 'PodRefused') return { ...result, kind: 'RestoreRefused' };
   }
   if (result.kind !== 'Admitted') return result;
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
