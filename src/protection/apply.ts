@@ -7,6 +7,8 @@ import { mark, releasePods } from './disruptions/marks.ts';
 import type { Evidence } from './findings/evidence.ts';
 import type { Observed } from './observe.ts';
 import type { Plan } from './plan.ts';
+import { entryOf, isServing } from './pods/cluster-view.ts';
+import type { Pod } from './pods/pod.ts';
 import { Recent, recheckMs, SLOW_RECHECK_MS } from './recent.ts';
 import { type ReplaceOptions, replacePod } from './replace-pod.ts';
 import { attempt, type Round } from './round.ts';
@@ -26,11 +28,15 @@ export interface Applied {
   readonly restart: PodEvent | undefined;
 }
 
+const READ_AGE_MS_MAX = 3_000;
+
 /** Carries out a plan. A step that fails becomes a finding, and the others still run. */
 export class Applier {
   private readonly options: ApplierOptions;
   private readonly registration: Recent<void>;
   private readonly release: Recent<void>;
+  /** Monotonic. Set while a restart waits for reads, so that it gets its turn however long they take. */
+  private readsSinceMs: number | undefined;
 
   constructor(options: ApplierOptions) {
     this.options = options;
@@ -52,9 +58,11 @@ export class Applier {
     const registration = await this.register(round, observed, plan);
     const { restart } = plan;
     const isDue = restart !== undefined && restart.heldBy === undefined && hasWrittenBudget !== undefined;
+    if (!isDue) this.readsSinceMs = undefined;
     const isReplaced =
       isDue &&
       cluster !== undefined &&
+      this.areReadsFresh(observed, restart.pod, cluster) &&
       (await attempt(round, `replace pod ${restart.pod.metadata.name}`, () =>
         replacePod(this.options, round, observed, restart, cluster),
       )) === true;
@@ -73,6 +81,15 @@ export class Applier {
           )
         : undefined,
     };
+  }
+
+  /** Only the status of a timeline shows that its compute has lost a safekeeper, and a periodic read may be an hour old. */
+  private areReadsFresh(observed: Observed, pod: Pod, cluster: ScannedCluster): boolean {
+    const id = entryOf(observed, pod)?.id;
+    const sinceMs = this.readsSinceMs ?? this.options.clock.monotonicMs() - READ_AGE_MS_MAX;
+    const areFresh = id === undefined || !isServing(observed, pod) || cluster.readSince(id, sinceMs);
+    this.readsSinceMs = areFresh ? undefined : sinceMs;
+    return areFresh;
   }
 
   private async markPods({ signal }: Round, observed: Observed, { marks }: Plan): Promise<boolean> {

@@ -16,6 +16,8 @@ export interface ScannedCluster {
   readonly conflicts: readonly string[];
   /** These parts of the status as they would be written now. */
   readonly maintenance: () => Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'>;
+  /** Whether the safekeeper's timelines were all read since this monotonic time in ms. It has the others read. */
+  readonly readSince: (id: number, sinceMs: number) => boolean;
   /** For each safekeeper that may be restarted now. */
   readonly repairs: (crashing: readonly number[]) => WantedRepairs;
   /** What a restart of the safekeeper would repair, whoever does it. */

@@ -383,3 +383,42 @@ test('hollow replicas of two timelines on two safekeepers need a person, and say
       expect(world.resources.describe(timeline)).toMatch(/Needs you.*another timeline in trouble cannot do without it/);
   });
 });
+
+test('a rollout waits for a compute that has lost a safekeeper since the last periodic read', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const [kept, compute] = [watchDisruptions(world), world.neon.timelines[0]!.compute!];
+    world.resources.edit({ inventory: { verifyInterval: '5m' } });
+    await world.pass(60);
+    compute.cutOffFrom = [1];
+    await world.pass(20);
+    world.protection!.changeTemplate();
+    await world.pass(20);
+    expect([kept, world.resources.status.maintenance?.detached]).toEqual([[], [1]]);
+    compute.cutOffFrom = [];
+    expect(await world.within(90, () => world.protection!.outdated.length === 0)).toBe(true);
+  });
+});
+
+test('a cluster is not protected while its safekeepers do not respond in their pods', async () => {
+  await scenario(PROTECTED, async (world, referee) => {
+    await adopt(world);
+    for (const id of [1, 2]) world.neon.safekeeper(id).stop();
+    referee.noteDisturbance();
+    expect(await world.within(20, () => world.resources.condition('Protected') === 'Unknown')).toBe(true);
+    for (const id of [1, 2]) world.restart(world.neon.safekeeper(id));
+    expect(await world.within(60, () => world.resources.condition('Protected') === 'True')).toBe(true);
+  });
+});
+
+test('a pod that computes cannot reach is not restarted for each one that comes', async () => {
+  await scenario({ ...PROTECTED, timelines: 3, busy: 3 }, async (world) => {
+    await adopt(world);
+    const kept = watchDisruptions(world);
+    for (const { compute } of world.neon.timelines) {
+      compute!.cutOffFrom = [3];
+      await world.pass(4 * 60);
+    }
+    expect(kept).toHaveLength(2);
+    expect(world.resources.describe(world.neon.timelines[2])).toMatch(/Needs you.*the last restart changed nothing/);
+  });
+});

@@ -1,5 +1,6 @@
 import { toSafekeeperId } from '../../api/fields.ts';
 import { seedEntry } from '../../api/rescue.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
@@ -17,6 +18,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     isPaused: cluster.paused !== undefined,
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
     maintenance: () => maintenanceOf(cluster, censusOf(cluster)),
+    readSince: (id, sinceMs) => readSince(cluster, toSafekeeperId(id), sinceMs),
     repairs: (crashing) =>
       new Map(
         [...repairsOf(cluster, crashing.map(toSafekeeperId))].map(([id, { timelines, cause = CRASHING }]) => [
@@ -35,6 +37,16 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     timelines: () => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines)),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
   };
+}
+
+/** Those that need attention are read often anyway. */
+function readSince({ timelines, schedule }: ClusterRuntime, id: SafekeeperId, sinceMs: number): boolean {
+  const older = [...timelines.values()].filter(
+    ({ verdict, readAtMs }) =>
+      readAtMs < sinceMs && verdict?.needsAttention === false && verdict.witnesses.includes(id),
+  );
+  schedule.prioritize(older);
+  return older.length === 0;
 }
 
 /** Timelines whose repair has another outlook now say so at once. */

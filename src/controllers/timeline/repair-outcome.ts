@@ -2,6 +2,7 @@ import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { repairTarget } from '../../domain/replicas/repair.ts';
+import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
 import { brakeOf, type ReconcileContext } from './steps.ts';
 
 const FAILURES_MAX = 3;
@@ -28,7 +29,8 @@ export function withRepair(
   const { obstacle, backoff } = cluster.repairOutlooks.of(id);
   const isRepeat =
     backoff !== undefined &&
-    (backoff.timelines.includes(record.name.key) || backoff.timelines.length === BAD_REPLICAS_MAX);
+    (isSameTrouble(backoff, { timelines: [record.name.key], cause: outcome.reason }) ||
+      backoff.timelines.length === BAD_REPLICAS_MAX);
   const last = isRepeat ? backoff : undefined;
   const why = obstacle ?? (last?.result === 'Unchanged' ? 'the last restart changed nothing' : undefined);
   const replica = planned.replicas.find((each) => each.id === id);

@@ -22,10 +22,13 @@ const RESCUING = 'Rescuing';
 export const CRASHING = 'Crashing';
 /** With these no file is known to be bad, so a restart is a guess. One that has not helped is not repeated. */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);
+/** After so many that have not helped, the trouble is the safekeeper's, whichever timeline shows it. */
+const GUESSES_MAX = 2;
 
 export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;
 /** By safekeeper. Of a crashing one no timeline is known. */
-export type WantedRepairs = ReadonlyMap<number, { readonly timelines: readonly string[]; readonly cause: string }>;
+export type WantedRepairs = ReadonlyMap<number, Trouble>;
+type Trouble = { readonly timelines: readonly string[]; readonly cause: string };
 
 /**
  * The cluster's one repair, and what came of earlier ones, as it should be recorded now. `wanted` has the safekeepers that
@@ -69,14 +72,16 @@ export function planRepair(
     const others = backoffs.filter((each) => each.safekeeper !== safekeeper);
     return result(ended, [...others, backoff].slice(-bounds.safekeeperCountMax));
   }
-  for (const [safekeeper, { timelines: names, cause }] of wanted) {
+  for (const [safekeeper, trouble] of wanted) {
+    const { timelines: names, cause } = trouble;
     const earlier = backoffs.find(
       (each) =>
         each.safekeeper === safekeeper &&
-        isSameTrouble(each, names) &&
+        (isSameTrouble(each, trouble) || isSameGuess(each, cause)) &&
         (each.cause === RESCUING) === (cause === RESCUING),
     );
-    if (earlier !== undefined && !(nowMs >= Date.parse(earlier.until ?? ''))) continue;
+    if (earlier !== undefined && isSameTrouble(earlier, trouble) && !(nowMs >= Date.parse(earlier.until ?? '')))
+      continue;
     const podUid = view.pods.find((pod) => entryOf(view, pod)?.id === safekeeper && mayRestart(pod))?.metadata.uid;
     if (podUid === undefined) continue;
     const timelines = names.toSorted().slice(0, REPAIR_TIMELINES_MAX);
@@ -88,7 +93,14 @@ export function planRepair(
 
 const UNCHANGED = { result: 'Unchanged', until: undefined } as const;
 
-function isSameTrouble({ timelines }: RepairBackoff, names: readonly string[]): boolean {
+function isSameGuess(backoff: RepairBackoff, cause: string): boolean {
+  return GUESSES.has(cause) && backoff.cause === cause && backoff.result !== 'Succeeded';
+}
+
+/** Whether the backoff holds for it. */
+export function isSameTrouble(backoff: RepairBackoff, { timelines: names, cause }: Trouble): boolean {
+  const { timelines, restarts } = backoff;
+  if (isSameGuess(backoff, cause) && restarts >= GUESSES_MAX) return true;
   const first = names.toSorted().slice(0, BAD_REPLICAS_MAX);
   return first.length === 0 ? timelines.length === 0 : first.every((name) => timelines.includes(name));
 }
@@ -104,7 +116,7 @@ function backoffAfter({ safekeeper, timelines, cause, restarts }: Repair, nowMs:
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;
   const again = wanted.get(safekeeper);
-  if (again !== undefined && isSameTrouble(backoff, again.timelines)) {
+  if (again !== undefined && isSameTrouble(backoff, again)) {
     if (result === 'Succeeded') return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };

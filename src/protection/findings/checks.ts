@@ -101,13 +101,18 @@ function checkVolumes({ pods, identities }: Evidence): Finding[] {
   ];
 }
 
-/** Findings are about pods, and would vanish with them. */
+/** Findings are about pods, and would vanish with them. And a refill needs its peers. */
 function checkAbsence(evidence: Evidence): Finding[] {
   const hasPod = (id: number) =>
     evidence.pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
   const absent = evidence.spec.source.kind === 'pods' ? neededIds(evidence).filter((id) => !hasPod(id)) : [];
   const message = `Safekeeper ${absent.join(' and ')} has no scheduled pod that could be checked.`;
-  return absent.length === 0 ? [] : [finding('Undetermined', message, 'Bring it back.')];
+  if (absent.length > 0) return [finding('Undetermined', message, 'Bring it back.')];
+  const silent = neededIds(evidence).filter((id) =>
+    evidence.status.safekeepers?.some((each) => each.id === id && !each.reachable),
+  );
+  const silence = `Safekeeper ${silent.join(' and ')} does not respond to the operator, and may not to a refill.`;
+  return silent.length === 0 ? [] : [finding('Undetermined', silence, 'The condition Ready says why.')];
 }
 
 function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
