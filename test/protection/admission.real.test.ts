@@ -121,6 +121,15 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await expect(create()).rejects.toThrow('only in dry runs');
   });
 
+  test('after an upgrade, check prints the permission for dry runs that its finding asks for', async () => {
+    const messages = () => kubectl('get skc neon -o jsonpath={.status.protection.findings[*].message}');
+    await kubectl(`delete rolebinding ${SYSTEM}-dry-runs`);
+    await poll(messages).toContain('Cannot try the next pod');
+    expect(await injected()).toBe('operator:7');
+    await kubectl('apply -f -', (await check()).output.toString());
+    await poll(messages).not.toContain('Cannot try the next pod');
+  });
+
   test('a container that a policy refuses is withheld, also while a quota is used up', async () => {
     const apiVersion = 'admissionregistration.k8s.io/v1';
     const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }];

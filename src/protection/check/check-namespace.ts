@@ -5,7 +5,7 @@ import type { SafekeeperCluster } from '../../api/resources.ts';
 import { systemClock } from '../../base/clock.ts';
 import { listIfPossible } from '../api-calls.ts';
 import { runChecks } from '../findings/checks.ts';
-import { finding, isAccepted, sortFindings } from '../findings/finding.ts';
+import { applyManifests, finding, isAccepted, sortFindings } from '../findings/finding.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
@@ -92,7 +92,8 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ];
   };
   const findings = reported?.findings ?? (await unreported());
-  const has = (reasons: ReadonlySet<string>) => findings.some(({ reason }) => reasons.has(reason));
+  const needsPermissions = ({ reason, fix }: Finding) =>
+    NEEDS_MANIFESTS.has(reason) || (reason === 'Undetermined' && fix.includes(applyManifests(view)));
   const { nextRestart, accepted = [] } = reported ?? {};
   return {
     title,
@@ -108,8 +109,10 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
         : [`Pod ${nextRestart.pod} waits for its restart (${nextRestart.cause}): ${nextRestart.heldBy}.`]),
     ],
     manifests: [
-      ...(has(NEEDS_MANIFESTS) ? permissionsFor(installation, namespace) : []),
-      ...(has(new Set(['NetworkPolicyMissing'])) ? await networkPoliciesFor(scope, view) : []),
+      ...(findings.some(needsPermissions) ? permissionsFor(installation, namespace) : []),
+      ...(findings.some(({ reason }) => reason === 'NetworkPolicyMissing')
+        ? await networkPoliciesFor(scope, view)
+        : []),
     ],
   };
 }

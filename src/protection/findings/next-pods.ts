@@ -100,7 +100,7 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
       return restoreRefused(evidence, of, next, admission.message);
     case 'Unknown': {
       const fix = admission.isForbidden
-        ? `Allow dry runs of pods: kubectl safekeepers check -n ${evidence.namespace} | kubectl apply -f -`
+        ? `Allow dry runs of pods. ${applyManifests(evidence)}`
         : 'The operator tries again.';
       return finding('Undetermined', `Cannot try the next pod of ${of}: ${admission.message}.`, fix);
     }
