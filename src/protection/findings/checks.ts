@@ -109,7 +109,7 @@ function checkAbsence(evidence: Evidence): Finding[] {
   const message = `Safekeeper ${absent.join(' and ')} has no scheduled pod that could be checked.`;
   if (absent.length > 0) return [finding('Undetermined', message, 'Bring it back.')];
   const silent = neededIds(evidence).filter((id) =>
-    evidence.status.safekeepers?.some((each) => each.id === id && !each.reachable),
+    (evidence.status.safekeepers ?? []).some((each) => each.id === id && !each.reachable),
   );
   const silence = `Safekeeper ${silent.join(' and ')} does not respond to the operator, and may not to a refill.`;
   return silent.length === 0 ? [] : [finding('Undetermined', silence, 'The condition Ready says why.')];
