@@ -29,7 +29,10 @@ function conditionTable(versions: readonly SafekeeperTimeline[]): string {
 
 async function samplesOfRecovery(seed: number) {
   await using cluster = await ExampleCluster.start(manifest('cluster'), { generations: 'Everywhere', busy: 1, seed });
-  const before = { 'get-cluster': kubectlGet(cluster, 'skc'), 'whole-cluster': yamlOf(cluster.list(CLUSTERS)[0]!) };
+  const before = [
+    ['get-cluster', kubectlGet(cluster, 'skc')],
+    ['whole-cluster', yamlOf(cluster.list(CLUSTERS)[0]!)],
+  ] as const;
   const watched = kubectlWatch(cluster);
   const versions = cluster.list(TIMELINES);
   cluster.watch(TIMELINES, (version) => versions.push(version));
@@ -39,22 +42,26 @@ async function samplesOfRecovery(seed: number) {
   const waiting = await type('kubectl safekeepers -n neon', { cluster });
   await cluster.pass(45);
   expect(watched()).toMatch(/3\/3[^]*2\/3.*GracePeriod[^]*2\/3.*Pulling[^]*3\/3/);
-  return {
+  return new Map([
     ...before,
-    'status-grace-period': waiting,
-    watch: watched(),
-    conditions: conditionTable(versions as never),
-    events: eventTable(cluster, versions[0]!.metadata.name),
-    'whole-timeline': yamlOf(versions.at(-1)!),
-  };
+    ['status-grace-period', waiting],
+    ['watch', watched()],
+    ['conditions', conditionTable(versions as never)],
+    ['events', eventTable(cluster, versions[0]!.metadata.name)],
+    ['whole-timeline', yamlOf(versions.at(-1)!)],
+  ]);
 }
 
 test('the operator restores a replica while a compute writes', async () => {
   // Which peer is ahead changes all the time. The manual tells the first history in which the donor stays the same.
   let samples = await samplesOfRecovery(1);
-  for (let seed = 2; !/Present .*\n.*GracePeriod +(\d) .*\n.*Pulling +\1 .*\n.*Present/.test(samples.watch); seed++)
+  for (
+    let seed = 2;
+    !/Present .*\n.*GracePeriod +(\d) .*\n.*Pulling +\1 .*\n.*Present/.test(samples.get('watch')!);
+    seed++
+  )
     samples = await samplesOfRecovery(seed);
-  for (const [name, text] of Object.entries(samples)) expectSample(name, text);
+  for (const [name, text] of samples) expectSample(name, text);
 });
 
 test('a protected pod refills its disk while a compute writes', async () => {
