@@ -32,6 +32,7 @@ export const LOCAL_LIMITS: Readonly<Record<string, readonly LocalLimit[]>> = {
     ['SEEDS_MAX', 'Timelines that one restart of a protected pod rescues. More take further restarts.'],
     ['RESUME_MS_MAX', 'Wait for a running compute to send its WAL; up to ten times as long while WAL arrives.'],
     ['PHASE_MS_MAX', 'Time in one phase after which a rescue reports `Stalled`. It goes on trying.'],
+    ['RESCUE_MS_MAX', 'The same for all its phases together.'],
   ],
   'The webhook': [
     [

@@ -37,7 +37,14 @@ const PHASES = [
   'Done',
   'Abandoned',
 ] as const satisfies readonly (RescuePhase | 'Planned')[];
-const COMPUTE_STATES = ['Found', 'Fenced', 'Resumed', 'Stuck', 'Foreign'] as const satisfies readonly ComputeState[];
+const COMPUTE_STATES = [
+  'Found',
+  'Fenced',
+  'Resumed',
+  'Stuck',
+  'Foreign',
+  'Started',
+] as const satisfies readonly ComputeState[];
 const REFUSALS = [
   'PageserverNotNamed',
   'PageserverUnreachable',
@@ -73,6 +80,7 @@ export const rescueSchema = z
         'Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the members get new replicas. ' +
         'Resuming: a running compute is taken over. Done. Abandoned: what is left has changed, and is planned anew.',
     ),
+    startedAt: timestamp().describe('When the rescue began.').optional(),
     since: timestamp().describe('When the phase began.').optional(),
     survivor: safekeeperId()
       .describe("The safekeeper that is copied. Absent when the timeline goes on at the pageserver's position.")
@@ -103,7 +111,7 @@ export const rescueSchema = z
     compute: choice(COMPUTE_STATES)
       .describe(
         'A running compute. Found, Fenced: it is being taken over. Resumed: it goes on. Stuck: it does not send its WAL. ' +
-          'Foreign: it has written another history. Absent while none has shown itself.',
+          'Foreign: it has written another history. Started: one was elected by itself, and may be a new one. Absent while none has shown itself.',
       )
       .optional(),
   })
@@ -155,6 +163,7 @@ export function rescueEntry(rescue: Rescue): RescueEntry {
     ...(isReplayed ? { walLostBytes: planEntry({ ...rescue, remoteLsn: undefined }).walLostBytes } : {}),
     ...(compute === 'Resumed' ? { walLostBytes: 0 } : {}),
     phase,
+    startedAt: new Date(rescue.startedMs).toISOString(),
     since: new Date(sinceMs).toISOString(),
     checkpointTimeout,
     isReplayed: isReplayed || undefined,
@@ -173,6 +182,7 @@ export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
     hasCompute,
     checkpointTimeout,
     compute,
+    startedMs: Date.parse(entry.startedAt ?? '') || 0,
     sinceMs: Date.parse(entry.since ?? '') || 0,
     survivor: entry.survivor === undefined ? undefined : toSafekeeperId(entry.survivor),
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,

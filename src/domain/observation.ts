@@ -32,6 +32,8 @@ export interface ReplicaStatus extends LogPosition {
   readonly termHistory?: TermHistory;
   /** Whether a Postgres has ever greeted it. A sync of the safekeepers before a start does not count. */
   readonly hasMetCompute?: boolean;
+  /** Whether a pageserver, or anybody else, streams WAL from it. */
+  readonly isRead?: boolean;
   /** A rescue has lent it a generation, which `membership` does not show. */
   readonly hasBorrowedGeneration?: true;
 }

@@ -141,6 +141,7 @@ export class PageserverClient {
     const words = printable(parseErrorMessage(body) ?? body).slice(0, 200);
     const reason =
       status === 401 || status === 403 ? 'CredentialsInvalid' : status === 404 ? 'TenantNotFound' : 'PageserverRefused';
-    throw new Failure(reason, `${this.url}: responded ${status}${words === '' ? '' : `: ${words}`}`);
+    const hint = reason === 'CredentialsInvalid' ? ' (it needs a token with the scope pageserverapi)' : '';
+    throw new Failure(reason, `${this.url}: responded ${status}${words === '' ? '' : `: ${words}`}${hint}`);
   }
 }

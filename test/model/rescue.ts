@@ -4,14 +4,8 @@ import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import type { Answer } from '../../src/domain/observation.ts';
 import { remember, EMPTY_MEMORY } from '../../src/domain/recovery/recovery-memory.ts';
 import { judgeReplicas } from '../../src/domain/replicas/replica-state.ts';
-import { planRescue } from '../../src/domain/rescue/rescue-plan.ts';
-import {
-  beginRescue,
-  nextRescueStep,
-  type Rescue,
-  type RescueStep,
-  type StepInput,
-} from '../../src/domain/rescue/rescue-step.ts';
+import { planRescue, type RescueInput } from '../../src/domain/rescue/rescue-plan.ts';
+import { beginRescue, nextRescueStep, type Rescue, type RescueStep } from '../../src/domain/rescue/rescue-step.ts';
 import { type Seed, writerOf } from '../../src/domain/rescue/seed.ts';
 
 // A timeline that has lost all three replicas. The shipped planner rescues it, in every order of its steps, those of a running
@@ -241,7 +235,7 @@ function operate(situation: Situation, state: State): string | undefined {
   const input = inputOf(situation, state);
   const { rescue, pageserver, replicas } = state;
   if (rescue === undefined)
-    return (state.rescue = { ...beginRescue(input, planRescue(input)), sinceMs: 0 }), 'the rescue begins';
+    return (state.rescue = { ...beginRescue(input, planRescue(input)), startedMs: 0, sinceMs: 0 }), 'the rescue begins';
   const planned = nextRescueStep(input, rescue);
   if (planned === undefined) return undefined;
   const step = situation.alter?.(planned, rescue) ?? planned;
@@ -254,7 +248,7 @@ function operate(situation: Situation, state: State): string | undefined {
   // These end the compute's connection.
   if (step.kind === 'Exclude' || step.kind === 'Restart')
     for (const kept of ['greeted', 'votes'] as const) delete state.compute?.[kept][index];
-  if (step.kind === 'Note') state.rescue = { ...step.rescue, sinceMs: 0 };
+  if (step.kind === 'Note') state.rescue = { ...step.rescue, startedMs: 0, sinceMs: 0 };
   else if (step.kind === 'Hurry' && rescue.checkpointTimeout === undefined)
     state.rescue = { ...rescue, checkpointTimeout: '' };
   else if (step.kind === 'Hurry') pageserver.isHurried = true;
@@ -274,7 +268,7 @@ function operate(situation: Situation, state: State): string | undefined {
   return `${step.kind} ${step.kind === 'Note' ? step.rescue.phase : index + 1 || ''}`.trim();
 }
 
-function inputOf({ isProtected, compute, hasRemoteWal, claimsUploads }: Situation, state: State): StepInput {
+function inputOf({ isProtected, compute, hasRemoteWal, claimsUploads }: Situation, state: State): RescueInput {
   const { replicas, pageserver } = state;
   const answerOf = (replica: State['replicas'][number]): Answer => {
     if (replica === 'Sealed') return { kind: 'NotFound', seal: 'Managed' };
@@ -330,5 +324,5 @@ function inputOf({ isProtected, compute, hasRemoteWal, claimsUploads }: Situatio
     remoteLsn: canLook ? lsnAt(hasRemoteWal && pageserver.memory < REMOTE_END ? REMOTE_END : 0) : undefined,
     membership: NO_MEMBERSHIP,
     managed: isProtected ? all : [],
-  } as StepInput;
+  } as RescueInput;
 }

@@ -761,13 +761,15 @@ spec:
                       type: string
                     compute:
                       description: "A running compute. Found, Fenced: it is being taken over. Resumed: it goes on. Stuck: it does not send its
-                        WAL. Foreign: it has written another history. Absent while none has shown itself."
+                        WAL. Foreign: it has written another history. Started: one was elected by itself, and may be a
+                        new one. Absent while none has shown itself."
                       enum:
                         - Found
                         - Fenced
                         - Resumed
                         - Stuck
                         - Foreign
+                        - Started
                       type: string
                     decision:
                       description: The value of the annotation safekeeper.dev/rescue that carries the plan out. Absent after its start.
@@ -847,6 +849,11 @@ spec:
                       type: string
                     since:
                       description: When the phase began.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    startedAt:
+                      description: When the rescue began.
                       format: date-time
                       maxLength: 64
                       type: string

@@ -62,15 +62,20 @@ function storyOf({ timeline, note }: Case): string[] {
     ...line(
       'Unknown',
       'whether the lost disks had later commits',
+      survivor !== undefined &&
+        pageserverLsn !== undefined &&
+        remoteLsn === undefined &&
+        "whether remote storage has more of the survivor's last segment",
       absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
       pageserverLsn === undefined && 'whether the pageserver is ahead, so that no compute starts: set spec.pageservers',
     ),
     ...line(
       'Changes',
       pageserverLsn !== undefined && "the tenant's checkpoint_timeout, if the pageserver has to upload; it is put back",
+      pageserverLsn !== undefined && 'the tenant is attached again, if only that lets it upload',
       deletes.length > 0
         ? `the outdated replicas of ${nameSafekeepers(deletes)} are deleted after that upload`
-        : 'bad replicas go to quarantine/; protected pods are restarted for that, one at a time',
+        : 'bad replicas go to quarantine/: by a restart of each protected pod in turn, or else by you',
     ),
     ...refusal,
   ];
@@ -116,6 +121,8 @@ function adviceOf({ result, note, timeline }: Case): string {
     return 'rescued, but the compute does not send its WAL. Only its cache may have the newest rows: save them with pg_dump, then restart it.';
   if (foreignTerm !== undefined)
     return 'rescued. The compute has written another history: save its new rows with pg_dump, then restart it.';
+  if (compute === 'Started')
+    return 'rescued. A compute has connected. Only if it ran before the loss, it sends WAL that is listed as lost. If it does not commit, save its rows with pg_dump, then restart it.';
   if (survivor !== undefined) return 'rescued. A running compute goes on. Restart those that hang in their start.';
   return 'rescued. Restart computes that hang in their start. Leave one that still runs: it is taken over when it reaches the safekeepers.';
 }

@@ -136,7 +136,7 @@ async function follow(
 
 function progressOf(decided: SafekeeperTimeline, timeline: SafekeeperTimeline | undefined): Case {
   if (timeline === undefined) return { timeline: decided, result: 'Changed' };
-  const { rescue: entry, conditions } = timeline.status ?? {};
+  const { rescue: entry, conditions, message } = timeline.status ?? {};
   const isOurs = entry?.id === decided.status?.rescue?.id;
   const hasQuorum = findCondition(conditions, 'QuorumIntact')?.status === 'True';
   if (entry === undefined || !isOurs || entry.phase === 'Abandoned') {
@@ -146,8 +146,10 @@ function progressOf(decided: SafekeeperTimeline, timeline: SafekeeperTimeline | 
   }
   const isAtRest = findCondition(conditions, 'Reconciling')?.reason !== 'Rescuing';
   if (entry.phase === 'Done' && isAtRest) return { timeline, result: 'Rescued' };
-  const note: Note | undefined =
-    entry.problem === undefined ? undefined : { problem: entry.problem, command: entry.command };
+  // The ordinary plan copies a survivor, and reports its own obstacles.
+  const isStalled = entry.phase === 'Copying' && findCondition(conditions, 'Stalled')?.status === 'True';
+  const problem = entry.problem ?? (isStalled ? message : undefined);
+  const note: Note | undefined = problem === undefined ? undefined : { problem, command: entry.command };
   return { timeline, result: 'UnderWay', note };
 }
 

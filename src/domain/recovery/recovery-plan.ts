@@ -44,7 +44,7 @@ import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '.
 import { describeLifting, describeSeals, planSealed, planSealedBesideSurvivor } from '../replicas/sealed-replica.ts';
 import { planStuck } from '../replicas/stuck-replica.ts';
 import { planHalfway, planUnusable } from '../replicas/unusable-replica.ts';
-import { judgeByPageserver } from '../rescue/pageserver.ts';
+import { judgeByPageserver, reachesPageserver } from '../rescue/pageserver.ts';
 import { planUnfencedCopy } from './unfenced-copy.ts';
 
 export interface Planned {
@@ -257,6 +257,13 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (lost === undefined || intent === undefined) {
     return planWithoutDonor(input, replicas);
   }
+  const { ingested } = input;
+  if (ingested !== undefined && !witnessesOf(replicas).some(({ status }) => reachesPageserver(status, ingested)))
+    return blocked(
+      'QuorumLost',
+      `No intact replica reaches the pageserver (${summary(replicas)}). ${RESCUE_ADVICE}`,
+      'Rescue',
+    );
   const proposal = makeProposal(intent, replicas, input.committedLsn);
   const { forced } = input.decisions;
   if (forced === proposal.id || isRescued(input, replicas)) {

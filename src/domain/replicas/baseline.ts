@@ -2,6 +2,8 @@ import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { type Generation, generation } from '../membership.ts';
 import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
+import { PAGE_HEADER_BYTES_MAX } from '../rescue/pageserver.ts';
+import { hasWal } from '../rescue/seed.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 // Replicas are judged by their peers. When all of them lost their disks, and a compute has created the timeline again, they
@@ -35,7 +37,17 @@ export function baselineOf(witnesses: readonly Witness[]): Baseline | undefined 
  * Makes witnesses hollow that end before the baseline, and all if none of them has it. While one has it, another may begin
  * later, because a compute has refilled it, or get its configuration again.
  */
-export function judgeByBaseline(baseline: Baseline | undefined, replicas: readonly Replica[]): readonly Replica[] {
+export function judgeByBaseline(baseline: Baseline | undefined, judged: readonly Replica[]): readonly Replica[] {
+  const replicas = judged.map(
+    (replica): Replica =>
+      isWitness(replica) && isSuperseded(replica.status, judged, baseline)
+        ? {
+            ...replica,
+            state: 'Hollow',
+            message: 'it is from before the timeline began again, and has another history',
+          }
+        : replica,
+  );
   if (baseline === undefined) return replicas;
   const hasAll = (replica: Replica) => isWitness(replica) && describeMissing(replica.status, baseline) === undefined;
   const oneHasAll = replicas.some(hasAll);
@@ -57,6 +69,29 @@ export function judgeByCommits(
   if (replicas.some(({ status }) => status === undefined || status.flushLsn >= committed)) return replicas;
   const message = `no member has the WAL up to ${formatLsn(committed)}, which was committed`;
   return replicas.map((replica) => (isWitness(replica) ? { ...replica, state: 'Hollow', message } : replica));
+}
+
+/**
+ * Whether the timeline has begun again without this replica, by a rescue or by a compute that found only empty ones. The
+ * pageserver follows the new history, so nothing of the old one may be copied, however far it reaches.
+ */
+export function isSuperseded(
+  old: ReplicaStatus,
+  replicas: readonly Replica[],
+  baseline: Baseline | undefined,
+): boolean {
+  const [own] = old.termHistory ?? [];
+  if (own === undefined || !hasWal(old)) return false;
+  const isLater = (startLsn: Lsn) => startLsn > maxLsn(own.lsn, old.timelineStartLsn) + PAGE_HEADER_BYTES_MAX;
+  const beginsAnother = (status: ReplicaStatus) => {
+    const [first] = status.termHistory ?? [];
+    if (first === undefined || !hasWal(status) || !isLater(first.lsn)) return false;
+    return old.termHistory?.some(({ term, lsn }) => term === first.term && lsn === first.lsn) !== true;
+  };
+  return (
+    isLater(baseline?.startLsn ?? INVALID_LSN) ||
+    replicas.some(({ status }) => status !== undefined && beginsAnother(status))
+  );
 }
 
 /** Whether a compute has created the timeline anew, with WAL that begins where a pageserver ended. */

@@ -10,6 +10,7 @@ import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import { gracePeriodOf } from '../recovery/recovery-rules.ts';
+import { isSuperseded } from '../replicas/baseline.ts';
 import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type PageserverAnswer, reachesPageserver } from './pageserver.ts';
@@ -25,6 +26,8 @@ export interface RescueInput
   /** As the ordinary plan has judged them. */
   readonly replicas: readonly Replica[];
   readonly pageserver: PageserverAnswer;
+  /** Time in ms for which the pageserver's position has been the same. */
+  readonly positionUnmovedMs: number;
   /** End of the whole segments in remote storage behind every replica; 0 without any. Undefined when no replica could look. */
   readonly remoteLsn: Lsn | undefined;
   /** The configuration that a new replica needs; undefined when there is one, and it is not known. */
@@ -161,6 +164,8 @@ export function needsNobody(input: RescueInput, plan: RescuePlan): boolean {
     plan.foreignTerm === undefined &&
     plan.absent.length + plan.deletes.length === 0 &&
     plan.committedLsn <= plan.lsn &&
+    // A pageserver that gets WAL without any replica here gets it from other safekeepers.
+    (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
     replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
   );
 }
@@ -183,11 +188,12 @@ export function parseDecision(text: string): RescueDecision {
  * The most advanced replica from which the timeline can go on. What the operator remembers does not count against it: it may
  * be the most that still exists. Without a pageserver nothing shows that, so it has to be a witness.
  */
-export function bestReplica(input: Pick<RescueInput, 'replicas' | 'pageserver' | 'recorded'>) {
-  const { replicas, pageserver } = input;
+export function bestReplica(input: Pick<RescueInput, 'replicas' | 'pageserver' | 'recorded' | 'baseline'>) {
+  const { replicas, pageserver, baseline } = input;
   const usable = replicas.flatMap((replica) => {
     const { id, state, status } = replica;
     if (status === undefined || state === 'Damaged' || isForeign(input, status, id) || isRelay(status)) return [];
+    if (isSuperseded(status, replicas, baseline)) return [];
     const fits = pageserver.kind === 'Position' ? reachesPageserver(status, pageserver) : isWitness(replica);
     return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
   });

@@ -35,13 +35,15 @@ export type RescuePhase =
 
 /**
  * `Found`: it has reached a seed, and is told that the log is its own. `Fenced`: it has to be elected again. `Stuck`: it does not
- * send its WAL, which it has probably removed. `Foreign`: it has written another history.
+ * send its WAL, which it has probably removed. `Foreign`: it has written another history. `Started`: one was elected that had not
+ * shown itself before, so it may be a new one.
  */
-export type ComputeState = 'Found' | 'Fenced' | 'Resumed' | 'Stuck' | 'Foreign';
+export type ComputeState = 'Found' | 'Fenced' | 'Resumed' | 'Stuck' | 'Foreign' | 'Started';
 
 export interface Rescue extends Omit<RescuePlan, 'refusal'> {
   readonly phase: RescuePhase;
-  /** Wall time at which the phase began. */
+  /** Wall times at which it began, and its phase. */
+  readonly startedMs: number;
   readonly sinceMs: number;
   /** See {@link Seed.term}. */
   readonly term: Term;
@@ -73,6 +75,8 @@ export type RescueStep =
   | { readonly kind: 'Restart'; readonly id: SafekeeperId; readonly seed: Seed | undefined }
   /** The same has to be done by a person. */
   | { readonly kind: 'MoveAway'; readonly id: SafekeeperId }
+  /** A person has to restart the safekeeper, which then forgets its tombstone. */
+  | { readonly kind: 'Reopen'; readonly id: SafekeeperId }
   /** Leaves a tombstone, which keeps computes away. A member without a replica gets `seed` first, which fails on any directory. */
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
@@ -89,11 +93,6 @@ export type RescueStep =
     }
   | { readonly kind: 'Fence'; readonly ids: readonly SafekeeperId[]; readonly term: Term };
 
-export interface StepInput extends RescueInput {
-  /** Time in ms for which the pageserver's position has been the same. */
-  readonly positionUnmovedMs: number;
-}
-
 /** A compute tries a safekeeper once a second. */
 const KNOCK_MS = 3_000;
 const REFILL_STALL_MS = 5_000;
@@ -104,7 +103,12 @@ const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
 
 export function beginRescue(input: RescueInput, { refusal: _refusal, ...plan }: RescuePlan): Rescue {
-  const begun = { phase: 'Uploading', sinceMs: input.wallTimeMs, isReplayed: false } as const;
+  const begun = {
+    phase: 'Uploading',
+    startedMs: input.wallTimeMs,
+    sinceMs: input.wallTimeMs,
+    isReplayed: false,
+  } as const;
   return { ...plan, ...begun, term: INITIAL_TERM, checkpointTimeout: undefined, compute: undefined };
 }
 
@@ -113,19 +117,29 @@ export function isUnderWay(rescue: Pick<Rescue, 'phase'> | undefined): boolean {
 }
 
 /** A pure function. Undefined when the rescue has ended, and nothing is left to do. */
-export function nextRescueStep(input: StepInput, rescue: Rescue): RescueStep | undefined {
+export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+  const step = stepOf(input, rescue);
+  const isUploading = step?.kind === 'Hurry' || (step?.kind === 'Wait' && step.on === 'Pageserver');
+  if (rescue.checkpointTimeout !== undefined && !isUploading && step?.kind !== 'GiveBack') return { kind: 'PutBack' };
+  if (step?.kind !== 'Note' || step.rescue.phase !== 'Abandoned' || input.pageserver.kind === 'NoTimeline') return step;
+  // Without this rescue its tombstones would pass for the timeline's deletion.
+  const excluded = presentOf(input, rescue).find(({ isExcluded }) => isExcluded);
+  return excluded === undefined ? step : { kind: 'Reopen', id: excluded.id };
+}
+
+function stepOf(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const enter = (phase: RescuePhase, more: Partial<Rescue> = {}) => noteOf(input, rescue, phase, more);
   const borrowed = answersOf(input.observation).find(({ status }) => status.hasBorrowedGeneration === true);
   if (borrowed !== undefined) {
     const writer = isRelay(borrowed.status) ? INITIAL_TERM : rescue.term;
     return { kind: 'GiveBack', id: borrowed.id, lsn: borrowed.status.timelineStartLsn, writer, vote: writer };
   }
-  if (rescue.checkpointTimeout !== undefined && rescue.phase !== 'Uploading' && rescue.phase !== 'Replaying')
-    return { kind: 'PutBack' };
   if (rescue.phase === 'Abandoned') return undefined;
   // A compute may reach the safekeepers long after the others, if it caches their addresses.
   if (rescue.phase === 'Done')
-    return awaitsCompute(rescue) && findCompute(input, rescue) !== undefined ? enter('Resuming') : undefined;
+    return awaitsCompute(rescue) && findCompute(input, rescue) !== undefined
+      ? enter('Resuming', { startedMs: input.wallTimeMs })
+      : undefined;
   if (input.pageserver.kind === 'NoTimeline') return enter('Abandoned');
   if (rescue.survivor !== undefined) return copySurvivor(input, rescue, rescue.survivor);
   const news = learnWriter(input, rescue);
@@ -174,7 +188,7 @@ function noteOf(
   return { kind: 'Note', rescue: { ...rescue, ...more, phase, sinceMs: wallTimeMs } };
 }
 
-function copySurvivor(input: StepInput, rescue: Rescue, survivorId: SafekeeperId): RescueStep {
+function copySurvivor(input: RescueInput, rescue: Rescue, survivorId: SafekeeperId): RescueStep {
   const { replicas, members, pageserver, managed, memory, nowMs } = input;
   const survivor = replicas.find(({ id }) => id === survivorId);
   const present = replicas.filter(({ id }) => !rescue.absent.includes(id));
@@ -204,7 +218,7 @@ function copySurvivor(input: StepInput, rescue: Rescue, survivorId: SafekeeperId
 }
 
 /** Goes on at the pageserver's position: upload, replay remote WAL, upload again, plant the seeds. */
-function beginAgain(input: StepInput, rescue: Rescue, position: PageserverPosition): RescueStep {
+function beginAgain(input: RescueInput, rescue: Rescue, position: PageserverPosition): RescueStep {
   const { remoteLsn, memory, nowMs } = input;
   const enter = (phase: RescuePhase, more: Partial<Rescue> = {}) => noteOf(input, rescue, phase, more);
   const present = presentOf(input, rescue);
@@ -243,16 +257,18 @@ function beginAgain(input: StepInput, rescue: Rescue, position: PageserverPositi
     ({ id, status }) => !input.managed.includes(id) && !isSeed(status, seed) && !isBeyond(status, seed),
   );
   if (outdated !== undefined) return remove(rescue, outdated);
-  // A borrowed generation restarts the walproposer, which must then find no place for an empty replica.
-  const borrows = seed.membership.generation === 0 && present.some(({ isExcluded }) => isExcluded);
+  // A compute must find no place for an empty replica: it could be elected beside the relay, or when a borrowed generation has
+  // restarted its walproposer.
+  const mustClose =
+    seed.membership.generation === 0 && (rescue.phase === 'Replaying' || present.some(({ isExcluded }) => isExcluded));
   const open = present.find(({ answer }) => answer?.kind === 'NotFound' && !answer.isExcluded && !answer.seal);
-  if (borrows && open !== undefined) return { kind: 'Exclude', id: open.id, seed };
+  if (mustClose && open !== undefined)
+    return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
   // One replica is no majority, so that no compute starts before the position is final.
   const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed));
   const first = candidates.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? candidates[0];
   if (first === undefined) return enter('Abandoned');
-  if (rescue.phase === 'Replaying')
-    return plant(input, rescue, first, seed) ?? replay(input, rescue, position, first.id);
+  if (rescue.phase === 'Replaying') return plant(input, rescue, first, seed) ?? replay(input, rescue, position, first);
   const planting = plant(input, rescue, first, seed);
   if (rescue.phase === 'Probing') {
     if (planting !== undefined) return planting;
@@ -272,13 +288,17 @@ function beginAgain(input: StepInput, rescue: Rescue, position: PageserverPositi
 }
 
 /** The relay stays until the pageserver has uploaded what it took, because a crash would lose that again. */
-function replay(input: StepInput, rescue: Rescue, position: PageserverPosition, relay: SafekeeperId): RescueStep {
+function replay(input: RescueInput, rescue: Rescue, position: PageserverPosition, relay: Present): RescueStep {
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const leftBytes = (rescue.remoteLsn ?? lowestLsn) - lowestLsn;
-  const patienceMs = leftBytes < LONG_RECORD_BYTES ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS;
+  const isShort = leftBytes < LONG_RECORD_BYTES;
   const hasStopped =
-    input.positionUnmovedMs >= patienceMs && hasWaited(input, relay, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);
-  if (leftBytes > 0n && !(hasStopped && leftBytes < SEGMENT_BYTES)) return { kind: 'Wait', on: 'Replay' };
+    leftBytes < SEGMENT_BYTES &&
+    // A pageserver that is not connected has not seen how the WAL ends.
+    (relay.status?.isRead === true || (isShort && lowestLsn > rescue.lsn)) &&
+    input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
+    hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);
+  if (leftBytes > 0n && !hasStopped) return { kind: 'Wait', on: 'Replay' };
   if (isUploaded) return noteOf(input, rescue, 'Seeding', { isReplayed: true, lsn: lowestLsn });
   const ifEmpty = {
     ...rescue,
@@ -294,13 +314,14 @@ function replay(input: StepInput, rescue: Rescue, position: PageserverPosition, 
  * Postgres panics when its walproposer is elected with a log that another one has written last. So every seed names it, and
  * only then the fence has it elected again. It sends all WAL from the seeds' position.
  */
-function resume(input: StepInput, rescue: Rescue): RescueStep {
+function resume(input: RescueInput, rescue: Rescue): RescueStep {
   const { members, wallTimeMs, replicas } = input;
   const end = (compute: ComputeState | undefined) => noteOf(input, rescue, 'Done', { compute });
   const waitedMs = Math.abs(wallTimeMs - rescue.sinceMs);
   const present = presentOf(input, rescue);
   const elected = present.filter(({ status }) => status !== undefined && hasGoneOn(status, rescue));
   if (elected.length > 0) {
+    const isKnown = rescue.compute === 'Found' || rescue.compute === 'Fenced';
     const sent = elected.filter(
       ({ status }) => status?.compute === 'Streaming' && status.commitLsn >= maxLsn(rescue.committedLsn, rescue.lsn),
     );
@@ -311,11 +332,11 @@ function resume(input: StepInput, rescue: Rescue): RescueStep {
         members.sets,
       )
     )
-      return end('Resumed');
+      return end(isKnown ? 'Resumed' : 'Started');
     const isMoving = elected.some(({ id }) => unmovedForMs(input.memory, id, input.nowMs) < KNOCK_MS);
     const hasWritten = elected.some(({ status }) => status !== undefined && hasWal(status));
     if (waitedMs < RESUME_MS_MAX || (isMoving && waitedMs < 10 * RESUME_MS_MAX)) return { kind: 'Wait', on: 'Compute' };
-    return end(hasWritten ? 'Resumed' : 'Stuck');
+    return end(!isKnown ? 'Started' : hasWritten ? 'Resumed' : 'Stuck');
   }
   if (rescue.compute === undefined || rescue.compute === 'Foreign')
     return waitedMs < KNOCK_MS ? { kind: 'Wait', on: 'Compute' } : end(rescue.compute);
@@ -338,7 +359,7 @@ function resume(input: StepInput, rescue: Rescue): RescueStep {
 }
 
 /** What the replicas say of the compute that has written last. It is stored before they are replaced. */
-function learnWriter(input: StepInput, rescue: Rescue): Partial<Rescue> | undefined {
+function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue> | undefined {
   if (rescue.compute === 'Fenced') return undefined;
   const statuses = answersOf(input.observation).map(({ status }) => status);
   if (rescue.phase !== 'Uploading' && statuses.some((status) => hasGoneOn(status, rescue))) return undefined;
@@ -359,7 +380,7 @@ function learnWriter(input: StepInput, rescue: Rescue): Partial<Rescue> | undefi
 }
 
 /** The term of a Postgres that was elected before the seeds were planted: it has had their votes, and cannot write to them. */
-function findCompute({ observation }: StepInput, { lsn }: Rescue): Term | undefined {
+function findCompute({ observation }: RescueInput, { lsn }: Rescue): Term | undefined {
   const statuses = answersOf(observation).map(({ status }) => status);
   const met = statuses.filter(
     (status) =>
@@ -371,7 +392,7 @@ function findCompute({ observation }: StepInput, { lsn }: Rescue): Term | undefi
 
 type Present = ReturnType<typeof presentOf>[number];
 
-function presentOf({ members, observation }: StepInput, { absent }: Rescue) {
+function presentOf({ members, observation }: RescueInput, { absent }: Rescue) {
   return members.all
     .filter((id) => !absent.includes(id))
     .map((id) => {
@@ -381,7 +402,7 @@ function presentOf({ members, observation }: StepInput, { absent }: Rescue) {
     });
 }
 
-function seedOf({ membership, members }: StepInput, rescue: Rescue, { pgVersion }: PageserverPosition): Seed {
+function seedOf({ membership, members }: RescueInput, rescue: Rescue, { pgVersion }: PageserverPosition): Seed {
   const { lsn, term, foreignTerm, absent, phase, remoteLsn } = rescue;
   const relayUntilLsn = phase === 'Replaying' ? remoteLsn : undefined;
   return {
@@ -396,7 +417,7 @@ function seedOf({ membership, members }: StepInput, rescue: Rescue, { pgVersion 
 }
 
 /** Undefined when the member has the seed, or there is none. */
-function plant(input: StepInput, rescue: Rescue, member: Present | undefined, seed: Seed): RescueStep | undefined {
+function plant(input: RescueInput, rescue: Rescue, member: Present | undefined, seed: Seed): RescueStep | undefined {
   if (member === undefined) return undefined;
   const { id, answer, status, isExcluded } = member;
   if (status !== undefined && isSeed(status, seed))
@@ -415,7 +436,7 @@ function remove(
 
 /** Undefined when the seed names the writer. One that completes a majority first gets time for an election, whose result must stay. */
 function name(
-  input: StepInput,
+  input: RescueInput,
   { lsn, term }: Rescue,
   id: SafekeeperId,
   status: ReplicaStatus,
@@ -428,6 +449,6 @@ function name(
 }
 
 /** Whether the member has had its replica, unchanged, for that long. */
-function hasWaited({ memory, observation, nowMs }: StepInput, id: SafekeeperId, durationMs: number): boolean {
+function hasWaited({ memory, observation, nowMs }: RescueInput, id: SafekeeperId, durationMs: number): boolean {
   return Math.min(sameAnswerForMs(memory, observation, id, nowMs), unmovedForMs(memory, id, nowMs)) >= durationMs;
 }

@@ -78,6 +78,7 @@ export function toReplicaStatus(status: TimelineStatus): ReplicaStatus {
     backupLsn: status.backupLsn,
     termHistory: status.termHistory,
     hasMetCompute: status.server.systemId !== 0n,
+    isRead: status.walsenders.length > 0,
     snapshotSizeBytes: Math.min(Number(snapshotSizeBytes), Number.MAX_SAFE_INTEGER),
   };
 }

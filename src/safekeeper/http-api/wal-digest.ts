@@ -14,8 +14,8 @@ export interface WalRange {
 export type WalDigest =
   /** `sha256` is the digest in lower-case hex. */
   | { readonly kind: 'Read'; readonly sha256: string }
-  /** The files of the range are missing or too short, and remote storage does not have it either. */
-  | { readonly kind: 'Unreadable' }
+  /** The files of the range are missing or too short, and remote storage does not have it either, or fails. */
+  | { readonly kind: 'Unreadable'; readonly isStorageFailing?: true }
   /** Safekeepers from before January 2024 do not have this API. */
   | { readonly kind: 'NotOffered' };
 
@@ -25,6 +25,9 @@ export type WalDigest =
  */
 const UNREADABLE =
   /WAL segment is not found|timeline is offloaded, can't get a guard|Failed to open WAL segment download stream|early eof|Input\/output error \(os error 5\)/;
+
+/** With any cause but a missing object. */
+const STORAGE_FAILS = /Failed to open WAL segment download stream(?![^]*No file found for the remote object)/;
 
 const digest = record((field) => field('sha256', text));
 
@@ -42,5 +45,6 @@ export function parseWalDigest(response: HttpResponse): WalDigest | undefined {
   }
   const message = parseErrorMessage(response.text);
   if (response.status === 404 && message === undefined) return { kind: 'NotOffered' };
-  return response.status === 500 && UNREADABLE.test(message ?? '') ? { kind: 'Unreadable' } : undefined;
+  if (response.status !== 500 || !UNREADABLE.test(message ?? '')) return undefined;
+  return STORAGE_FAILS.test(message ?? '') ? { kind: 'Unreadable', isStorageFailing: true } : { kind: 'Unreadable' };
 }

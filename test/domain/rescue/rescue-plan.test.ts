@@ -1,42 +1,14 @@
-import { expect, test } from 'vitest';
-import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
+import { describe, expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
-import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import {
   formatDecision,
   isDecided,
   lostBytesOf,
-  needsNobody,
   needsRescue,
   parseDecision,
-  planRescue,
-  type RescueInput,
 } from '../../../src/domain/rescue/rescue-plan.ts';
-import { CORRUPT, ids, LOST, planInput, present, SILENT, statusOf } from '../../support/domain/observations.ts';
-
-type Answers = Record<number, Answer>;
-
-const at = (flushLsn: number, more = {}) => present({ flushLsn, commitLsn: flushLsn, ...more });
-/** As a compute creates it again. */
-const from = (start: bigint, flushLsn: number) =>
-  ({ kind: 'Status', status: { ...statusOf({ flushLsn, commitLsn: flushLsn }), timelineStartLsn: start } }) as Answer;
-const ALL_LOST = { 1: LOST, 2: LOST, 3: LOST };
-
-function position(lowestLsn: bigint, more = {}) {
-  const usual = { highestLsn: lowestLsn, uploadedLsn: lowestLsn, isUploaded: true, isStartable: true, pgVersion: 17 };
-  return { kind: 'Position', lowestLsn, ...usual, ...more };
-}
-
-/** The pageserver is at 1,000, remote storage has nothing, and all pods are protected. */
-function situation(answers: Answers, { pageserver = position(1_000n), ...changes }: Record<string, any> = {}) {
-  const input = planInput(answers, { ingested: pageserver.kind === 'Position' ? pageserver : undefined, ...changes });
-  const planned = planRecovery(input);
-  const { members, replicas } = planned;
-  const usual = { remoteLsn: 0n, membership: NO_MEMBERSHIP, managed: ids(1, 2, 3) };
-  const rescueInput = { ...usual, ...input, members, replicas, pageserver } as RescueInput;
-  const plan = planRescue(rescueInput);
-  return { planned, plan, needsNobody: needsNobody(rescueInput, plan) };
-}
+import { CORRUPT, LOST, SILENT, statusOf } from '../../support/domain/observations.ts';
+import { ALL_LOST, type Answers, at, from, position, situation, written } from '../../support/domain/rescues.ts';
 
 test.each<[string, Answers, string]>([
   ['all reach it', { 1: at(1_000), 2: at(1_000), 3: at(1_200) }, 'Present Present Present'],
@@ -117,10 +89,55 @@ test.each<[string, Answers, object, boolean]>([
   ['a survivor with every commit', { ...ALL_LOST, 1: at(1_200) }, { committedLsn: 1_200n }, true],
   ['a pageserver with every commit', ALL_LOST, { committedLsn: 1_000n }, true],
   ['a commit that neither has', { ...ALL_LOST, 1: at(1_200) }, { committedLsn: 1_201n }, false],
+  ['a pageserver that other safekeepers feed', ALL_LOST, { positionUnmovedMs: 0 }, false],
   ['a member that is away', { 1: at(1_200), 2: LOST, 3: SILENT }, {}, false],
   ['no pageserver', { ...ALL_LOST, 1: at(1_200) }, { pageserver: { kind: 'NotConfigured' } }, false],
   ['disks that may still return', ALL_LOST, { sinceMs: 55_000 }, false],
   ['recoveries that wait for approval', ALL_LOST, { policy: { mode: 'Propose' } }, false],
 ])('whether nobody has to be asked: %s', (_name, answers, changes, expected) => {
   expect(situation(answers, changes).needsNobody).toBe(expected);
+});
+
+describe('a disk from before the timeline began again', () => {
+  const OLD = written(2_000, [2, 100], [5, 500]);
+  const NEW = written(1_500, [2, 1_000]);
+  const pageserver = position(1_400n);
+  const baselineAt = (startLsn: bigint) => ({ startLsn, commitLsn: startLsn, generation: 0 });
+
+  test.each([
+    ['after a rescue', baselineAt(1_000n)],
+    ['with nothing remembered', undefined],
+  ])('is neither witness nor donor %s', (_name, baseline) => {
+    const whole = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline }).planned;
+    expect(whole.replicas.map(({ state }) => state)).toEqual(['Present', 'Present', 'Hollow']);
+    const { planned, plan } = situation({ 1: NEW, 2: LOST, 3: OLD }, { pageserver, baseline });
+    expect(planned.plan).toMatchObject({ reason: 'QuorumLost', proposal: { donor: 1n } });
+    expect(plan.survivor).toBe(1n);
+  });
+
+  test('is no survivor after Neon has gone on by itself, and a person decides', () => {
+    const found = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline: baselineAt(100n) });
+    expect(found).toMatchObject({
+      planned: { plan: { reason: 'QuorumLost' } },
+      plan: { survivor: 1n },
+      needsNobody: false,
+    });
+  });
+
+  test('is refused as the last replica', () => {
+    const { plan } = situation({ ...ALL_LOST, 3: OLD }, { pageserver, baseline: baselineAt(1_000n) });
+    expect(plan).toMatchObject({ survivor: undefined, refusal: 'WalBehindGap' });
+  });
+
+  test('is not one that merely begins earlier than a refilled replica of the same history', () => {
+    const refilled = { ...OLD, status: { ...(OLD as any).status, timelineStartLsn: 500n } } as Answer;
+    expect(situation({ 1: OLD, 2: refilled, 3: OLD }, { pageserver }).planned.plan.kind).toBe('Settled');
+  });
+});
+
+test('no donor behind the pageserver is proposed, though a replica that does not count reaches it', () => {
+  const recorded = new Map([[2n, { ...statusOf({ flushLsn: 1_500, commitLsn: 1_500 }), generation: 0 }]]);
+  const { planned, plan } = situation({ 1: at(800), 2: at(1_200), 3: LOST }, { recorded });
+  expect(planned.plan).toMatchObject({ reason: 'QuorumLost', proposal: undefined });
+  expect(plan.survivor).toBe(2n);
 });

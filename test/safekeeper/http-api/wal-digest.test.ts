@@ -18,6 +18,13 @@ test('WAL that is neither on the disk nor in remote storage is unreadable', () =
   expect(digestOf('digest_beyond_end')).toEqual({ kind: 'Unreadable' });
 });
 
+test('remote storage that fails has not said that it lacks the WAL', () => {
+  const msg =
+    'Failed to open WAL segment download stream for remote path RemotePath("a/b"): Failed to download a remote file';
+  const digest = parseWalDigest({ status: 500, headers: {}, text: JSON.stringify({ msg }) });
+  expect(digest).toEqual({ kind: 'Unreadable', isStorageFailing: true });
+});
+
 test.each([
   'WAL segment is not found',
   'early eof',

@@ -185,7 +185,8 @@ function sumUp(shards: readonly ShardTimeline[]): PageserverPosition | undefined
     highestLsn: ends.reduce(maxLsn),
     uploadedLsn: shards.map(({ uploadedLsn }) => uploadedLsn).reduce(minLsn),
     isUploaded: shards.every(({ uploadedLsn, lastRecordLsn }) => uploadedLsn >= lastRecordLsn),
-    isStartable: shards.every(({ isStartable }) => isStartable),
+    // A compute starts from shard 0.
+    isStartable: first.isStartable,
     pgVersion: first.pgVersion,
   };
 }

@@ -62,7 +62,7 @@ export class ShardDirectory {
     for (const shard of all)
       if (shard.count === count && shard.generation >= (newest.get(shard.number)?.generation ?? 0))
         newest.set(shard.number, shard);
-    const shards = [...newest.values()];
+    const shards = [...newest.values()].sort((a, b) => a.number - b.number);
     if (shards.length === count && shards.every(({ isActive }) => isActive)) return shards;
     const what =
       all.length === 0 ? 'its tenant' : shards.length < count ? 'every shard of its tenant' : 'its tenant active';

@@ -89,7 +89,9 @@ export class Uploads {
   }
 
   private async set(tenant: TenantId, value: string, signal: AbortSignal): Promise<void> {
-    await this.shared(`set ${tenant} ${value}`, async () => {
+    const [own, other] = value === HURRIED ? ['hurry', 'put back'] : ['put back', 'hurry'];
+    await this.shared(`${own} ${tenant}`, async () => {
+      this.recent.delete(`${other} ${tenant}`);
       try {
         await this.atOwner(tenant, (owner) => owner.setCheckpointTimeout(tenant, value, signal));
       } finally {

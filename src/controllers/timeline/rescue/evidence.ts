@@ -1,3 +1,4 @@
+import { Failure } from '../../../base/failure.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn } from '../../../domain/lsn.ts';
 import type { Members } from '../../../domain/members/members.ts';
@@ -42,12 +43,18 @@ export async function findRemoteWal(
   const exists = async (segment: bigint) => {
     const until = lsn((segment + 1n) * size);
     const range = { from: maxLsn(end, lsn(until - TAIL_BYTES)), until };
-    return (await client.walDigest(timeline, range, limits.probeTimeoutMs, signal)).kind === 'Read';
+    const digest = await client.walDigest(timeline, range, limits.probeTimeoutMs, signal);
+    if (digest.kind === 'Unreadable' && digest.isStorageFailing === true)
+      throw new Failure('Unreachable', 'remote storage does not say whether it has the segment');
+    return digest.kind === 'Read';
   };
   const isShadowed = hasFile(reader.status);
   let last = end / size + (isShadowed ? 1n : 0n);
+  // Safekeepers tell each other how far they have uploaded.
+  const announced = replicas.map(({ status }) => status.backupLsn ?? INVALID_LSN).reduce(maxLsn);
   try {
-    if (!(await exists(last))) return isShadowed ? undefined : INVALID_LSN;
+    if (!(await exists(last)))
+      return !isShadowed ? INVALID_LSN : announced > end && announced % size === 0n ? announced : undefined;
     for (let strides = 0; strides < STRIDES_MAX && (await exists(last + STRIDE)); strides++) last += STRIDE;
     for (const limit = last + STRIDE; last < limit && (await exists(last + 1n)); ) last++;
     return lsn((last + 1n) * size);

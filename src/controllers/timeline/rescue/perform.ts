@@ -79,10 +79,13 @@ async function hurry(
     if (setting !== rescue.checkpointTimeout) return { ...rescue, checkpointTimeout: setting };
     await uploads.hurry(timeline.tenantId, signal);
   } else if (clock.wallTimeMs() - rescue.sinceMs >= FLUSH_MS_MAX) {
-    const hasQuorum = (other: TenantTimelineId) =>
-      cluster.timelines
-        .get(formatTenantTimelineId(other))
-        ?.verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'True') === true;
+    const hasQuorum = (other: TenantTimelineId) => {
+      const { isStale = true, verdict } = cluster.timelines.get(formatTenantTimelineId(other)) ?? {};
+      return (
+        !isStale &&
+        verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'True') === true
+      );
+    };
     if (ifEmpty === undefined) await uploads.dropEmptyRecords(timeline, hasQuorum, signal);
     else if (await uploads.hasOnlyEmptyRecords(timeline, signal)) return ifEmpty;
   }
@@ -91,5 +94,5 @@ async function hurry(
 
 function uploadsOf({ cluster }: Observed) {
   if (cluster.pageservers !== undefined) return cluster.pageservers.uploads;
-  throw new Failure('BadUsage', 'spec.pageservers has been removed');
+  throw new Failure('BadUsage', 'spec.pageservers has been removed: set it again');
 }

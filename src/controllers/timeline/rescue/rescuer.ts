@@ -15,6 +15,7 @@ import {
   needsRescue,
   parseDecision,
   planRescue,
+  type RescueInput,
 } from '../../../domain/rescue/rescue-plan.ts';
 import {
   acceptanceOf,
@@ -25,14 +26,20 @@ import {
   nextRescueStep,
   type Rescue,
   type RescueStep,
-  type StepInput,
 } from '../../../domain/rescue/rescue-step.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import { type Acted, correlation, type Decision, type Observed, type Rescuing } from '../steps.ts';
 import { findMembership, findRemoteWal } from './evidence.ts';
 import { perform } from './perform.ts';
-import { describeLoss, describeMoveAway, describeRefusal, describeStep, type Obstacle } from './wording.ts';
+import {
+  describeLoss,
+  describeMoveAway,
+  describeRefusal,
+  describeReopen,
+  describeStep,
+  type Obstacle,
+} from './wording.ts';
 
 export interface RescuerOptions {
   readonly veto: (observed: Observed) => Veto | undefined;
@@ -48,6 +55,8 @@ const POLL_MS = 1_000;
 const POLL_MS_EACH = 20;
 /** A phase that lasts longer needs a look by a person, and no longer holds back the restarts of others. */
 const PHASE_MS_MAX = 3 * 60_000;
+/** The same for one that keeps going back to earlier phases. */
+const RESCUE_MS_MAX = 15 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
 
 /**
@@ -117,10 +126,12 @@ export class Rescuer {
       gone: plan.absent.map(String),
       deletesOutdated: plan.deletes.length > 0,
     });
+    const disabled = this.options.veto(observed) === 'RecoveryDisabled' ? DISABLED : undefined;
+    const obstacle = plan.refusal === undefined ? disabled : describeRefusal(observed, input, plan.refusal);
     const entry: RescueEntry = {
       ...planEntry(plan),
       phase: 'Planned',
-      ...(plan.refusal === undefined ? { decision: value } : stored(describeRefusal(observed, input, plan.refusal))),
+      ...(obstacle === undefined ? { decision: value } : stored(obstacle)),
     };
     const ordinary = acted.planned.plan;
     if (ordinary.kind !== 'Blocked') return { ...acted, rescuing: { entry } };
@@ -144,11 +155,13 @@ export class Rescuer {
     const isFresh = reading !== undefined && reading.ageMs <= READING_AGE_MAX_MS;
     const needsEvidence = isUnderWay(rescue) && rescue.survivor === undefined;
     const input = await inputOf(observed, decision, members, isFresh ? reading : UNREAD, needsEvidence, signal);
-    const step = nextRescueStep(input, rescue);
-    if (step === undefined || step.kind === 'Copy') return undefined;
-    const show = (now: Rescue, obstacle?: Obstacle) => inProgress(observed, planned, input, step, now, obstacle);
+    const next = nextRescueStep(input, rescue);
+    if (next === undefined || next.kind === 'Copy') return undefined;
     const veto = this.options.veto(observed);
     // A setting is put back also during a pause.
+    const putsBack = veto !== undefined && rescue.checkpointTimeout !== undefined && next.kind !== 'GiveBack';
+    const step = putsBack ? ({ kind: 'PutBack' } as const) : next;
+    const show = (now: Rescue, obstacle?: Obstacle) => inProgress(observed, planned, input, step, now, obstacle);
     if (veto === 'NotLeading' || (veto !== undefined && step.kind !== 'PutBack' && step.kind !== 'GiveBack'))
       return inProgress(
         observed,
@@ -173,6 +186,8 @@ export class Rescuer {
         return show(rescue, describeRefusal(observed, input, step.refusal));
       case 'MoveAway':
         return show(rescue, describeMoveAway(observed, step.id));
+      case 'Reopen':
+        return show(rescue, describeReopen(step.id));
       default:
         try {
           return show(await perform(observed, rescue, step, signal));
@@ -198,7 +213,9 @@ const UNREAD: PageserverReading = {
   ageMs: 0,
   unmovedMs: 0,
 };
-const DISABLED: Obstacle = { problem: 'spec.recovery.mode is Disabled.' };
+const DISABLED: Obstacle = {
+  problem: 'spec.recovery.mode is Disabled. Set it to Propose, with which nothing else is done without you.',
+};
 
 function readPageserver({ cluster, timeline, record, rescue }: Observed): PageserverReading | undefined {
   if (cluster.pageservers === undefined) return NOT_ASKED;
@@ -215,7 +232,7 @@ async function inputOf(
   { answer: pageserver, unmovedMs }: PageserverReading,
   needsEvidence: boolean,
   signal: AbortSignal,
-): Promise<StepInput> {
+): Promise<RescueInput> {
   const { cluster, rescue } = observed;
   const isAsked = (answer: PageserverAnswer) => needsEvidence && answer.kind === 'Position';
   const looksForWal = isAsked(pageserver) && (!isUnderWay(rescue) || rescue?.phase === 'Probing');
@@ -239,14 +256,17 @@ async function inputOf(
 function inProgress(
   observed: Observed,
   planned: Planned,
-  input: StepInput,
+  input: RescueInput,
   step: RescueStep,
   rescue: Rescue,
   obstacle?: Obstacle,
 ): Acted & { readonly rescuing: Rescuing } {
   const { cluster, rescue: before } = observed;
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
-  const isLate = isUnderWay(rescue) && Math.abs(input.wallTimeMs - rescue.sinceMs) >= PHASE_MS_MAX;
+  const isLate =
+    isUnderWay(rescue) &&
+    (Math.abs(input.wallTimeMs - rescue.sinceMs) >= PHASE_MS_MAX ||
+      Math.abs(input.wallTimeMs - rescue.startedMs) >= RESCUE_MS_MAX);
   const problem =
     obstacle ?? (isLate && step.kind !== 'Note' ? { problem: `${doing}, ${whyLate(observed, step)}.` } : undefined);
   const isWaiting = problem !== undefined || step.kind === 'Wait' || step.kind === 'Restart' || step.kind === 'Hurry';
@@ -263,7 +283,10 @@ function inProgress(
     ...(step.kind === 'Restart' ? { repair: { id: step.id, acceptedLoss: acceptanceOf(rescue) } } : {}),
   };
   const isPreparing =
-    problem === undefined && step.kind !== 'Restart' && ['Uploading', 'Probing', 'Seeding'].includes(rescue.phase);
+    problem === undefined &&
+    !isLate &&
+    step.kind !== 'Restart' &&
+    ['Uploading', 'Probing', 'Seeding'].includes(rescue.phase);
   return {
     planned: { ...planned, plan, donor: undefined, missed: undefined },
     rescuing: {

@@ -78,6 +78,12 @@ export function describeMoveAway({ timeline, cluster }: Observed, id: Safekeeper
   };
 }
 
+export function describeReopen(id: SafekeeperId): Obstacle {
+  return {
+    problem: `More of the timeline has turned up than the plan knew. Restart safekeeper ${id}, which refuses the timeline until then, and run rescue again.`,
+  };
+}
+
 /** What the rescue does now, as the end of "The rescue …". */
 export function describeStep(step: RescueStep, rescue: Rescue, { pageserver }: RescueInput): string {
   if (step.kind === 'Restart') return `waits for the restart of safekeeper ${step.id}`;
@@ -85,6 +91,9 @@ export function describeStep(step: RescueStep, rescue: Rescue, { pageserver }: R
   if (step.kind === 'Wait' && step.on === 'Refill') return `waits while a compute refills safekeeper ${step.id}`;
   if (step.kind === 'Wait' && step.on === 'Pageserver')
     return `waits for the pageserver${pageserver.kind === 'Unknown' ? ` (${pageserver.problem})` : ''}`;
+  if (step.kind === 'Wait' && step.on === 'Probe') return `waits until safekeeper ${step.id} can read remote storage`;
+  if (step.kind === 'Wait' && step.on === 'Replay')
+    return `waits until the pageserver, which finds safekeepers through the broker, has taken the remote WAL up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`;
   switch (rescue.phase) {
     case 'Uploading':
       return 'has the pageserver upload its position';

@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { rescueEntry } from '../../../src/api/rescue.ts';
+import type { Answer } from '../../../src/domain/observation.ts';
+import { beginRescue, nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
+import { LOST, NOW_MS, SILENT, WALL_MS } from '../../support/domain/observations.ts';
+import { ALL_LOST, type Answers, position, situation, written } from '../../support/domain/rescues.ts';
+
+const SEGMENT = 16 << 20;
+const EXCLUDED: Answer = { kind: 'NotFound', isExcluded: true };
+const SEALED: Answer = { kind: 'NotFound', seal: 'Managed' };
+const REPLAYING = { phase: 'Replaying', remoteLsn: BigInt(SEGMENT) };
+
+const changed = (answer: any, more: object) => ({ ...answer, status: { ...answer.status, ...more } }) as Answer;
+const relay = (more = {}) => changed(written(SEGMENT, [0, 1_000]), more);
+
+/** Of a rescue that began at 1,000 with all replicas lost, and has been in its phase for two minutes. */
+function stepAt(answers: Answers, stored: object, changes: object = {}) {
+  const first = situation(ALL_LOST, { committedLsn: 5_000n });
+  const rescue = { ...beginRescue(first.input, first.plan), sinceMs: WALL_MS - 120_000, ...stored };
+  const { input } = situation(answers, changes);
+  return nextRescueStep({ ...input, nowMs: NOW_MS + 60_000 }, rescue) as any;
+}
+
+test('no compute can be elected beside a relay', () => {
+  const step = stepAt({ 1: relay(), 2: LOST, 3: LOST }, REPLAYING, { managed: [] });
+  expect(step).toMatchObject({ kind: 'Exclude', id: 2n, seed: { relayUntilLsn: undefined } });
+});
+
+test('remote WAL is given up only if the pageserver is connected, and takes no more of it', () => {
+  const step = (more: object) => stepAt({ 1: relay(more), 2: SEALED, 3: SEALED }, REPLAYING);
+  expect(step({ isRead: false })).toEqual({ kind: 'Wait', on: 'Replay' });
+  expect(step({ isRead: true })).toMatchObject({ kind: 'Note', rescue: { phase: 'Seeding' } });
+});
+
+test('a rescue is not abandoned while its tombstones would pass for a deletion', () => {
+  const found = written(2_000, [3, 100]);
+  const stored = { phase: 'Seeding', term: 3n };
+  expect(stepAt({ 1: EXCLUDED, 2: LOST, 3: found }, stored)).toEqual({ kind: 'Reopen', id: 1n });
+  expect(stepAt({ 1: LOST, 2: LOST, 3: found }, stored)).toMatchObject({ rescue: { phase: 'Abandoned' } });
+});
+
+test("the tenant's setting is put back while the rescue waits for anything but the pageserver", () => {
+  const [stored, pageserver] = [{ checkpointTimeout: '9m' }, position(1_000n, { isUploaded: false })];
+  expect(stepAt(ALL_LOST, stored, { pageserver })).toEqual({ kind: 'Hurry' });
+  expect(stepAt({ ...ALL_LOST, 3: SILENT }, stored, { pageserver })).toEqual({ kind: 'PutBack' });
+});
+
+test('only a compute that was taken over makes up for a known loss', () => {
+  const elected = changed(written(9_000, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
+  const ended = (compute?: string) =>
+    rescueEntry(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute }).rescue);
+  expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Resumed', walLostBytes: 0 });
+  expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
+});

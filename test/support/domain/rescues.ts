@@ -1,0 +1,37 @@
+import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
+import type { Answer } from '../../../src/domain/observation.ts';
+import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
+import { needsNobody, planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
+import { ids, LOST, planInput, present, statusOf } from './observations.ts';
+
+export type Answers = Record<number, Answer>;
+
+export const at = (flushLsn: number, more = {}) => present({ flushLsn, commitLsn: flushLsn, ...more });
+/** As a compute creates it again. */
+export const from = (start: bigint, flushLsn: number) =>
+  ({ kind: 'Status', status: { ...statusOf({ flushLsn, commitLsn: flushLsn }), timelineStartLsn: start } }) as Answer;
+export const ALL_LOST = { 1: LOST, 2: LOST, 3: LOST };
+
+export function position(lowestLsn: bigint, more = {}) {
+  const usual = { highestLsn: lowestLsn, uploadedLsn: lowestLsn, isUploaded: true, isStartable: true, pgVersion: 17 };
+  return { kind: 'Position', lowestLsn, ...usual, ...more };
+}
+
+/** The pageserver is at 1,000, remote storage has nothing, and all pods are protected. */
+export function situation(answers: Answers, { pageserver = position(1_000n), ...changes }: Record<string, any> = {}) {
+  const input = planInput(answers, { ingested: pageserver.kind === 'Position' ? pageserver : undefined, ...changes });
+  const planned = planRecovery(input);
+  const { members, replicas } = planned;
+  const usual = { positionUnmovedMs: 60_000, remoteLsn: 0n, membership: NO_MEMBERSHIP, managed: ids(1, 2, 3) };
+  const rescueInput = { ...usual, ...input, members, replicas, pageserver } as RescueInput;
+  const plan = planRescue(rescueInput);
+  return { input: rescueInput, planned, plan, needsNobody: needsNobody(rescueInput, plan) };
+}
+
+/** Its WAL begins where the first of these terms does. */
+export function written(flushLsn: number, ...terms: Array<[term: number, lsn: number]>): Answer {
+  const termHistory = terms.map(([term, lsn]) => ({ term: BigInt(term), lsn: BigInt(lsn) }));
+  const { term } = termHistory.at(-1)!;
+  const status = statusOf({ term, lastLogTerm: term, flushLsn, commitLsn: flushLsn });
+  return { kind: 'Status', status: { ...status, termHistory, timelineStartLsn: termHistory[0]!.lsn } } as Answer;
+}
