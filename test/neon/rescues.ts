@@ -142,6 +142,42 @@ const RESCUES: Readonly<Record<string, History>> = {
     ]),
   ),
 
+  'all disks are lost, without remote storage': {
+    async play(site) {
+      for (const id of IDS) site.safekeeper(id).hasRemoteStorage = false;
+      await rest(await used(site, 'idle'));
+      await restart(site.main);
+      await strike(site, IDS);
+      await untilLost(site);
+      await rescue(site);
+      site.check(await site.main.commits(), 'the same compute does not go on');
+    },
+  },
+
+  'all disks are lost, and a new compute starts on a branch without its rows': {
+    mode: 'Operator',
+    async play(site) {
+      const branch = await used(site, 'branch');
+      await rest(site.main);
+      await restart(branch);
+      branch.isWriting = false;
+      await sleep(1);
+      await branch.untilIngested();
+      await strike(site, IDS);
+      await until('empty replicas', async () =>
+        (await Promise.all(IDS.map((id) => branch.replica(id)))).every(Boolean),
+      );
+      await untilLost(site);
+      await branch.kill();
+      await branch.start();
+      site.check((await branch.lostRows()).length > 0, 'the new compute has all rows');
+      await branch.sql('create table unread as select generate_series(1, 100000)');
+      const knowsOfIt = async () => (await site.kubernetes!.timelineObject(branch.timeline)).status.rescue?.foreignTerm;
+      await until('a plan with the other history', knowsOfIt);
+      await rescue(site, '--delete-outdated');
+    },
+  },
+
   'all volumes go back to a snapshot': {
     async play(site) {
       await rollBack(site);

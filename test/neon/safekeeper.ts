@@ -20,6 +20,8 @@ export class Safekeeper {
   readonly disk: string;
   /** Pods so far. */
   starts = 0;
+  /** From its next pod on. */
+  hasRemoteStorage = true;
   private readonly name: string;
   private readonly kubernetes: Kubernetes | undefined;
   private readonly connections = new Set<Socket>();
@@ -172,7 +174,7 @@ export class Safekeeper {
       `--listen-pg=${address}:${WAL_PORT}`,
       `--listen-http=${address}:${HTTP_PORT}`,
       `--broker-endpoint=http://${BROKER}`,
-      `--remote-storage={local_path='${join(DIRECTORY, 'remote')}'}`,
+      ...(this.hasRemoteStorage ? [`--remote-storage={local_path='${join(DIRECTORY, 'remote')}'}`] : []),
     ];
   }
 
