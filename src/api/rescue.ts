@@ -182,7 +182,7 @@ export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
     hasCompute,
     checkpointTimeout,
     compute,
-    startedMs: Date.parse(entry.startedAt ?? '') || 0,
+    startedMs: Date.parse(entry.startedAt ?? entry.since ?? '') || 0,
     sinceMs: Date.parse(entry.since ?? '') || 0,
     survivor: entry.survivor === undefined ? undefined : toSafekeeperId(entry.survivor),
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,

@@ -279,7 +279,7 @@ function inProgress(
     message:
       problem === undefined
         ? `${doing}. Keep computes and pageservers running.`
-        : `The rescue cannot go on. ${problem.problem}${problem.command === undefined ? '' : ` Run: ${problem.command}`}`,
+        : `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem.problem}${problem.command === undefined ? '' : ` Run: ${problem.command}`}`,
     ...(step.kind === 'Restart' ? { repair: { id: step.id, acceptedLoss: acceptanceOf(rescue) } } : {}),
   };
   const isPreparing =
