@@ -1,9 +1,8 @@
 import type { PodEvent } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { idOf, isReplaced, podAfter } from '../pods/cluster-view.ts';
-import { cannotPullRestore, findRestore, restoreReport } from '../pods/layout.ts';
+import { cannotPullRestore, findRestore, hasPulled, restoreReport } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
-import { hasPulled } from '../proofs/image.ts';
 import { whyNotRestartable } from './repair-plan.ts';
 import { inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';

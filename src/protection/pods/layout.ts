@@ -135,3 +135,13 @@ export function readsRoster(pod: Pod): boolean {
   const container = findRestore(pod);
   return container !== undefined && hasFlag(container, '--roster');
 }
+
+/** Whether the pod has pulled this image, or another version of it. */
+export function hasPulled(pod: Pod, image: string): boolean {
+  const { running, terminated } = restoreState(pod) ?? {};
+  return (running ?? terminated) !== undefined && repositoryOf(findRestore(pod)?.image ?? '') === repositoryOf(image);
+}
+
+function repositoryOf(image: string): string {
+  return image.replace(/(:[^:/@]+)?(@.*)?$/, '');
+}

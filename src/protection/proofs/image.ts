@@ -3,17 +3,10 @@ import { isRecord, parseJson } from '../../base/json.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import { type Secret, SECRETS } from '../../kube/core-objects.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import { findRestore, restoreState } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import type { OperatorImage } from '../webhook/registration.ts';
 
 type Client = Pick<KubeClient, 'get'>;
-
-/** Whether the pod has pulled this image, or another version of it. */
-export function hasPulled(pod: Pod, image: string): boolean {
-  const { running, terminated } = restoreState(pod) ?? {};
-  return (running ?? terminated) !== undefined && repositoryOf(findRestore(pod)?.image ?? '') === repositoryOf(image);
-}
 
 /** The operator's pull secrets, but for those that are known to be for other registries. */
 export async function neededPullSecrets(
@@ -78,8 +71,4 @@ function registriesIn(secret: Pick<Secret, 'data'> | undefined): string[] | unde
 function registryOf(image: string): string {
   const host = /^([^/]*[.:][^/]*|localhost)\//.exec(image)?.[1] ?? 'docker.io';
   return host.endsWith('.docker.io') ? 'docker.io' : host;
-}
-
-function repositoryOf(image: string): string {
-  return image.replace(/(:[^:/@]+)?(@.*)?$/, '');
 }

@@ -4,13 +4,13 @@ import { describeError } from '../../base/failure.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type ClusterView, idOf, isReplaced, neededIds } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
-import { findRestore } from '../pods/layout.ts';
+import { findRestore, hasPulled } from '../pods/layout.ts';
 import { type Pod, workloadOf } from '../pods/pod.ts';
 import { successorOf } from '../pods/successor.ts';
 import type { Owners } from '../pods/workloads.ts';
 import type { OperatorImage } from '../webhook/registration.ts';
 import { type Admission, dryRun, dryRunInjection } from './dry-run.ts';
-import { findMissingPullSecret, hasPulled } from './image.ts';
+import { findMissingPullSecret } from './image.ts';
 
 /** The pod that a workload would get now, and what would become of it. */
 export interface Rehearsal {
