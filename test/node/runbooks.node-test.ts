@@ -20,9 +20,11 @@ const LEFT_OUT: ReadonlyArray<readonly [RegExp, string]> = [
   [/…/, 'the reader has to complete it'],
 ];
 
-/** The cluster is healthy, so these must refuse, and for this reason. All other commands must succeed. */
+/** The cluster is healthy and has one node, so these must refuse, and for this reason. All other commands must succeed. */
 const REFUSALS: ReadonlyArray<readonly [RegExp, RegExp]> = [
   [/safekeepers (approve|force-donor) /, /refused: .* has no open proposal/],
+  [/safekeepers check /, /exit code 1[^]*MajorityOnOneNode/],
+  [/--new-disk/, /refused: safekeeper 3 runs/],
   [/safekeepers replace /, /refused: safekeeper 4 /],
   [/safekeepers drain /, /refused: (safekeeper 4 |only the storage controller)/],
   [/--from s3:[^]*--all-lost/, /snapshot written[^]*refused: The archive is too old/],
@@ -92,6 +94,7 @@ test.for(BLOCKS)('$page: $heading', async ({ text }, { skip }) => {
   // The block before may have deleted a pod or an object, or made files. A terminating pod is still ready.
   await expect.poll(() => run('kubectl get pod safekeeper-3 -o jsonpath={.metadata.deletionTimestamp}')).toBe('');
   await expect.poll(() => run(`kubectl wait pod/safekeeper-3 skc/neon skt/${name} --for=condition=Ready`)).toBeTruthy();
+  await run('kubectl wait skt --all --for=condition=Ready --timeout=2m');
   const pasted = paste(`rm -rf timeline.tar new-disk/${TENANT}\n${text}`, await placeholders());
   const [, refusal] = REFUSALS.find(([pattern]) => pattern.test(text)) ?? [];
   if (refusal === undefined) await pasted;
