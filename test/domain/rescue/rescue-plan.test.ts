@@ -130,7 +130,7 @@ describe('a disk from before the timeline began again', () => {
   });
 
   test('is not one that merely begins earlier than a refilled replica of the same history', () => {
-    const refilled = { ...OLD, status: { ...(OLD as any).status, timelineStartLsn: 500n } } as Answer;
+    const refilled = { ...OLD, status: { ...OLD.status, timelineStartLsn: 500n } } as Answer;
     expect(situation({ 1: OLD, 2: refilled, 3: OLD }, { pageserver }).planned.plan.kind).toBe('Settled');
   });
 });

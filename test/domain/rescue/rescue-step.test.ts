@@ -10,7 +10,7 @@ const EXCLUDED: Answer = { kind: 'NotFound', isExcluded: true };
 const SEALED: Answer = { kind: 'NotFound', seal: 'Managed' };
 const REPLAYING = { phase: 'Replaying', remoteLsn: BigInt(SEGMENT) };
 
-const changed = (answer: any, more: object) => ({ ...answer, status: { ...answer.status, ...more } }) as Answer;
+const changed = (answer, more: object) => ({ ...answer, status: { ...answer.status, ...more } }) as Answer;
 const relay = (more = {}) => changed(written(SEGMENT, [0, 1_000]), more);
 
 /** Of a rescue that began at 1,000 with all replicas lost, and has been in its phase for two minutes. */
@@ -18,7 +18,7 @@ function stepAt(answers: Answers, stored: object, changes: object = {}) {
   const first = situation(ALL_LOST, { committedLsn: 5_000n });
   const rescue = { ...beginRescue(first.input, first.plan), sinceMs: WALL_MS - 120_000, ...stored };
   const { input } = situation(answers, changes);
-  return nextRescueStep({ ...input, nowMs: NOW_MS + 60_000 }, rescue) as any;
+  return nextRescueStep({ ...input, nowMs: NOW_MS + 60_000 }, rescue);
 }
 
 test('no compute can be elected beside a relay', () => {
@@ -48,7 +48,7 @@ test("the tenant's setting is put back while the rescue waits for anything but t
 test('only a compute that was taken over makes up for a known loss', () => {
   const elected = changed(written(9_000, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
   const ended = (compute?: string) =>
-    rescueEntry(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute }).rescue);
+    rescueEntry(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute })!.rescue);
   expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Resumed', walLostBytes: 0 });
   expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
 });

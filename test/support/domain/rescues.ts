@@ -18,7 +18,7 @@ export function position(lowestLsn: bigint, more = {}) {
 }
 
 /** The pageserver is at 1,000, remote storage has nothing, and all pods are protected. */
-export function situation(answers: Answers, { pageserver = position(1_000n), ...changes }: Record<string, any> = {}) {
+export function situation(answers: Answers, { pageserver = position(1_000n), ...changes } = {}) {
   const input = planInput(answers, { ingested: pageserver.kind === 'Position' ? pageserver : undefined, ...changes });
   const planned = planRecovery(input);
   const { members, replicas } = planned;
