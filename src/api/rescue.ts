@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { INVALID_LSN, formatLsn, type Lsn, parseLsn } from '../domain/lsn.ts';
 import { generation } from '../domain/membership.ts';
 import { lostBytesOf, type RescuePlan, type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
-import type { ComputeState, Rescue, RescuePhase } from '../domain/rescue/rescue-step.ts';
+import type { ComputeState, Rescue, RescuePhase } from '../domain/rescue/rescue.ts';
 import type { Seed } from '../domain/rescue/seed.ts';
 import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
 import { bounds } from './bounds.ts';

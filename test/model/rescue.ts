@@ -5,7 +5,8 @@ import type { Answer } from '../../src/domain/observation.ts';
 import { remember, EMPTY_MEMORY } from '../../src/domain/recovery/recovery-memory.ts';
 import { judgeReplicas } from '../../src/domain/replicas/replica-state.ts';
 import { planRescue, type RescueInput } from '../../src/domain/rescue/rescue-plan.ts';
-import { beginRescue, nextRescueStep, type Rescue, type RescueStep } from '../../src/domain/rescue/rescue-step.ts';
+import { nextRescueStep } from '../../src/domain/rescue/rescue-step.ts';
+import { beginRescue, type Rescue, type RescueStep } from '../../src/domain/rescue/rescue.ts';
 import { type Seed, writerOf } from '../../src/domain/rescue/seed.ts';
 
 // A timeline that has lost all three replicas. The shipped planner rescues it, in every order of its steps, those of a running

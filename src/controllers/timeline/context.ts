@@ -6,7 +6,7 @@ import { rescueOf } from '../../api/rescue.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import type { Clock } from '../../base/clock.ts';
-import { isUnderWay } from '../../domain/rescue/rescue-step.ts';
+import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { TimelineRecord } from '../state/record.ts';

@@ -6,7 +6,7 @@ import type { Decisions, Plan } from '../../domain/recovery/plan.ts';
 import { isSurvivorDecision } from '../../domain/recovery/proposal.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
-import { acceptanceOf } from '../../domain/rescue/rescue-step.ts';
+import { acceptanceOf } from '../../domain/rescue/rescue.ts';
 import type { ReconcileContext, Rescuing } from './steps.ts';
 
 type Handled = Pick<

@@ -6,7 +6,7 @@ import { hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
 import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-memory.ts';
 import type { Ingested } from '../../domain/rescue/pageserver.ts';
-import { isUnderWay } from '../../domain/rescue/rescue-step.ts';
+import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { withoutTraces } from '../../domain/rescue/seed.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { readProcess } from '../access/connection/safekeeper-handle.ts';

@@ -13,7 +13,7 @@ import type { PlanInput } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
 import type { Ingested } from '../../domain/rescue/pageserver.ts';
-import { isUnderWay, type Rescue } from '../../domain/rescue/rescue-step.ts';
+import { isUnderWay, type Rescue } from '../../domain/rescue/rescue.ts';
 import type { Seed } from '../../domain/rescue/seed.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { rescueEntry } from '../../../src/api/rescue.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
-import { beginRescue, nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
+import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
+import { beginRescue } from '../../../src/domain/rescue/rescue.ts';
 import { LOST, NOW_MS, SILENT, WALL_MS } from '../../support/domain/observations.ts';
 import { ALL_LOST, type Answers, position, situation, written } from '../../support/domain/rescues.ts';
 

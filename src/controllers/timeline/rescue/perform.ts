@@ -2,7 +2,7 @@ import { Failure } from '../../../base/failure.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../../domain/ids.ts';
 import { NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
-import type { Rescue, RescueStep } from '../../../domain/rescue/rescue-step.ts';
+import type { Rescue, RescueStep } from '../../../domain/rescue/rescue.ts';
 import { borrowedBy, seedSettings, writerOf } from '../../../domain/rescue/seed.ts';
 import { HURRIED } from '../../access/pageservers/uploads.ts';
 import type { Observed } from '../steps.ts';

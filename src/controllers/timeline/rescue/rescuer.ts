@@ -17,16 +17,16 @@ import {
   planRescue,
   type RescueInput,
 } from '../../../domain/rescue/rescue-plan.ts';
+import { nextRescueStep } from '../../../domain/rescue/rescue-step.ts';
 import {
   acceptanceOf,
   awaitsCompute,
   baselineAfter,
   beginRescue,
   isUnderWay,
-  nextRescueStep,
   type Rescue,
   type RescueStep,
-} from '../../../domain/rescue/rescue-step.ts';
+} from '../../../domain/rescue/rescue.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import { type Acted, correlation, type Decision, type Observed, type Rescuing } from '../steps.ts';

@@ -5,7 +5,7 @@ import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.t
 import { formatLsn } from '../../../domain/lsn.ts';
 import { summary } from '../../../domain/recovery/quorum-lost.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
-import type { Rescue, RescueStep } from '../../../domain/rescue/rescue-step.ts';
+import type { Rescue, RescueStep } from '../../../domain/rescue/rescue.ts';
 import type { Observed } from '../steps.ts';
 
 /** What a person has to do. */

@@ -1,0 +1,155 @@
+import type { SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import { NO_MEMBERSHIP } from '../membership.ts';
+import { answersOf } from '../observation.ts';
+import { survivorDecision } from '../recovery/proposal.ts';
+import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
+import type { Baseline } from '../replicas/baseline.ts';
+import { statusOf } from '../replicas/replica-state.ts';
+import { INITIAL_TERM, type Term } from '../term.ts';
+import type { RescueInput, RescuePlan, RescueRefusal } from './rescue-plan.ts';
+import type { Seed } from './seed.ts';
+
+// What a rescue stores, and the steps that it can take.
+
+export type RescuePhase =
+  | 'Uploading'
+  | 'Copying'
+  | 'Probing'
+  | 'Replaying'
+  | 'Seeding'
+  | 'Resuming'
+  | 'Done'
+  | 'Abandoned';
+
+/**
+ * `Found`: it has reached a seed, and is told that the log is its own. `Fenced`: it has to be elected again. `Stuck`: it does not
+ * send its WAL, which it has probably removed. `Foreign`: it has written another history. `Started`: one was elected that had not
+ * shown itself before, so it may be a new one.
+ */
+export type ComputeState = 'Found' | 'Fenced' | 'Resumed' | 'Stuck' | 'Foreign' | 'Started';
+
+export interface Rescue extends Omit<RescuePlan, 'refusal'> {
+  readonly phase: RescuePhase;
+  /** Wall times at which it began, and its phase. */
+  readonly startedMs: number;
+  readonly sinceMs: number;
+  /** See {@link Seed.term}. */
+  readonly term: Term;
+  /** Whether the pageserver has all that remote storage could give it. */
+  readonly isReplayed: boolean;
+  /** The tenant's `checkpoint_timeout`, while it may be changed; empty for none of its own. */
+  readonly checkpointTimeout: string | undefined;
+  /** Undefined while no running compute has shown itself. */
+  readonly compute: ComputeState | undefined;
+}
+
+export type RescueWait = 'Pageserver' | 'Upload' | 'Member' | 'Refill' | 'Probe' | 'Replay' | 'Compute';
+
+export type RescueStep =
+  /** Store this, before anything else is done. */
+  | { readonly kind: 'Note'; readonly rescue: Rescue }
+  | { readonly kind: 'Wait'; readonly on: RescueWait; readonly id?: SafekeeperId }
+  | { readonly kind: 'Refuse'; readonly refusal: RescueRefusal }
+  /**
+   * Has the pageserver upload what it has in memory. It never uploads records without data: with `ifEmpty` that is stored
+   * then, and otherwise it is made to drop them.
+   */
+  | { readonly kind: 'Hurry'; readonly ifEmpty?: Rescue }
+  /** Undoes the setting for that. */
+  | { readonly kind: 'PutBack' }
+  /** The ordinary plan copies the survivor. */
+  | { readonly kind: 'Copy' }
+  /** `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
+  | { readonly kind: 'Restart'; readonly id: SafekeeperId; readonly seed: Seed | undefined }
+  /** The same has to be done by a person. */
+  | { readonly kind: 'MoveAway'; readonly id: SafekeeperId }
+  /** A person has to restart the safekeeper, which then forgets its tombstone. */
+  | { readonly kind: 'Reopen'; readonly id: SafekeeperId }
+  /** Leaves a tombstone, which keeps computes away. A member without a replica gets `seed` first, which fails on any directory. */
+  | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
+  | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
+  /**
+   * Has a seed name the compute as its writer; `vote` is its term. `GiveBack` takes back, in the same write, the generation with
+   * which it has passed a tombstone: a vote from between the two would count later.
+   */
+  | {
+      readonly kind: 'Name' | 'GiveBack';
+      readonly id: SafekeeperId;
+      readonly lsn: Lsn;
+      readonly writer: Term;
+      readonly vote: Term;
+    }
+  | { readonly kind: 'Fence'; readonly ids: readonly SafekeeperId[]; readonly term: Term };
+
+/** A compute tries a safekeeper once a second. */
+export const KNOCK_MS = 3_000;
+
+export function beginRescue(input: RescueInput, { refusal: _refusal, ...plan }: RescuePlan): Rescue {
+  const begun = {
+    phase: 'Uploading',
+    startedMs: input.wallTimeMs,
+    sinceMs: input.wallTimeMs,
+    isReplayed: false,
+  } as const;
+  return { ...plan, ...begun, term: INITIAL_TERM, checkpointTimeout: undefined, compute: undefined };
+}
+
+export function isUnderWay(rescue: Pick<Rescue, 'phase'> | undefined): boolean {
+  return rescue !== undefined && rescue.phase !== 'Done' && rescue.phase !== 'Abandoned';
+}
+
+/** Whether the timeline is whole, but a compute that ran before may still come. */
+export function awaitsCompute({ phase, survivor, compute }: Rescue): boolean {
+  return phase === 'Done' && survivor === undefined && compute === undefined;
+}
+
+/** The value by which `restore` and the ordinary plan know that the loss is accepted. */
+export function acceptanceOf({ id, survivor }: Rescue): string {
+  return survivor === undefined ? id : survivorDecision(survivor);
+}
+
+/**
+ * What all members must have from this phase on, in place of all that was remembered of them; undefined when that stays. With
+ * it, replicas that lack commits of the survivor cannot pass for witnesses.
+ */
+export function baselineAfter(
+  { observation, pageserver, membership }: RescueInput,
+  rescue: Rescue,
+): Baseline | undefined {
+  const status = rescue.survivor === undefined ? undefined : statusOf(observation, rescue.survivor);
+  if (rescue.phase === 'Copying' && status !== undefined) {
+    const commitLsn = maxLsn(status.commitLsn, pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN);
+    return { startLsn: status.timelineStartLsn, commitLsn, generation: status.membership.generation };
+  }
+  if (rescue.phase !== 'Done' || rescue.survivor !== undefined) return undefined;
+  const [seeded] = answersOf(observation).filter((each) => each.status.timelineStartLsn === rescue.lsn);
+  const { generation } = seeded?.status.membership ?? membership ?? NO_MEMBERSHIP;
+  return { startLsn: rescue.lsn, commitLsn: rescue.lsn, generation };
+}
+
+export function noteOf(
+  { wallTimeMs }: RescueInput,
+  rescue: Rescue,
+  phase: RescuePhase,
+  more: Partial<Rescue> = {},
+): RescueStep {
+  return { kind: 'Note', rescue: { ...rescue, ...more, phase, sinceMs: wallTimeMs } };
+}
+
+export type Present = ReturnType<typeof presentOf>[number];
+
+export function presentOf({ members, observation }: RescueInput, { absent }: Rescue) {
+  return members.all
+    .filter((id) => !absent.includes(id))
+    .map((id) => {
+      const answer = observation.get(id)?.answer;
+      const isExcluded = answer?.kind === 'NotFound' && answer.isExcluded === true;
+      return { id, answer, isExcluded, status: answer?.kind === 'Status' ? answer.status : undefined };
+    });
+}
+
+/** Whether the member has had its replica, unchanged, for that long. */
+export function hasWaited({ memory, observation, nowMs }: RescueInput, id: SafekeeperId, durationMs: number): boolean {
+  return Math.min(sameAnswerForMs(memory, observation, id, nowMs), unmovedForMs(memory, id, nowMs)) >= durationMs;
+}
