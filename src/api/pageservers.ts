@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { bounds } from './bounds.ts';
 import { tokenSecretRefSchema } from './connection.ts';
 import { podsSchema } from './discovery.ts';

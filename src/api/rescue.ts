@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { INVALID_LSN, formatLsn, type Lsn, parseLsn } from '../domain/lsn.ts';
 import { generation } from '../domain/membership.ts';
 import { lostBytesOf, type RescuePlan, type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
