@@ -70,7 +70,9 @@ describe('the table', () => {
     expect(lines[0]).toMatch(/^ {2}TENANT\/TIMELINE +WAL +TERM \(LOG\) +GEN +COMMIT_LSN +END OF WAL +SEGMENTS$/);
     expect(lines[1]).toMatch(/^● 1{32}\/1{32} on disk +1 \(1\) +1 +0\/4800030 +0\/4800030 +3\/3$/);
     expect(lines[2]).toMatch(/^✖ 1{32}\/2{32} on disk .* 2\/3$/);
-    expect(lines[3]).toMatch(new RegExp(`^ {4}✖ SegmentsMissing: Segment ${SEGMENT} is missing: .*peer\\.$`));
+    expect(lines[3]).toMatch(
+      new RegExp(`^ {4}✖ SegmentsMissing: Segment ${SEGMENT} is missing: .*repair ID" instead\\.$`),
+    );
     expect(lines[4]).toMatch(/^● 1{32}\/3{32} offloaded .* 0\/0$/);
     expect(lines.at(-2)).toBe(
       `✖ ${data.path} of safekeeper 4: 3 timelines, 1 of them unsound: 1 problem; --deep reads every record of ` +
