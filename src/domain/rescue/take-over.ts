@@ -20,7 +20,7 @@ const RESUME_MS_MAX = 20_000;
  */
 export function resume(input: RescueInput, rescue: Rescue): RescueStep {
   const { members, wallTimeMs, replicas } = input;
-  const end = (compute: ComputeState | undefined) => noteOf(input, rescue, 'Done', { compute });
+  const end = (compute: ComputeState | undefined) => endWith(input, rescue, compute);
   const waitedMs = Math.abs(wallTimeMs - rescue.sinceMs);
   const present = presentOf(input, rescue);
   const elected = present.filter(({ status }) => status !== undefined && hasGoneOn(status, rescue));
@@ -60,6 +60,15 @@ export function resume(input: RescueInput, rescue: Rescue): RescueStep {
   if (highest < fenceTerm(rescue.term, 0))
     return { kind: 'Fence', ids: present.map(({ id }) => id), term: fenceTerm(highest, wallTimeMs) };
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : end('Stuck');
+}
+
+/** A compute that is stuck has to be replaced, so the next one must be able to start. */
+function endWith(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
+  const { pageserver } = input;
+  const done = noteOf(input, rescue, 'Done', { compute });
+  if (compute !== 'Stuck') return done;
+  if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
+  return pageserver.isStartable ? done : { kind: 'Refuse', refusal: 'NoPreviousRecord' };
 }
 
 /** What the replicas say of the compute that has written last. It is stored before they are replaced. */

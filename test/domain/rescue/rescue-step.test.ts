@@ -53,3 +53,12 @@ test('only a compute that was taken over makes up for a known loss', () => {
   expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Resumed', walLostBytes: 0 });
   expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
 });
+
+test('a rescue whose compute is stuck ends only where the next one can start', () => {
+  const elected = written(1_000, [3, 1_000], [4, 1_000]);
+  const step = (pageserver: object) =>
+    stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute: 'Fenced' }, { pageserver });
+  expect(step(position(1_000n))).toMatchObject({ rescue: { phase: 'Done', compute: 'Stuck' } });
+  expect(step(position(1_000n, { isStartable: false }))).toEqual({ kind: 'Refuse', refusal: 'NoPreviousRecord' });
+  expect(step({ kind: 'Unknown', problem: 'it is down' })).toEqual({ kind: 'Wait', on: 'Pageserver' });
+});
