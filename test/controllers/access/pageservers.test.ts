@@ -6,6 +6,7 @@ import { HURRIED, Uploads } from '../../../src/controllers/access/pageservers/up
 import { parseTypedTimeline } from '../../../src/domain/ids.ts';
 import { HttpClient } from '../../../src/http/client.ts';
 import { parsePageserverUrls } from '../../../src/safekeeper/storage-controller-answers.ts';
+import { FakeClock } from '../../support/fake-clock.ts';
 import { startHttpStub } from '../../support/http-stub.ts';
 
 const [TENANT, TIMELINE, OTHER] = ['a', 'b', 'c'].map((digit) => digit.repeat(32)) as [string, string, string];
@@ -65,6 +66,26 @@ test('the shards of a tenant are summed up, each from its newest attachment', as
   );
   expect(all.answer).toMatchObject({ lowestLsn: 0x30n, highestLsn: 0x40n, uploadedLsn: 0x20n, isUploaded: false });
   await expect(all.uploads.setting(ID.tenantId, signal)).rejects.toThrow('spec.storageController');
+});
+
+test('an outdated attachment does not count while the pageserver with the newer one is silent', async () => {
+  const attached: Record<string, unknown> = { 'http://old': [shard('', 5)], 'http://new': [shard('', 6)] };
+  const http = {
+    request: async ({ url }) => ({ status: 200, text: JSON.stringify(attached[new URL(url).origin] ?? 'nonsense') }),
+  };
+  const clock = new FakeClock();
+  const directory = new ShardDirectory({ http, findUrls: async () => ['http://old', 'http://new'], clock });
+  const owner = async () => {
+    await clock.advance(60_000);
+    await directory.refresh(signal);
+    return directory.shardsOf(ID.tenantId)[0]!.client.url;
+  };
+  expect(await owner()).toBe('http://new');
+  delete attached['http://new'];
+  await expect(owner()).rejects.toMatchObject({ reason: 'PageserverSilent' });
+  await expect(owner()).rejects.toMatchObject({ reason: 'PageserverSilent' });
+  attached['http://old'] = [shard('', 7)];
+  expect(await owner()).toBe('http://old');
 });
 
 test.each([

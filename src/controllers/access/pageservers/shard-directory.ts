@@ -92,11 +92,17 @@ export class ShardDirectory {
     };
     const urls = await findUrls(signal).catch(note);
     if (urls.length === 0) problem ??= 'no pageserver was found';
+    const add = (shard: PlacedShard) => tenants.set(shard.tenantId, [...(tenants.get(shard.tenantId) ?? []), shard]);
     await mapBounded(urls, CONCURRENCY, async (url) => {
       const client = new PageserverClient({ http, url });
-      for (const shard of await client.shards(signal).catch(note))
-        tenants.set(shard.tenantId, [...(tenants.get(shard.tenantId) ?? []), { ...shard, client }]);
+      for (const shard of await client.shards(signal).catch(note)) add({ ...shard, client });
     });
+    // An outdated attachment does not count because the pageserver with the newer one is silent.
+    for (const shard of problem === undefined ? [] : [...this.last.tenants.values()].flat())
+      if (
+        (tenants.get(shard.tenantId) ?? []).every((each) => each.id !== shard.id || each.generation < shard.generation)
+      )
+        add({ ...shard, isActive: false });
     return { tenants, problem };
   }
 }
