@@ -18,7 +18,7 @@ const peerSchema = z.object({
   url: z.url({ protocol: /^https?$/ }).optional(),
   /** The address behind the host name of `url`: DNS may know only ready pods. */
   ip: z.string().optional(),
-  /** No timeline is known to belong there, so nobody waits for it. */
+  /** Nobody waits for it: no timeline is known to belong there, or it starts only after this pod, which is told them all. */
   isSpare: z.boolean().optional(),
 });
 

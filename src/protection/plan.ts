@@ -51,7 +51,7 @@ export function plan(seen: Observed): Plan {
   const withheld = planWithholding(seen);
   const findings = runChecks({ ...seen, withheld });
   const observed = { ...seen, rolloutStates: guardedStates(seen) };
-  const { pods, mayChange, mayRestart, wantedRepairs, rolloutStates, nowMs } = observed;
+  const { pods, owners, mayChange, mayRestart, wantedRepairs, rolloutStates, nowMs } = observed;
   const mayBegin = (pod: Pod) => mayRestart && whyNoRepair(observed, pod) === undefined && isRehearsed(observed, pod);
   const repairs = planRepair(observed, exceptOnProbation(observed, wantedRepairs, nowMs), mayBegin, nowMs);
   return {
@@ -62,7 +62,7 @@ export function plan(seen: Observed): Plan {
     unlabelledBudget: planOwnBudget(observed, false),
     marks:
       mayChange === true
-        ? new Map(pods.map((pod) => [pod, marksFor(observed, pod, rolloutStates.get(pod))]))
+        ? new Map(pods.map((pod) => [pod, marksFor(observed, pod, rolloutStates.get(pod), owners.get(pod)?.workload)]))
         : undefined,
     webhook: planWebhook(observed),
     outlooks: outlooksOf(observed, repairs),

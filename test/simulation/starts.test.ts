@@ -125,6 +125,40 @@ test('when all volumes are new the pods start with every timeline sealed', async
   });
 });
 
+/** All pods go at once, and an `OrderedReady` set creates each when the one before is ready. */
+async function recreateInOrder(world: World, lostIds: number[]): Promise<void> {
+  world.kubernetes.patch('statefulsets', 'safekeeper', { spec: { podManagementPolicy: 'OrderedReady' } });
+  for (const each of world.inService) world.deletePod(each);
+  for (const each of world.inService) {
+    world.restart(each, lostIds.includes(each.id) ? new Map() : each.disk);
+    expect(await world.within(60, () => each.isReachable), `safekeeper ${each.id} does not start`).toBe(true);
+  }
+}
+
+test('an empty disk does not wait for peers whose pods are created only after it is ready', async () => {
+  await scenario({ ...TYPICAL, busy: 1 }, async (world) => {
+    await recreateInOrder(world, [1]);
+    await heals(world, 240);
+  });
+});
+
+test('neither do three, which start sealed', async () => {
+  await scenario(TYPICAL, async (world) => {
+    await recreateInOrder(world, [1, 2, 3]);
+    expect(world.inService.map(({ seals }) => seals.size)).toEqual([1, 1, 1]);
+    expect(await world.within(60, () => world.resources.status.message.includes('safekeepers rescue'))).toBe(true);
+  });
+});
+
+test('an empty disk waits for peers that can come by themselves', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const [first] = world.inService;
+    for (const each of world.inService) world.deletePod(each);
+    world.restart(first!, new Map());
+    expect(await world.within(120, () => first!.isReachable)).toBe(false);
+  });
+});
+
 test('repairs that succeed do not delay the next one', async () => {
   await scenario({ ...TYPICAL, timelines: 2 }, async (world, referee) => {
     for (const [id, index] of [

@@ -6,13 +6,19 @@ import { type ClusterView, isLabelled, isVerified, wasVerified } from '../pods/c
 import { readsRoster } from '../pods/layout.ts';
 import { type Pod, PODS, restartsOf } from '../pods/pod.ts';
 import { rosterFor } from '../pods/roster.ts';
+import type { Workload } from '../pods/workloads.ts';
 import { needsGuard, type RolloutState } from './rollout-state.ts';
 
 /** Null removes one. */
 export type Marks = Readonly<Record<'labels' | 'annotations', Readonly<Record<string, string | null>>>>;
 
 /** The labels and annotations that a pod should have. A process stays verified: trouble closes the budget instead. */
-export function marksFor(view: ClusterView, pod: Pod, rolloutState: RolloutState | undefined): Marks {
+export function marksFor(
+  view: ClusterView,
+  pod: Pod,
+  rolloutState: RolloutState | undefined,
+  workload?: Workload,
+): Marks {
   const { source } = view.spec;
   if (source.kind !== 'pods') return { labels: {}, annotations: {} };
   const isGuarded = needsGuard(view, pod, rolloutState);
@@ -25,7 +31,7 @@ export function marksFor(view: ClusterView, pod: Pod, rolloutState: RolloutState
     },
     annotations: {
       ...(isOurs ? { [podMarks.verifiedAfter]: isProven && restartsOf(pod) > 0 ? `${restartsOf(pod)}` : null } : {}),
-      ...(readsRoster(pod) ? { [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) } : {}),
+      ...(readsRoster(pod) ? { [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod, workload)) } : {}),
     },
   };
 }

@@ -1,5 +1,5 @@
 import { type ClusterView, isLabelled } from '../pods/cluster-view.ts';
-import { isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
+import { isReady, ordinalOf, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 import type { Owners, Workload } from '../pods/workloads.ts';
 
 export type RolloutState =
@@ -75,10 +75,6 @@ export function rolloutStateOf(pod: Pod, workload: Workload | undefined, replica
   const isUpdated = pod.metadata.labels?.['controller-revision-hash'] === workload.status?.updateRevision;
   if (isUpdated || index < (updateStrategy?.rollingUpdate?.partition ?? 0)) return 'Current';
   return updateStrategy?.type === 'OnDelete' ? 'OnDelete' : 'Outdated';
-}
-
-function ordinalOf({ metadata }: Pod): number {
-  return Number(metadata.name.split('-').at(-1));
 }
 
 /** When the guard is turned off it stays on outdated pods, whose controllers would otherwise delete them together. */

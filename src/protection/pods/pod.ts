@@ -39,6 +39,11 @@ export function slotOf(pod: Pod): string {
   return workload?.kind === 'Deployment' ? `deployment/${workload.name}` : `pod/${pod.metadata.name}`;
 }
 
+/** Of a StatefulSet's pod. */
+export function ordinalOf({ metadata }: Pod): number {
+  return Number(metadata.name.split('-').at(-1));
+}
+
 /** `pod a` or `pods a, b and 7 more`. */
 export function namePods(pods: readonly Pod[]): string {
   const shown = pods.slice(0, 5).map(({ metadata }) => metadata.name);

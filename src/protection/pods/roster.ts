@@ -4,9 +4,10 @@ import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { urlOf } from '../../api/pod-selection.ts';
 import { type ClusterView, idOf, isNewCluster, isReplaced, memberSetsOf } from './cluster-view.ts';
 import { isTerminating, type Pod } from './pod.ts';
+import { comesAfter, type Workload } from './workloads.ts';
 
-/** What the `restore` container of a pod needs to know about the cluster. */
-export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod): Roster {
+/** What the `restore` container of a pod needs to know about the cluster. The webhook does not read the pod's workload. */
+export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const { identities, status, spec, namespace } = view;
   const repair = status.protection?.repair;
   const ownId = idOf(view, pod);
@@ -17,15 +18,18 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod):
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
-  const known = identities.flatMap(({ id, hadTimelines }) => {
+  const tellsAll = hasAllHolders && ownId !== undefined && status.protection?.timelines?.areAllNamed === true;
+  const known = identities.flatMap(({ id, slot, hadTimelines }) => {
     const other = others.find((each) => idOf(view, each) === id);
     // The previous pod of this safekeeper is listed, because it must have ended.
     if (id === ownId && other === undefined) return [];
+    // Each would wait for the other for good.
+    const waitsForUs = other === undefined && comesAfter(slot, pod, workload);
     return [
       {
         id,
         ...addressOf(other, namespace, discovery),
-        isSpare: id === ownId || (hasAllHolders && hadTimelines === false),
+        isSpare: id === ownId || (hasAllHolders && hadTimelines === false) || (tellsAll && waitsForUs),
       },
     ];
   });

@@ -3,7 +3,7 @@ import type { AsJson } from '../../base/json.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { unlessMissing } from '../api-calls.ts';
-import { hasTemplate, type Pod, workloadOf } from './pod.ts';
+import { hasTemplate, ordinalOf, type Pod, workloadOf } from './pod.ts';
 
 /** A StatefulSet, a Deployment or a ReplicaSet. Each has only its own fields. */
 export type Workload = KubeObject & {
@@ -16,6 +16,13 @@ export type Owners = ReadonlyMap<Pod, { readonly workload: Workload; readonly re
 
 export function workloadType(kind: string): ResourceType<Workload> {
   return { group: 'apps', version: 'v1', plural: `${kind.toLowerCase()}s`, kind, namespaced: true };
+}
+
+/** Whether the pod's StatefulSet creates a pod for that slot only when this one is ready. */
+export function comesAfter(slot: string | undefined, pod: Pod, workload: Workload | undefined): boolean {
+  if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
+  const [, set, ordinal] = /^pod\/(.+)-(\d+)$/.exec(slot ?? '') ?? [];
+  return set === workload.metadata.name && Number(ordinal) > ordinalOf(pod);
 }
 
 /** Reads each workload once. */
