@@ -56,11 +56,13 @@ test('no pod may be evicted while a timeline has no replica to spare', async () 
 
   await world.wipe(2);
   await world.untilTimelines('lost', 2, (skt) => stateOf(skt, 2) === 'Lost');
-  const held = await untilBudget(world, 0);
+  await untilBudget(world, 0);
   const names = (await world.timelines()).map(({ metadata }) => metadata.name).sort();
   await world.untilCluster('it names both', ({ status }) => status?.maintenance?.holding === 2);
   expect(await maintenanceOf(world)).toMatchObject({ allowed: false, heldBy: names });
-  expect(held.metadata.annotations?.['safekeeper.dev/held-by']).toContain('no replica to spare');
+  // The budget closes before that, while the safekeeper is away.
+  const reason = async () => (await untilBudget(world, 0)).metadata.annotations?.['safekeeper.dev/held-by'];
+  await expect.poll(reason).toContain('no replica to spare');
 
   await world.patch('cluster', { spec: { recovery: { mode: 'Automatic' } } });
   await world.untilTimelines('restored', 2, isReady);
