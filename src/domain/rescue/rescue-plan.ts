@@ -247,11 +247,12 @@ function refusalOf(input: RescueInput, plan: Omit<RescuePlan, 'id' | 'refusal'>)
   return plan.remoteLsn === INVALID_LSN ? refusalOfPosition(pageserver, plan.hasCompute) : undefined;
 }
 
-/** Why no timeline can go on at the pageserver's final position. A running compute needs no start. */
+/** Why no timeline can go on at the pageserver's final position. A running compute needs no start, and levels the shards. */
 export function refusalOfPosition(
   { lowestLsn, highestLsn, isStartable }: Extract<PageserverAnswer, { kind: 'Position' }>,
   hasCompute: boolean,
 ): RescueRefusal | undefined {
+  if (hasCompute) return undefined;
   if (lowestLsn !== highestLsn) return 'ShardsDiffer';
-  return isStartable || hasCompute ? undefined : 'NoPreviousRecord';
+  return isStartable ? undefined : 'NoPreviousRecord';
 }

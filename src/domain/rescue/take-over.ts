@@ -6,7 +6,7 @@ import { fenceTerm } from '../recovery/fence.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
-import { foreignTermOf, type RescueInput, showsCompute } from './rescue-plan.ts';
+import { foreignTermOf, refusalOfPosition, type RescueInput, showsCompute } from './rescue-plan.ts';
 import { type ComputeState, hasWaited, KNOCK_MS, noteOf, presentOf, type Rescue, type RescueStep } from './rescue.ts';
 import { hasGoneOn, hasWal, isSeed } from './seed.ts';
 
@@ -62,13 +62,19 @@ export function resume(input: RescueInput, rescue: Rescue): RescueStep {
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : end('Stuck');
 }
 
-/** A compute that is stuck has to be replaced, so the next one must be able to start. */
+/**
+ * What the compute has waived must not be in the way of the next one: a shard that was ahead of the seeds has to go on with its
+ * WAL, and without any, Postgres has to start at the seeds.
+ */
 function endWith(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
-  const { pageserver } = input;
+  const { pageserver, wallTimeMs } = input;
+  const { lsn, pageserverLsn = lsn, sinceMs } = rescue;
   const done = noteOf(input, rescue, 'Done', { compute });
-  if (compute !== 'Stuck') return done;
+  if (compute !== 'Stuck' && pageserverLsn <= lsn) return done;
   if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
-  return pageserver.isStartable ? done : { kind: 'Refuse', refusal: 'NoPreviousRecord' };
+  const refusal = refusalOfPosition(pageserver, compute !== 'Stuck' && pageserver.lowestLsn > pageserverLsn);
+  if (refusal === undefined) return done;
+  return Math.abs(wallTimeMs - sinceMs) < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : { kind: 'Refuse', refusal };
 }
 
 /** What the replicas say of the compute that has written last. It is stored before they are replaced. */

@@ -62,3 +62,26 @@ test('a rescue whose compute is stuck ends only where the next one can start', (
   expect(step(position(1_000n, { isStartable: false }))).toEqual({ kind: 'Refuse', refusal: 'NoPreviousRecord' });
   expect(step({ kind: 'Unknown', problem: 'it is down' })).toEqual({ kind: 'Wait', on: 'Pageserver' });
 });
+
+test('shards that differ get seeds only for a running compute', () => {
+  const pageserver = position(1_000n, { highestLsn: 1_100n });
+  const step = (compute?: string) =>
+    stepAt(
+      { 1: written(1_000, [3, 1_000]), 2: LOST, 3: LOST },
+      { phase: 'Seeding', term: 3n, compute },
+      { pageserver },
+    );
+  expect(step()).toEqual({ kind: 'Refuse', refusal: 'ShardsDiffer' });
+  expect(step('Found')).toMatchObject({ kind: 'Create', id: 2n, seed: { lsn: 1_000n } });
+});
+
+test.each([
+  [1_100n, 9_000n, { kind: 'Refuse', refusal: 'ShardsDiffer' }],
+  [8_000n, 9_000n, { rescue: { phase: 'Done' } }],
+  [1_100n, 1_100n, { rescue: { phase: 'Done' } }],
+])('a shard that was ahead has to follow the compute: shards at %s and %s', (lowestLsn, highestLsn, step) => {
+  const elected = changed(written(9_000, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
+  const stored = { phase: 'Resuming', compute: 'Fenced', pageserverLsn: 1_100n };
+  const pageserver = position(lowestLsn, { highestLsn });
+  expect(stepAt({ 1: elected, 2: elected, 3: elected }, stored, { pageserver })).toMatchObject(step);
+});
