@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { parseLsn } from '../../src/domain/lsn.ts';
 import { ask, ENVIRONMENT, killDaemon, run, seconds, sleep, until, within } from './machine.ts';
-import { CONTROLLER_URL, type Neon, PAGESERVER_URL, urlOf } from './neon.ts';
+import { CONTROLLER_URL, type Neon, urlOf } from './neon.ts';
 import { POSTGRES } from './programs.ts';
 
 const COMMIT_INTERVAL_S = 0.1;
@@ -95,10 +95,8 @@ export class Branch {
 
   async untilIngested(): Promise<void> {
     const end = parseLsn(await this.sql('select pg_current_wal_flush_lsn()'))!;
-    await until(
-      'ingestion',
-      async () => (parseLsn((await ask(`${PAGESERVER_URL}${this.path}`))?.last_record_lsn ?? '') ?? 0n) >= end,
-    );
+    const isLevel = (each) => each.timeline_id !== this.timeline || parseLsn(each.last_record_lsn)! >= end;
+    await until('ingestion', async () => (await this.neon.positions()).every(isLevel));
   }
 
   async branch(name: string): Promise<Branch> {

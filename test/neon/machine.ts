@@ -77,9 +77,13 @@ export async function killDaemon(pidFile: string): Promise<void> {
   await until(`the end of ${pidFile}`, async () => (await read(`/proc/${pid}/stat`)) === '');
 }
 
+/** By origin. */
+export const TOKENS = new Map<string, string>();
+
 /** The JSON of a successful response; otherwise undefined. */
 export async function ask(url: string, method = 'GET', body?: object) {
-  const headers = { 'content-type': 'application/json' };
+  const token = TOKENS.get(new URL(url).origin);
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
   const sent = body === undefined ? {} : { body: JSON.stringify(body) };
   const response = await fetch(url, { method, headers, ...sent, signal: AbortSignal.timeout(60_000) }).catch(
     () => undefined,

@@ -1,8 +1,9 @@
-import { randomBytes } from 'node:crypto';
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { createPrivateKey, randomBytes } from 'node:crypto';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { SignJWT } from 'jose';
 import { parseLsn } from '../../src/domain/lsn.ts';
-import { ask, DIRECTORY, ENVIRONMENT, killDaemon, run, until } from './machine.ts';
+import { ask, DIRECTORY, ENVIRONMENT, killDaemon, run, TOKENS, until } from './machine.ts';
 import { CONTROLLERS_POSTGRES, NEON_BIN, POSTGRES } from './programs.ts';
 
 export const IDS = [1, 2, 3];
@@ -11,6 +12,7 @@ export const SPARE_ID = 4;
 export const BROKER = '127.0.0.1:50051';
 export const CONTROLLER_URL = 'http://127.0.0.1:11234';
 export const PAGESERVER_URL = 'http://127.0.0.1:9898';
+export const PAGESERVER_TLS_PORT = 9899;
 export const [HTTP_PORT, WAL_PORT] = [7676, 5454];
 
 export const addressOf = (id: number) => `127.0.0.1${id}`;
@@ -22,12 +24,23 @@ export const gatePortOf = (id: number) => 6450 + id;
 export class Neon {
   readonly tenant = randomBytes(16).toString('hex');
   readonly hasGenerations: boolean;
+  /** Ids of the tenant's shards. */
+  readonly shards: readonly string[];
   private readonly flushesSoon: boolean;
+  private readonly isHosted: boolean;
   private nextPort = 25_000;
 
-  constructor(hasGenerations: boolean, flushesSoon: boolean) {
+  constructor({ hasGenerations = false, flushesSoon = false, isHosted = false }) {
     this.flushesSoon = flushesSoon;
     this.hasGenerations = hasGenerations;
+    this.isHosted = isHosted;
+    this.shards = (isHosted ? ['-0002', '-0102'] : ['']).map((suffix) => this.tenant + suffix);
+  }
+
+  /** What the operator needs where pageserver and storage controller have tokens and TLS. */
+  get credentials() {
+    const [pageserver, controller] = [TOKENS.get(PAGESERVER_URL), TOKENS.get(CONTROLLER_URL)];
+    return { pageserver, controller, 'ca.crt': readFileSync(join(ENVIRONMENT.NEON_REPO_DIR, 'rootCA.crt'), 'utf8') };
   }
 
   local(...args: Array<string | number>): Promise<void> {
@@ -38,6 +51,11 @@ export class Neon {
     const config = join(DIRECTORY, 'neon.toml');
     writeFileSync(config, this.config());
     await this.local('init', '--config', config);
+    if (this.isHosted) {
+      const key = createPrivateKey(readFileSync(join(ENVIRONMENT.NEON_REPO_DIR, 'auth_private_key.pem')));
+      const issue = (scope: string) => new SignJWT({ scope }).setProtectedHeader({ alg: 'EdDSA' }).sign(key);
+      TOKENS.set(PAGESERVER_URL, await issue('pageserverapi')).set(CONTROLLER_URL, await issue('admin'));
+    }
     // Its Postgres would leave a socket in /tmp, which all histories share.
     const database = join(ENVIRONMENT.NEON_REPO_DIR, 'storage_controller_db');
     const postgres = join(POSTGRES, CONTROLLERS_POSTGRES);
@@ -71,16 +89,21 @@ export class Neon {
 
   /** Has the pageserver upload all that it has now. */
   async upload(): Promise<void> {
-    const list = () => until('the timelines', () => ask(`${PAGESERVER_URL}/v1/tenant/${this.tenant}/timeline`));
     const set = (value: string | null) =>
       until('the setting', () =>
         ask(`${CONTROLLER_URL}/v1/tenant/config`, 'PATCH', { tenant_id: this.tenant, checkpoint_timeout: value }),
       );
-    const goals = new Map<string, string>((await list()).map((each) => [each.timeline_id, each.last_record_lsn]));
+    const goals = new Map((await this.positions()).map((each) => [each.timeline_id, each.last_record_lsn]));
     await set('1s');
     const isUploaded = (each) => parseLsn(each.remote_consistent_lsn)! >= parseLsn(goals.get(each.timeline_id)!)!;
-    await until('the upload', async () => (await list()).every(isUploaded));
+    await until('the upload', async () => (await this.positions()).every(isUploaded));
     await set(null);
+  }
+
+  /** Of each timeline on each shard. */
+  async positions() {
+    const list = (shard: string) => until('the timelines', () => ask(`${PAGESERVER_URL}/v1/tenant/${shard}/timeline`));
+    return (await Promise.all(this.shards.map(list))).flat();
   }
 
   killPageserver(): Promise<void> {
@@ -94,7 +117,8 @@ export class Neon {
     if (parent !== undefined)
       await this.local('timeline', 'branch', ...ids, '--branch-name', name, '--ancestor-branch-name', parent);
     else {
-      await this.local('tenant', 'create', ...ids, '--pg-version=17');
+      const sharding = this.isHosted ? ['--shard-count=2', '--shard-stripe-size=8'] : [];
+      await this.local('tenant', 'create', ...ids, '--pg-version=17', ...sharding);
       await this.local('mappings', 'map', '--branch-name', name, ...ids);
     }
     return timeline;
@@ -119,7 +143,7 @@ export class Neon {
       pg_distrib_dir = '${POSTGRES}'
       neon_distrib_dir = '${NEON_BIN}'
       default_tenant_id = '${this.tenant}'
-      generate_local_ssl_certs = false
+      generate_local_ssl_certs = ${this.isHosted}
       broker = { listen_addr = '${BROKER}' }
       endpoint_storage = { listen_addr = '127.0.0.1:9993' }
       storage_controller = { timelines_onto_safekeepers = ${this.hasGenerations}, max_offline = '60s', heartbeat_interval = '3s' }
@@ -128,7 +152,8 @@ export class Neon {
       listen_pg_addr = '127.0.0.1:6400'
       listen_http_addr = '${new URL(PAGESERVER_URL).host}'
       pg_auth_type = 'Trust'
-      http_auth_type = 'Trust'
+      http_auth_type = '${this.isHosted ? 'NeonJWT' : 'Trust'}'
+      ${this.isHosted ? `listen_https_addr = '127.0.0.1:${PAGESERVER_TLS_PORT}'` : ''}
       grpc_auth_type = 'Trust'
       no_sync = false
       virtual_file_io_engine = 'std-fs'

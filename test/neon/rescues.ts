@@ -114,6 +114,7 @@ const RESCUES: Readonly<Record<string, History>> = {
   'all disks are lost: a compute and remote storage have more than the pageserver': { isQuick: true, play: rescueAll },
   'all disks are lost, without restore containers': { mode: 'Operator', play: rescueAll },
   'all disks are lost, with generations': { hasGenerations: true, play: rescueAll },
+  'all disks are lost, with two shards, tokens and TLS': { mode: 'Operator', isHosted: true, play: rescueAll },
   'all disks are lost, with generations and without restore containers': {
     mode: 'Operator',
     hasGenerations: true,

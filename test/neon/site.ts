@@ -1,7 +1,7 @@
 import { Branch } from './branch.ts';
 import { Kubernetes } from './kubernetes.ts';
 import { say, until, within } from './machine.ts';
-import { CONTROLLER_URL, IDS, Neon, PAGESERVER_URL, SPARE_ID } from './neon.ts';
+import { CONTROLLER_URL, IDS, Neon, PAGESERVER_TLS_PORT, PAGESERVER_URL, SPARE_ID } from './neon.ts';
 import { POD_LABELS, Safekeeper } from './safekeeper.ts';
 
 /** `Operator`: it heals, but pods get no `restore`. `Plain`: Neon by itself. */
@@ -12,6 +12,8 @@ export interface SiteOptions {
   readonly namesController?: boolean;
   /** The pageserver keeps WAL in memory for as long as it usually does. Plain Neon has no such history. */
   readonly isRescue?: boolean;
+  /** The tenant has two shards, pageserver and storage controller need tokens, and the pageserver is reached by TLS. */
+  readonly isHosted?: boolean;
 }
 
 /** How a history has ended. */
@@ -46,7 +48,12 @@ export class Site {
   /** With the branch `main`, whose compute writes. All timers have their defaults. */
   static async start(
     mode: Mode,
-    { hasGenerations = false, isRescue = false, namesController = hasGenerations || isRescue }: SiteOptions,
+    {
+      hasGenerations = false,
+      isRescue = false,
+      isHosted = false,
+      namesController = hasGenerations || isRescue,
+    }: SiteOptions,
   ): Promise<Site> {
     const spec = {
       discovery: { pods: { selector: { matchLabels: POD_LABELS } } },
@@ -56,7 +63,7 @@ export class Site {
     };
     const site = new Site(
       mode,
-      new Neon(hasGenerations, !isRescue),
+      new Neon({ hasGenerations, flushesSoon: !isRescue, isHosted }),
       mode === 'Plain' ? undefined : await Kubernetes.start(spec),
     );
     const startSafekeepers = async () => {
@@ -64,6 +71,7 @@ export class Site {
       await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
     };
     await Promise.all([startSafekeepers(), site.neon.start()]);
+    if (isHosted) await site.nameCredentials();
     site.branches.push(new Branch(site.neon, 'main', await site.neon.createTimeline('main')));
     await site.main.start();
     await site.main.commits();
@@ -122,6 +130,19 @@ export class Site {
     }
     if (this.kubernetes !== undefined) await this.judgeStatus(this.kubernetes, down.length + lostRows === 0);
     return { lostRows, down, faults: this.faults, figures: this.figures };
+  }
+
+  private async nameCredentials(): Promise<void> {
+    const secret = { metadata: { name: 'neon' }, stringData: this.neon.credentials };
+    await this.kubernetes!.call('/api/v1/namespaces/default/secrets', 'POST', secret);
+    await this.kubernetes!.editCluster({
+      tls: { caSecretRef: { name: 'neon' } },
+      storageController: { tokenSecretRef: { name: 'neon', key: 'controller' } },
+      pageservers: {
+        urls: [`https://localhost:${PAGESERVER_TLS_PORT}`],
+        tokenSecretRef: { name: 'neon', key: 'pageserver' },
+      },
+    });
   }
 
   private async judgeStatus(kubernetes: Kubernetes, isWell: boolean): Promise<void> {
