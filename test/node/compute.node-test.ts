@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { placeTimeline } from '../support/agent/test-agent.ts';
 import { follow, run } from './commands.ts';
-import { BROKER, Compute, isReal, TENANT, TIMELINE } from './compute.ts';
+import { BROKER, Compute, isReal, PAGESERVER, TENANT, TIMELINE } from './compute.ts';
 import { namedSafekeepers } from './layouts.ts';
 import { explainFailure, removeAll } from './safekeepers.ts';
 
@@ -105,6 +105,15 @@ test('three damages in a row are repaired, and nobody is called', async () => {
     }
   });
   expect(await kubectl('get events -o jsonpath={..message}')).not.toContain('Needs you');
+});
+
+test.runIf(isReal)('all disks are lost, and one command has the same compute go on', async () => {
+  await kubectl(`patch skc neon --type=merge --patch='{"spec": {"pageservers": {"urls": ["${PAGESERVER}"]}}}'`);
+  await kubectl('delete pvc --all --wait=false; kubectl -n neon delete pods --all');
+  await expect.poll(() => status('message'), SLOW).toContain('kubectl safekeepers rescue');
+  console.log(await run('kubectl safekeepers rescue -n neon --yes 2>&1'));
+  await compute.untilCommitting();
+  await untilOpen();
 });
 
 test.runIf(isReal)('no acknowledged row is lost', async () => {

@@ -8,7 +8,7 @@ import { MACHINE, run } from './commands.ts';
 
 export const [TENANT, TIMELINE] = ['c'.repeat(32), 'd'.repeat(32)];
 /** The node's own address, where pods reach what runs beside them. */
-export const BROKER = 'http://10.99.0.1:50051';
+export const [BROKER, PAGESERVER] = ['http://10.99.0.1:50051', 'http://10.99.0.1:9898'];
 
 const { NEON_BIN = '', POSTGRES_DISTRIB_DIR = '', NODE_VOLUMES = '' } = process.env;
 export const isReal = NEON_BIN !== '';
@@ -68,6 +68,7 @@ export class Compute {
   private async startNeon(safekeepers: string): Promise<void> {
     const pageserver = [
       `broker_endpoint = '${BROKER}'`,
+      `listen_http_addr = '${new URL(PAGESERVER).host}'`,
       `pg_distrib_dir = '${POSTGRES_DISTRIB_DIR}'`,
       `remote_storage = { local_path = '${DIRECTORY}/remote' }`,
       // There is no storage controller.
@@ -83,7 +84,7 @@ export class Compute {
       expect
         .poll(() =>
           run(
-            `curl --noproxy '*' -fsS -X ${method} 127.0.0.1:9898/v1/tenant/${TENANT}/${path} -d '${JSON.stringify(body)}'`,
+            `curl --noproxy '*' -fsS -X ${method} ${PAGESERVER}/v1/tenant/${TENANT}/${path} -d '${JSON.stringify(body)}'`,
           ),
         )
         .toBeTruthy();
