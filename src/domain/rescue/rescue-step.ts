@@ -33,7 +33,8 @@ const REPLAY_UNMOVED_MS = 60_000;
 /** A pure function. Undefined when the rescue has ended, and nothing is left to do. */
 export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const step = stepOf(input, rescue);
-  const isUploading = step?.kind === 'Hurry' || (step?.kind === 'Wait' && step.on === 'Pageserver');
+  // An operator that has just started waits once more for the end of a replay, before it goes on with the upload.
+  const isUploading = step?.kind === 'Hurry' || (step?.kind === 'Wait' && ['Pageserver', 'Replay'].includes(step.on));
   if (rescue.checkpointTimeout !== undefined && !isUploading && step?.kind !== 'GiveBack') return { kind: 'PutBack' };
   if (step?.kind !== 'Note' || step.rescue.phase !== 'Abandoned' || input.pageserver.kind === 'NoTimeline') return step;
   // Without this rescue its tombstones would pass for the timeline's deletion.

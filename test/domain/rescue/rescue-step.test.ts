@@ -44,6 +44,10 @@ test("the tenant's setting is put back while the rescue waits for anything but t
   const [stored, pageserver] = [{ checkpointTimeout: '9m' }, position(1_000n, { isUploaded: false })];
   expect(stepAt(ALL_LOST, stored, { pageserver })).toEqual({ kind: 'Hurry' });
   expect(stepAt({ ...ALL_LOST, 3: SILENT }, stored, { pageserver })).toEqual({ kind: 'PutBack' });
+  const replaying = { ...stored, ...REPLAYING };
+  expect(stepAt({ 1: relay(), 2: SEALED, 3: SEALED }, replaying, { positionUnmovedMs: 0 })).toMatchObject({
+    on: 'Replay',
+  });
 });
 
 test('only a compute that was taken over makes up for a known loss', () => {
