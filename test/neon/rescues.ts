@@ -51,13 +51,12 @@ async function strike(site: Site, ids: number[], meanwhile?: () => Promise<unkno
   await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
 }
 
-async function untilLost(site: Site, count = site.branches.length): Promise<void> {
+async function untilLost(site: Site, count = site.branches.length, absentCount = 0): Promise<void> {
   const kubernetes = site.kubernetes!;
+  const isPlanned = ({ status }) => status?.rescue?.phase === 'Planned' && status.rescue.absent.length === absentCount;
   await until('the plans', async () => (await kubernetes.timelines()).filter(isPlanned).length >= count);
   say((await kubernetes.clusterStatus()).message);
 }
-
-const isPlanned = ({ status }) => status?.rescue?.phase === 'Planned';
 
 async function rescue(site: Site, ...flags: string[]): Promise<void> {
   const startedS = seconds();
@@ -225,7 +224,7 @@ const RESCUES: Readonly<Record<string, History>> = {
       await site.safekeeper(3).replaceDisk();
       await site.safekeeper(2).replaceDisk();
       await site.safekeeper(2).start();
-      await untilLost(site);
+      await untilLost(site, 1, 1);
       site.check(await site.kubernetes!.command('rescue', '--yes').catch(() => true), 'an absent member is given up');
       await rescue(site, '--gone=3');
       await site.safekeeper(3).start();
