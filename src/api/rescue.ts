@@ -150,6 +150,7 @@ export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 
     hasCompute: plan.hasCompute,
     absent: plan.absent.map(Number),
     deletes: plan.deletes.map(Number),
+    term: plan.writer?.toString(),
     foreignTerm: plan.foreignTerm?.toString(),
   };
 }

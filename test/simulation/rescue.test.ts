@@ -190,6 +190,28 @@ test('replicas behind the pageserver are never safe, also when a person forgets 
   });
 });
 
+test('replicas that a new compute fills past the pageserver are not safe, also for the next operator', async () => {
+  await hour({ ...TYPICAL, isProtected: false, timelines: 1 }, async (it) => {
+    const { world, pageserver } = it;
+    const [timeline] = it.timelines;
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot');
+    await it.untilPlanned();
+    // As for a branch whose commits no periodic read has seen.
+    world.resources.deleteObject(timeline!);
+    await world.pass(15);
+    await it.untilPlanned();
+    pageserver.takesNoWal = true;
+    world.operator.kill();
+    await it.restartComputes(150);
+    expect(it.computes.get(timeline!)!.end).toBeGreaterThan(pageserver.of(timeline!).memory);
+    world.operator.start();
+    expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(false);
+    pageserver.takesNoWal = false;
+    await it.untilSafe();
+  });
+});
+
 test('a survivor behind the pageserver is no donor', async () => {
   await hour({ timelines: 1 }, async (it) => {
     const [timeline] = it.timelines as [Timeline];

@@ -140,7 +140,6 @@ function progressOf(decided: SafekeeperTimeline, timeline: SafekeeperTimeline | 
   const isOurs = entry?.id === decided.status?.rescue?.id;
   const hasQuorum = findCondition(conditions, 'QuorumIntact')?.status === 'True';
   if (entry === undefined || !isOurs || entry.phase === 'Abandoned') {
-    // A restarted operator has no plan until it has read the pageserver.
     const result = hasQuorum ? 'Healed' : entry?.phase === 'Planned' ? 'Changed' : 'UnderWay';
     return { timeline, result };
   }

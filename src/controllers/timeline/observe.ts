@@ -8,6 +8,7 @@ import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-mem
 import type { Ingested } from '../../domain/rescue/pageserver.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { withoutTraces } from '../../domain/rescue/seed.ts';
+import { parseTerm } from '../../domain/term.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { readProcess } from '../access/connection/safekeeper-handle.ts';
 import { isNamedNowhere } from '../../recovery/access/ownership.ts';
@@ -57,12 +58,15 @@ async function read(
   return isUnderWay(context.rescue) && context.rescue?.survivor === undefined ? withoutTraces(reads) : reads;
 }
 
-/** Until a restarted operator has read the pageserver, what the last one has planned with counts. */
+/** The stored plan says whether the pageserver has moved. Until a restarted operator has read it, that plan's position counts. */
 function lastIngested({ cluster, timeline, status: { rescue } }: ReconcileContext): Ingested | undefined {
-  if (cluster.pageservers === undefined) return undefined;
-  const stored = rescue?.phase === 'Planned' ? parseLsn(rescue.pageserverLsn ?? '') : undefined;
-  const planned = stored === undefined ? undefined : { lowestLsn: stored, highestLsn: stored };
-  return cluster.pageservers.positions.ingested(timeline) ?? planned;
+  const read = cluster.pageservers?.positions.ingested(timeline);
+  if (cluster.pageservers === undefined || rescue?.phase !== 'Planned') return read;
+  const stored = parseLsn(rescue.pageserverLsn ?? '');
+  const ingested = read ?? (stored === undefined ? undefined : { lowestLsn: stored, highestLsn: stored });
+  const hasMoved = stored !== undefined && ingested !== undefined && ingested.lowestLsn > stored;
+  if (ingested === undefined || hasMoved || rescue.survivor !== undefined) return ingested;
+  return { ...ingested, shortfall: { writer: parseTerm(rescue.term ?? '') } };
 }
 
 /** A person has set the annotation reconcile-at. */

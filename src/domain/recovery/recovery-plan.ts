@@ -44,7 +44,7 @@ import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '.
 import { describeLifting, describeSeals, planSealed, planSealedBesideSurvivor } from '../replicas/sealed-replica.ts';
 import { planStuck } from '../replicas/stuck-replica.ts';
 import { planHalfway, planUnusable } from '../replicas/unusable-replica.ts';
-import { judgeByPageserver, reachesPageserver } from '../rescue/pageserver.ts';
+import { judgeByPageserver, judgeByShortfall, reachesPageserver } from '../rescue/pageserver.ts';
 import { planUnfencedCopy } from './unfenced-copy.ts';
 
 export interface Planned {
@@ -101,7 +101,11 @@ function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
   const judge = (records: typeof recorded) =>
     judgeByPageserver(
       ingested,
-      judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence))),
+      judgeByShortfall(
+        ingested,
+        records,
+        judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence))),
+      ),
     );
   const replicas = judgeByCommits(recorded, judge(recorded));
   if (replicas.some(({ state }) => state === 'Lost')) return replicas;

@@ -149,7 +149,7 @@ function regression(status: ReplicaStatus, before: RecordedReplica | undefined):
 /** Whether a later term begins within what the replica had committed: it went back, and a compute has started there. */
 export function isRewritten(
   { termHistory = [], flushLsn }: ReplicaStatus,
-  before: RecordedReplica | undefined,
+  before: Pick<RecordedReplica, 'lastLogTerm' | 'commitLsn'> | undefined,
 ): boolean {
   if (before?.commitLsn === undefined) return false;
   const { lastLogTerm, commitLsn } = before;

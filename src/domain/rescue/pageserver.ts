@@ -1,7 +1,9 @@
+import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn } from '../lsn.ts';
 import { witnessBound } from '../membership.ts';
-import type { ReplicaStatus } from '../observation.ts';
+import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
+import type { Term } from '../term.ts';
 
 // "The pageserver's position" in docs/internals/safety.md.
 
@@ -9,6 +11,13 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
+  /** Set while the pageserver has not moved since no replica reached it. */
+  readonly shortfall?: Shortfall | undefined;
+}
+
+export interface Shortfall {
+  /** No later term has written the pageserver's WAL. Undefined when no compute has shown that. */
+  readonly writer: Term | undefined;
 }
 
 export interface PageserverPosition extends Ingested {
@@ -35,6 +44,33 @@ export const PAGE_HEADER_BYTES_MAX = 40n;
 /** Whether the pageserver can go on from this replica, and a compute start on it. */
 export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): boolean {
   return describeMisfit(status, ingested) === undefined;
+}
+
+/**
+ * Whether the replica was filled past the pageserver, which has taken none of that. A new compute may have started on it, without
+ * the rows in between. Only the pageserver can tell that from a refill by the old one.
+ */
+export function isUnproven(
+  { flushLsn, timelineStartLsn }: ReplicaStatus,
+  before: RecordedReplica | undefined,
+  ingested: Ingested | undefined,
+): boolean {
+  if (ingested?.shortfall === undefined || before?.isHollow !== true) return false;
+  return timelineStartLsn < ingested.lowestLsn && flushLsn > ingested.highestLsn;
+}
+
+/** Makes those witnesses hollow. */
+export function judgeByShortfall(
+  ingested: Ingested | undefined,
+  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
+  replicas: readonly Replica[],
+): readonly Replica[] {
+  const message = 'a compute has filled it again, and the pageserver has taken none of that WAL';
+  return replicas.map((replica) =>
+    isWitness(replica) && isUnproven(replica.status, recorded.get(replica.id), ingested)
+      ? { ...replica, state: 'Hollow', message }
+      : replica,
+  );
 }
 
 /**

@@ -13,14 +13,17 @@ import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { isSuperseded } from '../replicas/baseline.ts';
 import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
-import { type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import { isUnproven, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
 import { hasWal, isRelay } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
 
 /** What a rescue knows beyond the input of an ordinary plan. */
 export interface RescueInput
-  extends Pick<PlanInput, 'observation' | 'memory' | 'recorded' | 'baseline' | 'committedLsn' | 'policy' | 'nowMs'> {
+  extends Pick<
+    PlanInput,
+    'observation' | 'memory' | 'recorded' | 'baseline' | 'committedLsn' | 'ingested' | 'policy' | 'nowMs'
+  > {
   readonly wallTimeMs: number;
   readonly members: Members;
   /** As the ordinary plan has judged them. */
@@ -64,6 +67,8 @@ export interface RescuePlan {
   readonly hasCompute: boolean;
   /** See {@link foreignTermOf}. */
   readonly foreignTerm: Term | undefined;
+  /** See {@link Shortfall.writer}. */
+  readonly writer?: Term | undefined;
   /** Members that may have more. A person has to give them up. */
   readonly absent: readonly SafekeeperId[];
   /** Members whose outdated WAL can only be deleted. A person has to allow that. */
@@ -116,6 +121,7 @@ export function planRescue(input: RescueInput, salt = ''): RescuePlan {
     remoteLsn,
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
     foreignTerm: foreignTermOf(input),
+    writer: survivor === undefined ? writerOf(input) : undefined,
     absent: replicas.flatMap((replica) => (isUnheard(replica) || replica.state === 'Corrupt' ? replica.id : [])),
     deletes: replicas.flatMap(({ id, status }) =>
       survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
@@ -188,12 +194,12 @@ export function parseDecision(text: string): RescueDecision {
  * The most advanced replica from which the timeline can go on. What the operator remembers does not count against it: it may
  * be the most that still exists. Without a pageserver nothing shows that, so it has to be a witness.
  */
-export function bestReplica(input: Pick<RescueInput, 'replicas' | 'pageserver' | 'recorded' | 'baseline'>) {
-  const { replicas, pageserver, baseline } = input;
+function bestReplica(input: RescueInput) {
+  const { replicas, pageserver, baseline, recorded, ingested } = input;
   const usable = replicas.flatMap((replica) => {
     const { id, state, status } = replica;
     if (status === undefined || state === 'Damaged' || isForeign(input, status, id) || isRelay(status)) return [];
-    if (isSuperseded(status, replicas, baseline)) return [];
+    if (isSuperseded(status, replicas, baseline) || isUnproven(status, recorded.get(id), ingested)) return [];
     const fits = pageserver.kind === 'Position' ? reachesPageserver(status, pageserver) : isWitness(replica);
     return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
   });
@@ -201,17 +207,25 @@ export function bestReplica(input: Pick<RescueInput, 'replicas' | 'pageserver' |
 }
 
 /** The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. */
-export function foreignTermOf(input: Pick<RescueInput, 'replicas' | 'pageserver' | 'recorded'>): Term | undefined {
+export function foreignTermOf(input: RescueInput): Term | undefined {
   return input.replicas.find(({ id, status }) => status !== undefined && isForeign(input, status, id))?.status
     ?.lastLogTerm;
 }
 
-function isForeign(
-  { pageserver, recorded }: Pick<RescueInput, 'pageserver' | 'recorded'>,
-  status: ReplicaStatus,
-  id?: SafekeeperId,
-): boolean {
+/** The first compute that shows itself counts, because each later one begins where that has ended, or is foreign. */
+function writerOf(input: RescueInput): Term | undefined {
+  const shown = input.replicas.flatMap(({ id, status }) => {
+    if (status === undefined) return [];
+    return isForeign(input, status, id) ? ((status.lastLogTerm - 1n) as Term) : showsCompute(status) ? status.term : [];
+  });
+  const known = input.ingested?.shortfall?.writer;
+  return [...shown, ...(known === undefined ? [] : [known])].sort((a, b) => (a < b ? -1 : 1))[0];
+}
+
+function isForeign({ pageserver, recorded, ingested }: RescueInput, status: ReplicaStatus, id?: SafekeeperId): boolean {
   if (id !== undefined && isRewritten(status, recorded.get(id))) return true;
+  const { lowestLsn: commitLsn, shortfall: { writer } = {} } = ingested ?? {};
+  if (writer !== undefined && isRewritten(status, { lastLogTerm: writer, commitLsn })) return true;
   // A compute that refills a replica tells it that all members once had more.
   const isLevelWithCompute =
     status.compute === 'Streaming' && status.lastLogTerm === status.term && status.peerHorizonLsn <= status.flushLsn;

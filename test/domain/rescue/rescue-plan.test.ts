@@ -56,6 +56,34 @@ test('a replica that another compute has written past the pageserver is no survi
   expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, lsn: 1_000n, refusal: undefined });
 });
 
+describe('hollow replicas that are filled past the pageserver', () => {
+  const hollow = {
+    ...statusOf({ term: 2, lastLogTerm: 2, flushLsn: 100, commitLsn: 100 }),
+    generation: 0,
+    isHollow: true,
+  };
+  const recorded = new Map([1n, 2n, 3n].map((id) => [id, hollow]));
+  const filled = (ingested: object) => {
+    const each = written(1_500, [2, 100], [4, 100]);
+    return situation({ 1: each, 2: each, 3: each }, { recorded, ingested: { ...position(1_000n), ...ingested } });
+  };
+
+  test('count once the pageserver has moved', () => {
+    expect(filled({}).planned.plan.kind).toBe('Settled');
+  });
+
+  test('are neither safe nor a survivor before that', () => {
+    const { planned, plan } = filled({ shortfall: { writer: undefined } });
+    expect(planned.plan).toMatchObject({ reason: 'QuorumLost' });
+    expect(plan).toMatchObject({ survivor: undefined, foreignTerm: undefined, refusal: 'WalBehindGap' });
+  });
+
+  test('have another history if a compute with an earlier term has shown itself', () => {
+    const { plan } = filled({ shortfall: { writer: 3n } });
+    expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, writer: 3n, refusal: undefined });
+  });
+});
+
 test.each<[string, Answers, object]>([
   ['TooFewSafekeepers', { 1: LOST, 2: SILENT, 3: SILENT }, {}],
   ['PageserverNotNamed', ALL_LOST, { pageserver: { kind: 'NotConfigured' } }],

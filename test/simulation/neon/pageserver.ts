@@ -11,6 +11,8 @@ const HOUSEKEEPING_MS = 20_000;
 /** One pageserver with one tenant. It uploads only when it is hurried: by itself it would after ten minutes. */
 export class Pageserver {
   isDown = false;
+  /** As in front of another history. */
+  takesNoWal = false;
   /** The tenant's own `checkpoint_timeout`. */
   checkpointTimeout: string | undefined = '9m';
   private readonly neon: Neon;
@@ -67,7 +69,7 @@ export class Pageserver {
 
   /** Committed records, from a replica that begins early enough. Safekeepers upload whole segments of them. */
   private ingest(): void {
-    for (const timeline of this.isDown ? [] : this.neon.liveTimelines) {
+    for (const timeline of this.isDown || this.takesNoWal ? [] : this.neon.liveTimelines) {
       const position = this.of(timeline);
       for (const safekeeper of this.neon.safekeepers.filter(({ isReachable }) => isReachable)) {
         const { commit = 0, start = 0, log } = safekeeper.replica(timeline) ?? {};

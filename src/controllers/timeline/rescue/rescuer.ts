@@ -83,9 +83,9 @@ export class Rescuer {
     const acted = await this.options.recover(observed, decision, signal);
     if (isUnderWay(rescue)) return { ...acted, rescuing: { entry: status.rescue, stage: 'Running' } };
     const offer = acted.pending === undefined && needsRescue(acted.planned);
-    const offered =
-      offer && members !== undefined ? await this.offer(observed, decision, acted, members, signal) : undefined;
-    return offered ?? withResult(observed, acted);
+    if (!offer || members === undefined) return withResult(observed, acted);
+    const offered = await this.offer(observed, decision, acted, members, signal);
+    return offered ?? { ...acted, rescuing: { entry: status.rescue } };
   }
 
   /** Undefined before the pageserver's first response. */

@@ -58,7 +58,9 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
         `curl ${cluster.spec.storageController?.url ?? 'http://STORAGE-CONTROLLER:1234'}/debug/v1/tenant/${timeline.tenantId}/timeline/${timeline.timelineId}/locate`,
       );
     case 'WalBehindGap':
-      return branch('A replica has later WAL, which the pageserver cannot reach because earlier WAL is missing.');
+      return branch(
+        'A replica has later WAL that the pageserver does not take: earlier WAL is missing, or it is another history.',
+      );
     case 'ShardsDiffer':
       return branch('Its shards are at different positions, and no WAL is left to level them.');
     case 'NoPreviousRecord':
