@@ -1,3 +1,4 @@
+import { toSafekeeperId } from '../../api/fields.ts';
 import { withTombstones } from '../../domain/members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { parseLsn } from '../../domain/lsn.ts';
@@ -66,7 +67,10 @@ function lastIngested({ cluster, timeline, status: { rescue } }: ReconcileContex
   const ingested = read ?? (stored === undefined ? undefined : { lowestLsn: stored, highestLsn: stored });
   const hasMoved = stored !== undefined && ingested !== undefined && ingested.lowestLsn > stored;
   if (ingested === undefined || hasMoved || rescue.survivor !== undefined) return ingested;
-  return { ...ingested, shortfall: { writer: parseTerm(rescue.term ?? '') } };
+  return {
+    ...ingested,
+    shortfall: { writer: parseTerm(rescue.term ?? ''), absent: rescue.absent.map(toSafekeeperId) },
+  };
 }
 
 /** A person has set the annotation reconcile-at. */

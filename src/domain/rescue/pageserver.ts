@@ -2,7 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn } from '../lsn.ts';
 import { witnessBound } from '../membership.ts';
 import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
-import { isWitness, type Replica } from '../replicas/replica-state.ts';
+import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
 // "The pageserver's position" in docs/internals/safety.md.
@@ -18,6 +18,8 @@ export interface Ingested {
 export interface Shortfall {
   /** No later term has written the pageserver's WAL. Undefined when no compute has shown that. */
   readonly writer: Term | undefined;
+  /** Members that did not say what they have. */
+  readonly absent: readonly SafekeeperId[];
 }
 
 export interface PageserverPosition extends Ingested {
@@ -51,12 +53,23 @@ export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): bo
  * the rows in between. Only the pageserver can tell that from a refill by the old one.
  */
 export function isUnproven(
-  { flushLsn, timelineStartLsn }: ReplicaStatus,
-  before: RecordedReplica | undefined,
+  { id, status }: Replica,
+  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
   ingested: Ingested | undefined,
 ): boolean {
-  if (ingested?.shortfall === undefined || before?.isHollow !== true) return false;
-  return timelineStartLsn < ingested.lowestLsn && flushLsn > ingested.highestLsn;
+  if (status === undefined || ingested?.shortfall === undefined) return false;
+  const { lowestLsn, highestLsn, shortfall } = ingested;
+  if (hasLaterWriter(status, ingested)) return status.flushLsn > highestLsn;
+  // The pageserver takes only what is committed.
+  if (status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
+  // It may have been created and filled between two reads. A disk that has come back needs no compute.
+  return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
+}
+
+/** Whether a term that came after the pageserver's WAL begins within it. */
+export function hasLaterWriter(status: ReplicaStatus, ingested: Ingested | undefined): boolean {
+  const writer = ingested?.shortfall?.writer;
+  return writer !== undefined && isRewritten(status, { lastLogTerm: writer, commitLsn: ingested?.lowestLsn });
 }
 
 /** Makes those witnesses hollow. */
@@ -67,9 +80,7 @@ export function judgeByShortfall(
 ): readonly Replica[] {
   const message = 'a compute has filled it again, and the pageserver has taken none of that WAL';
   return replicas.map((replica) =>
-    isWitness(replica) && isUnproven(replica.status, recorded.get(replica.id), ingested)
-      ? { ...replica, state: 'Hollow', message }
-      : replica,
+    isWitness(replica) && isUnproven(replica, recorded, ingested) ? { ...replica, state: 'Hollow', message } : replica,
   );
 }
 

@@ -13,7 +13,7 @@ import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { isSuperseded } from '../replicas/baseline.ts';
 import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
-import { isUnproven, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import { hasLaterWriter, isUnproven, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
 import { hasWal, isRelay } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
@@ -199,7 +199,7 @@ function bestReplica(input: RescueInput) {
   const usable = replicas.flatMap((replica) => {
     const { id, state, status } = replica;
     if (status === undefined || state === 'Damaged' || isForeign(input, status, id) || isRelay(status)) return [];
-    if (isSuperseded(status, replicas, baseline) || isUnproven(status, recorded.get(id), ingested)) return [];
+    if (isSuperseded(status, replicas, baseline) || isUnproven(replica, recorded, ingested)) return [];
     const fits = pageserver.kind === 'Position' ? reachesPageserver(status, pageserver) : isWitness(replica);
     return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
   });
@@ -224,8 +224,7 @@ function writerOf(input: RescueInput): Term | undefined {
 
 function isForeign({ pageserver, recorded, ingested }: RescueInput, status: ReplicaStatus, id?: SafekeeperId): boolean {
   if (id !== undefined && isRewritten(status, recorded.get(id))) return true;
-  const { lowestLsn: commitLsn, shortfall: { writer } = {} } = ingested ?? {};
-  if (writer !== undefined && isRewritten(status, { lastLogTerm: writer, commitLsn })) return true;
+  if (hasLaterWriter(status, ingested)) return true;
   // A compute that refills a replica tells it that all members once had more.
   const isLevelWithCompute =
     status.compute === 'Streaming' && status.lastLogTerm === status.term && status.peerHorizonLsn <= status.flushLsn;

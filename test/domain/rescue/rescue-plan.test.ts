@@ -73,15 +73,24 @@ describe('hollow replicas that are filled past the pageserver', () => {
   });
 
   test('are neither safe nor a survivor before that', () => {
-    const { planned, plan } = filled({ shortfall: { writer: undefined } });
+    const { planned, plan } = filled({ shortfall: { writer: undefined, absent: [] } });
     expect(planned.plan).toMatchObject({ reason: 'QuorumLost' });
     expect(plan).toMatchObject({ survivor: undefined, foreignTerm: undefined, refusal: 'WalBehindGap' });
   });
 
   test('have another history if a compute with an earlier term has shown itself', () => {
-    const { plan } = filled({ shortfall: { writer: 3n } });
+    const { plan } = filled({ shortfall: { writer: 3n, absent: [] } });
     expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, writer: 3n, refusal: undefined });
   });
+});
+
+test.each([
+  ['lost, and a compute writes to it', { compute: 'Streaming' }, [], undefined],
+  ['lost, and its disk is back', {}, [], 2n],
+  ['away, and a compute writes to it', { compute: 'Streaming' }, [2n], 2n],
+])('before the pageserver moves, of a replica that was %s', (_name, more, absent, survivor) => {
+  const ingested = { ...position(1_000n), shortfall: { writer: undefined, absent } };
+  expect(situation({ ...ALL_LOST, 2: at(1_500, more) }, { ingested }).plan.survivor).toBe(survivor);
 });
 
 test.each<[string, Answers, object]>([
