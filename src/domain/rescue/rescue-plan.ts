@@ -14,7 +14,7 @@ import { isSuperseded } from '../replicas/baseline.ts';
 import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { hasLaterWriter, isUnproven, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
-import { hasWal, isRelay } from './seed.ts';
+import { hasWal, isRelay, SEGMENT_BYTES } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
 
@@ -107,16 +107,16 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
 export function planRescue(input: RescueInput, salt = ''): RescuePlan {
   const { replicas, pageserver, remoteLsn, members, managed } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
-  const best = bestReplica(input);
-  const survivor =
-    best !== undefined && (position === undefined || (remoteLsn ?? 0n) <= best.flushLsn) ? best : undefined;
   const known = replicas.flatMap(({ status }) =>
     status === undefined || !hasWal(status) || isForeign(input, status) ? [] : status.commitLsn,
   );
+  const committedLsn = [input.committedLsn, input.baseline?.commitLsn ?? INVALID_LSN, ...known].reduce(maxLsn);
+  const best = bestReplica(input);
+  const survivor = best === undefined || mayRemoteHaveMore(input, best.flushLsn, committedLsn) ? undefined : best;
   const plan = {
     survivor: survivor?.id,
     lsn: survivor?.flushLsn ?? position?.lowestLsn ?? INVALID_LSN,
-    committedLsn: [input.committedLsn, input.baseline?.commitLsn ?? INVALID_LSN, ...known].reduce(maxLsn),
+    committedLsn,
     pageserverLsn: position?.highestLsn,
     remoteLsn,
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
@@ -204,6 +204,17 @@ function bestReplica(input: RescueInput) {
     return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
   });
   return mostAdvanced(usable)[0];
+}
+
+/**
+ * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. If commits have filled the
+ * segment, and the pageserver has all of the replica, nothing is given up by looking there with a seed.
+ */
+function mayRemoteHaveMore({ pageserver, remoteLsn }: RescueInput, endLsn: Lsn, committedLsn: Lsn): boolean {
+  if (pageserver.kind !== 'Position') return false;
+  if (remoteLsn !== undefined) return remoteLsn > endLsn;
+  const size = BigInt(SEGMENT_BYTES);
+  return endLsn <= pageserver.lowestLsn && committedLsn / size > endLsn / size;
 }
 
 /** The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. */

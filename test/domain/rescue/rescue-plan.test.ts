@@ -32,6 +32,12 @@ test.each<[string, Answers, object, object]>([
   ['a survivor', { 1: LOST, 2: at(1_200), 3: LOST }, {}, { survivor: 2n, lsn: 1_200n }],
   ['a survivor behind the pageserver', { 1: LOST, 2: at(800), 3: LOST }, {}, { survivor: undefined, lsn: 1_000n }],
   ['remote WAL behind a survivor', { 1: LOST, 2: at(1_200), 3: LOST }, { remoteLsn: 5_000n }, { survivor: undefined }],
+  [
+    'commits that have filled the segment of a survivor that the pageserver has',
+    { 1: LOST, 2: at(1_000), 3: LOST },
+    { remoteLsn: undefined, committedLsn: 20_000_000n },
+    { survivor: undefined },
+  ],
   ['an unreachable member', { 1: at(1_200), 2: LOST, 3: SILENT }, {}, { survivor: 1n, absent: [3n] }],
   ['a replica that does not load', { 1: LOST, 2: LOST, 3: CORRUPT }, {}, { absent: [3n] }],
   ['outdated WAL without restore', { 1: at(800), 2: LOST, 3: LOST }, { managed: [] }, { deletes: [1n] }],
