@@ -248,6 +248,22 @@ test('a decision counts only for its plan, with all that it gives up, and once',
   });
 });
 
+test.each([[[1, 2, 3]], [[2, 3]]])(
+  'in the mode Propose a decision restarts the pods that have lost %j',
+  async (ids) => {
+    await hour(TYPICAL, async (it) => {
+      it.world.resources.edit({ recovery: { mode: 'Propose' } });
+      await it.stopComputes();
+      it.strike(ids);
+      const left = it.whatIsLeft();
+      await it.untilPlanned();
+      it.decide();
+      await it.untilSafe();
+      await it.expectToGoOn(left);
+    });
+  },
+);
+
 test('autoRescue goes on only where nothing that is known is given up', async () => {
   await hour(TYPICAL, async (it) => {
     const { world, pageserver } = it;

@@ -15,6 +15,7 @@ import { cut } from '../../api/bounds.ts';
 import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
+import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { parseTerm } from '../../domain/term.ts';
 import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
@@ -122,9 +123,10 @@ function verdictOf(
   };
 }
 
-/** A repair raises a fence that nobody has approved. Brake and leadership count at the restart. */
-function allowsRestart({ paused, settings: { mode } }: Observed): boolean {
-  return vetoOf('Fence', { isPaused: paused !== undefined, mode, isBraked: false, isLeading: true }) === undefined;
+/** A repair raises a fence that nobody has approved, unless it is part of a rescue. Brake and leadership count at the restart. */
+function allowsRestart({ paused, rescue, settings: { mode } }: Observed): boolean {
+  const kind = isRescuing(rescue) ? 'Rescue' : 'Fence';
+  return vetoOf(kind, { isPaused: paused !== undefined, mode, isBraked: false, isLeading: true }) === undefined;
 }
 
 function isWorthReporting(
