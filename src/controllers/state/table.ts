@@ -248,6 +248,8 @@ export class TimelineTable {
       )
         continue;
       if (record.isStale || verdict === undefined || !soundMembers(verdict).includes(id)) return false;
+      // A rescue replaces also a sound replica, if remote storage has more.
+      if (verdict.repair === id) return false;
     }
     return true;
   }
