@@ -131,7 +131,11 @@ class Hour {
 const hour = (setup: Partial<Setup>, script: (hour: Hour) => Promise<void>, seed = 1) =>
   new Hour(setup, seed).play(script);
 
-const SEEDS = Array.from({ length: Number(process.env['RESCUES'] ?? 25) }, (_, at) => at + 1);
+/** Each has found a fault. */
+const FOUND = [52, 121, 152, 163, 236];
+const SEEDS = [
+  ...new Set([...Array.from({ length: Number(process.env['RESCUES'] ?? 25) }, (_, at) => at + 1), ...FOUND]),
+];
 
 test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (seed) => {
   const random = new Random(seed).fork();

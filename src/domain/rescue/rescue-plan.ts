@@ -233,15 +233,17 @@ function writerOf(input: RescueInput): Term | undefined {
   return [...shown, ...(known === undefined ? [] : [known])].sort((a, b) => (a < b ? -1 : 1))[0];
 }
 
-function isForeign({ pageserver, recorded, ingested }: RescueInput, status: ReplicaStatus, id?: SafekeeperId): boolean {
+function isForeign(input: RescueInput, status: ReplicaStatus, id?: SafekeeperId): boolean {
+  const { pageserver, recorded, ingested, replicas } = input;
   if (id !== undefined && isRewritten(status, recorded.get(id))) return true;
   if (hasLaterWriter(status, ingested)) return true;
   // A compute that refills a replica tells it that all members once had more.
   const isLevelWithCompute =
     status.compute === 'Streaming' && status.lastLogTerm === status.term && status.peerHorizonLsn <= status.flushLsn;
-  return (
-    pageserver.kind === 'Position' && status.flushLsn < pageserver.highestLsn && hasWal(status) && isLevelWithCompute
-  );
+  if (pageserver.kind !== 'Position' || !hasWal(status) || !isLevelWithCompute) return false;
+  // A newer position than the replicas' reads may be ahead of any busy timeline.
+  const { highestLsn } = ingested ?? pageserver;
+  return replicas.every((each) => each.status?.lastLogTerm !== status.lastLogTerm || each.status.flushLsn < highestLsn);
 }
 
 /** Whether a compute has written its history to the replica since the loss: it is connected, or has created the replica. */

@@ -111,6 +111,12 @@ function beginAgain(input: RescueInput, rescue: Rescue, position: PageserverPosi
   const end = maxLsn(position.highestLsn, rescue.isReplayed ? INVALID_LSN : (rescue.remoteLsn ?? INVALID_LSN));
   // A disk has come back, or a compute has refilled a replica: there is a better plan.
   if (statuses.some(({ status }) => isBeyond(status, { ...rescue, lsn: end }))) return enter('Abandoned');
+  // The pageserver follows the compute that the plan took for a foreign one.
+  const isFollowed = ({ status }: (typeof statuses)[number]) =>
+    status.lastLogTerm === rescue.foreignTerm && status.flushLsn > (rescue.pageserverLsn ?? rescue.lsn);
+  const hasMoved = position.lowestLsn > (rescue.pageserverLsn ?? rescue.lsn);
+  if (rescue.phase === 'Uploading' && !rescue.isReplayed && hasMoved && statuses.some(isFollowed))
+    return enter('Abandoned');
   const growing = statuses.find(
     ({ id, status }) =>
       hasWal(status) && status.lastLogTerm !== rescue.foreignTerm && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS,

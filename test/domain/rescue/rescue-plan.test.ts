@@ -47,6 +47,12 @@ test.each<[string, Answers, object, object]>([
     {},
     { survivor: undefined, foreignTerm: 3n, committedLsn: 0n },
   ],
+  [
+    'a compute that refills replicas from a survivor',
+    { 1: at(800, { compute: 'Streaming' }), 2: LOST, 3: at(1_200, { compute: 'Streaming' }) },
+    {},
+    { survivor: 3n, foreignTerm: undefined },
+  ],
 ])('the plan for %s', (_name, answers, changes, expected) => {
   expect(situation(answers, changes).plan).toMatchObject({ ...expected, refusal: undefined });
 });

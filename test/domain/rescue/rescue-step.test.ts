@@ -89,3 +89,11 @@ test.each([
   const pageserver = position(lowestLsn, { highestLsn });
   expect(stepAt({ 1: elected, 2: elected, 3: elected }, stored, { pageserver })).toMatchObject(step);
 });
+
+test('a rescue is abandoned if the pageserver takes the WAL of a compute that it calls foreign', () => {
+  const each = written(2_000, [3, 100]);
+  const step = (lsn: bigint) =>
+    stepAt({ 1: each, 2: each, 3: each }, { foreignTerm: 3n }, { pageserver: position(lsn, { isUploaded: false }) });
+  expect(step(1_000n)).toEqual({ kind: 'Hurry' });
+  expect(step(2_000n)).toMatchObject({ rescue: { phase: 'Abandoned' } });
+});

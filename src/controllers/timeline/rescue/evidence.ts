@@ -57,7 +57,11 @@ export async function findRemoteWal(
       return !isShadowed ? INVALID_LSN : announced > end && announced % size === 0n ? announced : undefined;
     for (let strides = 0; strides < STRIDES_MAX && (await exists(last + STRIDE)); strides++) last += STRIDE;
     for (const limit = last + STRIDE; last < limit && (await exists(last + 1n)); ) last++;
-    return lsn((last + 1n) * size);
+    // A compute may have filled the replica meanwhile, which has then read its own files.
+    const now = await client.timelineStatus(timeline, signal);
+    return now.kind === 'Status' && now.status.flushLsn === reader.status.flushLsn
+      ? lsn((last + 1n) * size)
+      : undefined;
   } catch {
     signal.throwIfAborted();
     return undefined;

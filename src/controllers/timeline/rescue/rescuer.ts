@@ -88,7 +88,7 @@ export class Rescuer {
     return offered ?? { ...acted, rescuing: { entry: status.rescue } };
   }
 
-  /** Undefined before the pageserver's first response. */
+  /** Undefined before the pageserver's first response, and if that is newer than the replicas' reads. */
   private async offer(
     observed: Observed,
     decision: Decision,
@@ -99,6 +99,11 @@ export class Rescuer {
     const { cluster, object, status } = observed;
     const reading = readPageserver(observed);
     if (reading === undefined) return undefined;
+    const { answer } = reading;
+    if (answer.kind === 'Position' && answer.highestLsn > (observed.ingested ?? answer).highestLsn) {
+      cluster.enqueue(observed.record, 'user');
+      return undefined;
+    }
     const input = await inputOf(observed, { ...decision, planned: acted.planned }, members, reading, true, signal);
     const plan = planRescue(input, status.lastHandledRescue);
     const given = annotationOf(object, annotations.rescue);
