@@ -95,7 +95,7 @@ export class Neon {
       );
     const goals = new Map((await this.positions()).map((each) => [each.timeline_id, each.last_record_lsn]));
     await set('1s');
-    const isUploaded = (each) => parseLsn(each.remote_consistent_lsn)! >= parseLsn(goals.get(each.timeline_id)!)!;
+    const isUploaded = (each) => parseLsn(each.remote_consistent_lsn)! >= parseLsn(goals.get(each.timeline_id))!;
     await until('the upload', async () => (await this.positions()).every(isUploaded));
     await set(null);
   }
