@@ -6,6 +6,8 @@ image=${2:-$(sed -n 's/^ *newName: *//p' deploy/image/kustomization.yaml)}
 fail() { echo "release: $*" >&2; exit 2; }
 printf %s "$version" | grep -Eq '^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$' || fail "VERSION must be like 1.2.3, not \"$version\""
 grep -q "^## $version" CHANGELOG.md || fail "CHANGELOG.md has no section \"## $version\""
+git show HEAD:test/compatibility/released.txt | grep -Fxq "release $version" ||
+  fail "the public names of $version are not recorded: run RECORD_SURFACE=1 make test FILE=test/compatibility, and commit"
 printf %s "$image" | grep -Eq '^[a-z0-9][a-z0-9.:-]*(/[a-z0-9._-]+)*$' || fail "IMAGE must be an address without a tag, not \"$image\""
 command -v kubectl >/dev/null || fail "kubectl is missing: it renders the manifests"
 

@@ -1,13 +1,21 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { isRelease } from './releases.ts';
 import { publicSurface } from './surface.ts';
 
 const RELEASED = join(import.meta.dirname, 'released.txt');
+const recorded = () => readFileSync(RELEASED, 'utf8').trimEnd().split('\n');
 
-test('everything that was released is still there', async () => {
+test('everything that was released is still there, and every release is recorded', async () => {
   const surface = await publicSurface();
-  const released = readFileSync(RELEASED, 'utf8').trimEnd().split('\n');
-  expect(released.filter((fact) => !surface.includes(fact))).toEqual([]);
+  expect(recorded().filter((fact) => !surface.includes(fact))).toEqual([]);
   if (process.env['RECORD_SURFACE'] === '1') writeFileSync(RELEASED, `${surface.join('\n')}\n`);
+
+  const released = new Set(recorded());
+  const due = isRelease() ? surface : surface.filter((fact) => fact.startsWith('release '));
+  expect(
+    due.filter((fact) => !released.has(fact)),
+    'run RECORD_SURFACE=1 make test FILE=test/compatibility at the commit of the release',
+  ).toEqual([]);
 });

@@ -4,11 +4,14 @@ import type { Command } from 'commander';
 import { parse } from 'yaml';
 import { customResourceDefinitions } from '../../src/api/crd.ts';
 import { annotations, labels } from '../../src/api/names.ts';
+import { podMarks } from '../../src/api/protection.ts';
 import { kubectlProgram } from '../../src/cli/kubectl-program.ts';
 import { loadProgram } from '../../src/cli/program.ts';
 import { REASONS } from '../../src/domain/conditions/reasons.ts';
+import { FINDING_REASONS } from '../../src/protection/findings/finding.ts';
 import { runHere } from '../support/cli/run-here.ts';
 import { metricsPage } from '../../scripts/docs/metrics.ts';
+import { releases } from './releases.ts';
 import { OWN_ID, startPeer, temporaryData, TIMELINES } from '../support/restore/harness.ts';
 import { REFUSING_URL } from '../support/refusing-url.ts';
 
@@ -28,7 +31,9 @@ export async function publicSurface(): Promise<string[]> {
     ]),
     annotation: Object.values(annotations),
     label: Object.values(labels),
+    mark: Object.values(podMarks),
     reason: Object.keys(REASONS),
+    finding: FINDING_REASONS,
     metric: found(await metricsPage(), /^\| `(\w+)` \| (\w+) \| ([^|]*)/gm).flatMap((row) => {
       const [name, ...typeAndLabels] = row.trim().split(/,? /);
       return typeAndLabels.map((each) => `${name} ${each}`);
@@ -47,6 +52,7 @@ export async function publicSurface(): Promise<string[]> {
       found(read(`deploy/samples/${file}`), /^ {2}name: (\S+)/gm).map((name) => `${file} ${name}`),
     ),
     run: await runs(),
+    release: releases().map(({ version }) => version),
   };
   return [...new Set(Object.entries(kinds).flatMap(([kind, facts]) => facts.map((fact) => `${kind} ${fact}`)))].sort();
 }
