@@ -59,7 +59,7 @@ rules:
     verbs: [list]
 ---
 # Dry runs show whether the next pod would be admitted. A role of its own, so that it is never bound without the policy that
-# refuses real pods.
+# refuses real pods. That policy knows the role's holders by the second verb, which allows nothing.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -69,7 +69,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    verbs: [create]
+    verbs: [create, only-dry-run]
 ---
 # The webhook's certificate, and the operator's own pod, whose image it injects.
 apiVersion: rbac.authorization.k8s.io/v1

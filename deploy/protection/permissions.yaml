@@ -15,22 +15,6 @@ subjects:
     namespace: safekeeper-operator
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  name: safekeeper-operator-dry-runs
-  namespace: neon
-  labels:
-    app.kubernetes.io/name: safekeeper-operator
-roleRef:
-  apiGroup: rbac.authorization.k8s.io
-  kind: ClusterRole
-  name: safekeeper-operator-dry-runs
-subjects:
-  - kind: ServiceAccount
-    name: safekeeper-operator
-    namespace: safekeeper-operator
----
-apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: safekeeper-operator-admission

@@ -1,4 +1,5 @@
-# Leaves the deletion of guarded pods to the operator. Needs Kubernetes 1.30.
+# Needs Kubernetes 1.30. Before that, apply only permissions.yaml.
+# Leaves the deletion of guarded pods to the operator. If an overlay moves or renames the operator, change its account below.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -53,7 +54,12 @@ spec:
       - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: "*" }
   matchConditions:
     - name: operator
-      expression: request.userInfo.username == 'system:serviceaccount:safekeeper-operator:safekeeper-operator'
+      # Also any other account that has the role, as when an overlay moves the operator. The last line spares those with `*`.
+      expression: >-
+        request.userInfo.username in ['system:serviceaccount:safekeeper-operator:safekeeper-operator'] ||
+        request.userInfo.username.startsWith('system:serviceaccount:') &&
+        authorizer.requestResource.check('only-dry-run').allowed() &&
+        !authorizer.requestResource.check('any-verb').allowed()
   validations:
     - expression: request.dryRun
       message: safekeeper-operator creates pods only in dry runs
@@ -65,3 +71,20 @@ metadata:
 spec:
   policyName: safekeeper-operator-dry-runs
   validationActions: [Deny]
+---
+# In this file, so that it comes and goes with the policy above.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: safekeeper-operator-dry-runs
+  namespace: neon
+  labels:
+    app.kubernetes.io/name: safekeeper-operator
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: safekeeper-operator-dry-runs
+subjects:
+  - kind: ServiceAccount
+    name: safekeeper-operator
+    namespace: safekeeper-operator

@@ -69,6 +69,18 @@ describe.skipIf(missing !== undefined)('the Helm chart', () => {
       expect(chart).toHaveProperty([`${kind} ${NAME}`]);
   });
 
+  test('grants what deploy/protection does, and the creation of pods only with its policy', () => {
+    const on = (version: string) => {
+      const flags = [`--namespace=${NAME}`, `--kube-version=${version}`, '--set=protection.namespaces={neon}'];
+      return objects(execFileSync(program, ['template', NAME, CHART, ...flags], { encoding: 'utf8' }));
+    };
+    const shipped = execFileSync('kubectl', ['kustomize', join(ROOT, 'deploy/protection')], { encoding: 'utf8' });
+    expect(on('1.30.0')).toMatchObject(objects(shipped));
+    expect(Object.keys(on('1.29.0')).filter((name) => name.endsWith('-dry-runs'))).toEqual([
+      `ClusterRole ${NAME}-dry-runs`,
+    ]);
+  });
+
   test('a wrong value is refused with its name', () => {
     const run = (value: string) => spawnSync(program, ['template', NAME, CHART, '--set', value], { encoding: 'utf8' });
     const cases = {

@@ -121,6 +121,18 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await expect(create()).rejects.toThrow('only in dry runs');
   });
 
+  test('so may its account under another name, while other accounts create pods as before', async () => {
+    const expectCreation = async (account: string, role: string, outcome: string) => {
+      await kubectl(`create rolebinding ${account} --clusterrole=${role} --serviceaccount=neon:${account}`);
+      const pod = { ...safekeeper(9), metadata: { name: account } };
+      await poll(() => kubectl(`create -f - --as=system:serviceaccount:neon:${account}`, pod)).toContain(outcome);
+    };
+    await kubectl('create clusterrole creator --verb=create --resource=pods');
+    await expectCreation('moved', `${SYSTEM}-dry-runs`, 'only in dry runs');
+    await expectCreation('administrator', 'cluster-admin', 'created');
+    await expectCreation('creator', 'creator', 'created');
+  });
+
   test('after an upgrade, check prints the permission for dry runs that its finding asks for', async () => {
     const messages = () => kubectl('get skc neon -o jsonpath={.status.protection.findings[*].message}');
     await kubectl(`delete rolebinding ${SYSTEM}-dry-runs`);

@@ -172,6 +172,12 @@ test('check prints what deploy/protection has', () => {
   expect(printed).toEqual(shipped.map((document) => document.toJS()));
 });
 
+test('check prints no permission to create pods where no policy can confine it', () => {
+  const account = { name: 'operator', namespace: 'system' };
+  const printed = permissionsFor({ name: 'operator', account, image: undefined, guard: 'Unsupported' }, 'neon');
+  expect(printed.map(({ metadata }) => metadata.name)).toEqual(['operator-pods', 'operator-admission']);
+});
+
 test('check finds pageservers by their container, and selects no other pod', () => {
   const pageserver = (id: number, container: object, labels = { app: 'ps' }) => pod(id, { labels, container });
   const found = (...pods: ReturnType<typeof pod>[]) => proposePageservers([...threePods(), ...pods]);

@@ -40,7 +40,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    verbs: [create]
+    verbs: [create, only-dry-run]
 {{- if dig "webhook" true (.Values.protection | default dict) }}
 ---
 apiVersion: v1
@@ -97,8 +97,9 @@ metadata:
   labels: {{- include "safekeeper-operator.labels" $ | nindent 4 }}
 {{- end }}
 {{- with (.Values.protection | default dict).namespaces }}
+{{- $hasPolicies := semverCompare ">=1.30-0" $.Capabilities.KubeVersion.Version }}
 {{- range $namespace := . }}
-{{- range list "pods" "dry-runs" }}
+{{- range ternary (list "pods" "dry-runs") (list "pods") $hasPolicies }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -124,7 +125,7 @@ roleRef:
   kind: ClusterRole
   name: {{ $name }}-admission
 subjects: {{- include "safekeeper-operator.account" $ | nindent 2 }}
-{{- if semverCompare ">=1.30-0" $.Capabilities.KubeVersion.Version }}
+{{- if $hasPolicies }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -178,7 +179,11 @@ spec:
       - { apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: "*" }
   matchConditions:
     - name: operator
-      expression: request.userInfo.username == 'system:serviceaccount:{{ $.Release.Namespace }}:{{ include "safekeeper-operator.accountName" $ }}'
+      expression: >-
+        request.userInfo.username in ['system:serviceaccount:{{ $.Release.Namespace }}:{{ include "safekeeper-operator.accountName" $ }}'] ||
+        request.userInfo.username.startsWith('system:serviceaccount:') &&
+        authorizer.requestResource.check('only-dry-run').allowed() &&
+        !authorizer.requestResource.check('any-verb').allowed()
   validations:
     - expression: request.dryRun
       message: safekeeper-operator creates pods only in dry runs

@@ -70,11 +70,14 @@ export function permissionsFor({ name, account, guard, release }: Installation, 
   });
   const manifests = [
     binding('RoleBinding', `${name}-pods`, { namespace }),
-    binding('RoleBinding', `${name}-dry-runs`, { namespace }),
     binding('ClusterRoleBinding', `${name}-admission`, {}),
     ...(guard === 'Unsupported'
       ? []
-      : [...guardPolicy(`${name}-rollouts`, account), ...dryRunPolicy(`${name}-dry-runs`, account)]),
+      : [
+          ...guardPolicy(`${name}-rollouts`, account),
+          ...dryRunPolicy(`${name}-dry-runs`, account),
+          binding('RoleBinding', `${name}-dry-runs`, { namespace }),
+        ]),
   ];
   if (release === undefined) return manifests;
   // The chart has the same objects. With these marks Helm takes them over, instead of refusing the upgrade.

@@ -59,14 +59,21 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
   return denying({ name, labels: { [LABEL]: 'true' } }, spec);
 }
 
-/** RBAC cannot limit the permission to create pods to dry runs, which is all that the operator needs. */
+/**
+ * RBAC cannot limit the permission to create pods to dry runs, which is all that the operator needs. The policy confines the
+ * account, and any other that has the role's verb `only-dry-run` without having all verbs.
+ */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
-  const user = `system:serviceaccount:${account.namespace}:${account.name}`;
+  const expression =
+    `request.userInfo.username in ['system:serviceaccount:${account.namespace}:${account.name}'] || ` +
+    "request.userInfo.username.startsWith('system:serviceaccount:') && " +
+    "authorizer.requestResource.check('only-dry-run').allowed() && " +
+    "!authorizer.requestResource.check('any-verb').allowed()";
   return denying(
     { name },
     {
       matchConstraints: onPods('CREATE', {}),
-      matchConditions: [{ name: 'operator', expression: `request.userInfo.username == '${user}'` }],
+      matchConditions: [{ name: 'operator', expression }],
       validations: [{ expression: 'request.dryRun', message: 'safekeeper-operator creates pods only in dry runs' }],
     },
   );
