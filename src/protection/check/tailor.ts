@@ -4,7 +4,7 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { listIfPossible } from '../api-calls.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import { pullSecretMissing, restoreRefused } from '../findings/next-pods.ts';
-import { NODES, ZONE } from '../findings/zones.ts';
+import { NODES, ZONE } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { injectionFor, NEON_USER, withInjection } from '../pods/restore-container.ts';
 import { dryRun } from '../proofs/dry-run.ts';

@@ -1,14 +1,11 @@
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { ResourceType } from '../../kube/object.ts';
 import { unlessMissing } from '../api-calls.ts';
+import { NODES, ZONE } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 
 /** By node; undefined for a node without a zone. Nodes that may not be read are absent. */
 export type Zones = ReadonlyMap<string, string | undefined>;
-
-export const NODES: ResourceType = { group: '', version: 'v1', plural: 'nodes', kind: 'Node', namespaced: false };
-export const ZONE = 'topology.kubernetes.io/zone';
 
 export async function readZones(
   client: Pick<KubeClient, 'get'>,

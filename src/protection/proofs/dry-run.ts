@@ -4,6 +4,7 @@ import { KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { findRestore } from '../pods/layout.ts';
 import { type Pod, PODS } from '../pods/pod.ts';
+import { amountOf } from '../pods/scheduling.ts';
 import { type DryRunOrder, ECHO } from '../webhook/admit.ts';
 
 /** What the API server would make of a pod. */
@@ -52,13 +53,6 @@ function isOverdrawn(refusal: string): boolean {
   // Both name the same resources in the same order.
   const amounts = (list: string) => list.split(',').map((each) => amountOf(each.split('=')[1] ?? ''));
   return amounts(used).some((amount, index) => amount > (amounts(limited)[index] ?? Infinity));
-}
-
-function amountOf(quantity: string): number {
-  const power = quantity.endsWith('m')
-    ? -1
-    : 'kMGTPE'.indexOf(/[kKMGTPE]/.exec(quantity)?.[0].replace('K', 'k') ?? '-') + 1;
-  return Number.parseFloat(quantity) * (quantity.endsWith('i') ? 1024 : 1000) ** power;
 }
 
 /** For a pod that the webhook has to give its `restore`. */

@@ -1,0 +1,53 @@
+import type { V1Node, V1PersistentVolume } from '@kubernetes/client-node';
+import type { BuiltIn, ResourceType } from '../../kube/object.ts';
+
+export type Node = BuiltIn<V1Node>;
+export type PersistentVolume = BuiltIn<V1PersistentVolume>;
+
+export const NODES: ResourceType<Node> = { group: '', version: 'v1', plural: 'nodes', kind: 'Node', namespaced: false };
+export const VOLUMES: ResourceType<PersistentVolume> = {
+  group: '',
+  version: 'v1',
+  plural: 'persistentvolumes',
+  kind: 'PersistentVolume',
+  namespaced: false,
+};
+
+export const ZONE = 'topology.kubernetes.io/zone';
+const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
+/** Kubernetes' own keys, and those of drivers such as topology.topolvm.io/node and openebs.io/nodename. */
+const NODE_KEY = /(hostname|node|nodename|nodeid|^metadata\.name)$/i;
+
+/** The kubelet of a cordoned node still reports. */
+export type NodeState = 'Ready' | 'Cordoned' | 'NotReady' | 'OutOfService' | 'Deleted';
+
+/** `sinceMs` is wall time, and NaN where Kubernetes does not record it. */
+export function stateOf(node: Node | undefined): { readonly state: NodeState; readonly sinceMs: number } {
+  if (node === undefined) return { state: 'Deleted', sinceMs: Number.NaN };
+  const taint = node.spec?.taints?.find(({ key }) => key === OUT_OF_SERVICE);
+  if (taint !== undefined) return { state: 'OutOfService', sinceMs: Date.parse(taint.timeAdded ?? '') };
+  const ready = node.status?.conditions?.find(({ type }) => type === 'Ready');
+  if (ready?.status !== 'True') return { state: 'NotReady', sinceMs: Date.parse(ready?.lastTransitionTime ?? '') };
+  return { state: node.spec?.unschedulable === true ? 'Cordoned' : 'Ready', sinceMs: Number.NaN };
+}
+
+/** Whether a kubelet would confirm the end of a pod there. */
+export function isUp(node: Node | undefined): boolean {
+  return ['Ready', 'Cordoned'].includes(stateOf(node).state);
+}
+
+export function zoneOf(node: Node | undefined): string | undefined {
+  return node?.metadata.labels?.[ZONE];
+}
+
+/** The only node that can mount the volume; undefined for one that moves with its pod, if only within a zone. */
+export function nodeOfVolume(volume: PersistentVolume | undefined, nodes: readonly Node[]): string | undefined {
+  const [term, other] = volume?.spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
+  const { key = '', values: [value] = [] } =
+    [...(term?.matchExpressions ?? []), ...(term?.matchFields ?? [])].find(
+      (each) => each.operator === 'In' && each.values?.length === 1 && NODE_KEY.test(each.key),
+    ) ?? {};
+  if (value === undefined || other !== undefined) return undefined;
+  const [node, another] = nodes.filter(({ metadata }) => metadata.labels?.[key] === value);
+  return another === undefined ? (node?.metadata.name ?? value) : undefined;
+}
