@@ -3,13 +3,17 @@ import { bounds } from './bounds.ts';
 import { count, message, safekeeperId } from './fields.ts';
 import { acceptedLossSchema, timelineGroupSchema } from './protection.ts';
 
-// What the operator and the `restore` container tell each other. Pods outlive upgrades: only add optional fields.
+// What the operator and the `restore` container tell each other. Pods outlive upgrades: only add optional fields,
+// and never widen the meaning of one, because an older container acts on it without knowing the new fields.
 
 /** The cluster as one pod needs to know it. The pod reads it from its own annotation, without access to any API. */
 export type Roster = z.output<typeof rosterSchema>;
 export type RosterPeer = Roster['peers'][number];
 /** The container's termination message. */
 export type RestoreReport = z.output<typeof reportSchema>;
+
+/** Raise it when a container that is left as it was protects less than today's. `check` then prints its patch. */
+export const CONTAINER_REVISION = 1;
 
 const peerSchema = z.object({
   /** Absent for a pod that has never reported one. */
@@ -18,8 +22,10 @@ const peerSchema = z.object({
   url: z.url({ protocol: /^https?$/ }).optional(),
   /** The address behind the host name of `url`: DNS may know only ready pods. */
   ip: z.string().optional(),
-  /** Nobody waits for it: no timeline is known to belong there, or it starts only after this pod, which is told them all. */
+  /** No timeline is known to belong there, so nobody waits for it. */
   isSpare: z.boolean().optional(),
+  /** Its pod is created only when this one is ready. */
+  startsLater: z.boolean().optional(),
 });
 
 const rosterSchema = z.object({
@@ -39,6 +45,8 @@ const rosterSchema = z.object({
   isNew: z.boolean(),
   /** Every member of a timeline is among the known safekeepers. */
   isComplete: z.boolean(),
+  /** The operator never restarts this pod, so nothing would replace a seal. */
+  isUnmanaged: z.boolean().optional(),
   /** Replicas to replace, as tenant/timeline. */
   repair: z.array(z.string()).optional(),
   /** Whether there are timelines now, and those that the operator names. */
@@ -51,6 +59,8 @@ const rosterSchema = z.object({
 });
 
 const reportSchema = z.object({
+  /** {@link CONTAINER_REVISION} of its release; absent up to 0.1.1. */
+  revision: count().optional(),
   restored: count(),
   bytes: count(),
   quarantine: z.object({ entries: count(), bytes: count() }).optional(),

@@ -112,7 +112,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       hasDisk: claims?.hasDisk,
       ownAddress: ownUrl === undefined ? undefined : { url: ownUrl, ...(await openIncoming(ownTls, log)).server },
       onPartial: flags.onPartial,
-      onSealed: (ids) => report.setSealed(ids, placement.options.isManaged === true),
+      onSealed: (ids) => report.setSealed(ids, placement.options.readTold !== undefined),
       startCommand: startCommand(dataDirectory, process.env),
       storageController:
         controllerHttp === undefined

@@ -2,8 +2,9 @@ import { mapBounded } from '../base/concurrency.ts';
 import type { Logger } from '../base/log.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
-import { type Circumstances, type Debt, mustSeal, type OwnState } from '../domain/start/start-rule.ts';
+import { type Circumstances, type Debt, isWorthWaiting, mustSeal, type OwnState } from '../domain/start/start-rule.ts';
 import type { TimelineOutcome } from './outcome.ts';
+import type { Told } from './restore-options.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
 interface Entry extends Debt {
@@ -55,6 +56,11 @@ export class Debts {
   /** How many would vote without their history if the safekeeper started now. */
   countUnsealed(circumstances: Circumstances): number {
     return [...this.open.values()].filter((debt) => debt.own !== 'Sealed' && mustSeal(debt, circumstances)).length;
+  }
+
+  /** How many a start waits for where nothing would lift their seals. */
+  countAwaited(holderCount: number, { timelines }: Told): number {
+    return [...this.open].filter(([key, debt]) => isWorthWaiting(debt, holderCount, timelines.has(key))).length;
   }
 
   /** The last step before every start. Returns the timelines that are sealed now. */

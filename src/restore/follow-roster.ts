@@ -17,7 +17,7 @@ import {
   type RosterAddress,
   type ProbedPeer,
 } from '../domain/start/pod-start.ts';
-import { BY_FLAGS, type Placement, placementOf, toldBy } from './placement.ts';
+import { BY_FLAGS, isAwaited, type Placement, placementOf, toldBy } from './placement.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
 export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand' | 'timeoutMs' | 'clock' | 'log'> {
@@ -141,7 +141,8 @@ async function restoreUntilChange(options: FollowRosterOptions, roster: Roster |
     each?.id,
     each?.memberSets,
     each?.replaced,
-    each?.peers.filter(({ isSpare }) => isSpare !== true),
+    each?.isUnmanaged,
+    each?.peers.filter((peer) => isAwaited(each, peer)),
   ];
   const watch = async () => {
     do await options.clock.sleep(POLL_MS, ended.signal);

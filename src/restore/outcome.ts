@@ -43,7 +43,7 @@ export interface RestoreSummary {
   readonly onDisk: number;
   /** Timelines that were not tried, because the time was up or nothing could be written. */
   readonly untried: number;
-  /** Timelines that are neither complete nor sealed, and would vote. */
+  /** Timelines that a start waits for, unless it seals them. */
   readonly keepingFromStart: number;
   /** Timelines that are sealed, if any. */
   readonly sealed?: number;

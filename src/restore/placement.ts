@@ -1,7 +1,7 @@
 import { isIP, type LookupFunction } from 'node:net';
 import { toSafekeeperId } from '../api/fields.ts';
 import { seedOf } from '../api/rescue.ts';
-import type { Roster } from '../api/roster.ts';
+import type { Roster, RosterPeer } from '../api/roster.ts';
 import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
 import type { HttpClientOptions } from '../http/client.ts';
 import { NOTHING_TOLD, type RestoreOptions, type Told, type ToldTimeline } from './restore-options.ts';
@@ -9,7 +9,10 @@ import { NOTHING_TOLD, type RestoreOptions, type Told, type ToldTimeline } from 
 /** Who a safekeeper is and where its peers are, as options that replace those of the command line. */
 export interface Placement {
   readonly options: Partial<
-    Pick<RestoreOptions, 'safekeeperId' | 'peerUrls' | 'hasDisk' | 'memberSets' | 'repair' | 'isManaged' | 'readTold'>
+    Pick<
+      RestoreOptions,
+      'safekeeperId' | 'peerUrls' | 'hasDisk' | 'memberSets' | 'repair' | 'isManaged' | 'holdsUpPeers' | 'readTold'
+    >
   >;
   /** Undefined when no peer is asked, so that no credentials are needed. */
   readonly connection: Pick<HttpClientOptions, 'lookup' | 'serverName'> | undefined;
@@ -28,13 +31,23 @@ export function placementOf(roster: Roster, id: number | undefined): Placement {
     options: {
       safekeeperId: id === undefined ? undefined : toSafekeeperId(id),
       peerUrls: [...new Set(peers.map(({ url }) => url))],
-      hasDisk: async (url) => peers.some((peer) => peer.url === url && peer.isSpare !== true),
+      hasDisk: async (url) => peers.some((peer) => peer.url === url && isAwaited(roster, peer)),
       ...(repair.length > 0 && id === roster.id ? { repair } : {}),
-      isManaged: true,
+      isManaged: roster.isUnmanaged !== true,
+      holdsUpPeers: peers.some(({ isSpare, startsLater }) => isSpare !== true && startsLater === true),
       memberSets: roster.memberSets.map((members) => members.map(toSafekeeperId)),
     },
     connection: { lookup: lookupIn(roster), ...(serverName === undefined ? {} : { serverName }) },
   };
+}
+
+/** Whether the peer may have timelines that nobody else names. One that starts after this pod would be awaited for good. */
+export function isAwaited(
+  { id, isComplete, namesAllTimelines }: Roster,
+  { isSpare, startsLater }: RosterPeer,
+): boolean {
+  const namesAll = id !== undefined && isComplete && namesAllTimelines === true;
+  return isSpare !== true && !(startsLater === true && namesAll);
 }
 
 /** What the roster says about the timelines of the safekeeper `id`. */

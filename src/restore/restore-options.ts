@@ -56,7 +56,9 @@ export interface RestoreOptions {
   readonly onPartial: OnPartial;
   /** An operator restarts the safekeeper to replace its seals. */
   readonly isManaged?: boolean;
-  /** What that operator knows of the timelines now. */
+  /** Some peers start only after this safekeeper. */
+  readonly holdsUpPeers?: boolean;
+  /** What an operator knows of the timelines now. */
   readonly readTold?: () => Promise<Told>;
   /** Gets all timelines that are sealed when the safekeeper starts. */
   readonly onSealed?: (ids: readonly TenantTimelineId[]) => void;

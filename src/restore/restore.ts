@@ -24,13 +24,14 @@ export type RestoreResult =
     };
 
 type Start = RestoreOptions & { readonly own: StoppedSafekeeper; readonly debts: Debts };
+type StartRules = Pick<RestoreOptions, 'onPartial' | 'isManaged' | 'holdsUpPeers'>;
 
 const NAMES_SHOWN = 5;
 const LOOK_AGAIN_MS = 10_000;
 /** While a disk in use waits for a peer that is down, none of its other timelines has a majority. */
 const USED_DISK_WITNESS_TIMEOUT_MS = 5_000;
 const USED_DISK_ATTEMPTS_MAX = 3;
-/** An empty disk waits no longer for witnesses where an operator replaces its seals later. */
+/** An empty disk waits no longer for witnesses where it starts with seals. */
 const MANAGED_WITNESS_TIMEOUT_MS = 15_000;
 
 /**
@@ -152,7 +153,10 @@ async function refill(start: Start, contents: Contents, signal: AbortSignal): Pr
   await using answers =
     ownAddress === undefined ? undefined : await own.listen(ownAddress, createListener(disk.map, debts.isSealed));
   await using order = awaitStartOrder(start, signal);
-  const unknownTimeoutMs = Math.min(start.unknownTimeoutMs, isManaged ? MANAGED_WITNESS_TIMEOUT_MS : Infinity);
+  const unknownTimeoutMs = Math.min(
+    start.unknownTimeoutMs,
+    prefersSeals(start) ? MANAGED_WITNESS_TIMEOUT_MS : Infinity,
+  );
   const run = { ...start, ...disk, faults, list, isNewId, sinceMs, unknownTimeoutMs, fences: new Map() };
   const summary = await runUntilStart(run, order.signal);
   const seal = async (): Promise<RestoreSummary> => {
@@ -193,8 +197,13 @@ async function runUntilStart(options: Omit<RunOptions, 'told'>, signal: AbortSig
 }
 
 /** Whether the safekeeper starts after this incomplete restore. */
-export function mayStart({ onPartial }: Pick<RestoreOptions, 'onPartial'>, summary: RestoreSummary): boolean {
-  return startsIncomplete(onPartial, { ...summary, stopped: summary.stopped?.reason });
+export function mayStart(options: StartRules, summary: RestoreSummary): boolean {
+  return startsIncomplete(options.onPartial, { ...summary, stopped: summary.stopped?.reason }, prefersSeals(options));
+}
+
+/** An operator replaces the seals later, or the peers that it would wait for are waiting for it. */
+function prefersSeals({ isManaged, holdsUpPeers }: StartRules): boolean {
+  return isManaged === true || holdsUpPeers === true;
 }
 
 /**

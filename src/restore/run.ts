@@ -92,7 +92,7 @@ export class Run {
 
   /** Ends when every timeline is done, the time is up, or nothing can be written. Never throws. */
   async run(signal: AbortSignal): Promise<RestoreSummary> {
-    const { timeoutMs, concurrencyMax, clock, tally, transfers, map, sinceMs, debts, isManaged = false } = this.options;
+    const { timeoutMs, concurrencyMax, clock, tally, transfers, map, sinceMs, debts, told } = this.options;
     using deadline = startDeadline(timeoutMs, 'restoring everything', signal);
     using scan = startDeadline(timeoutMs, 'looking for timelines', deadline.signal);
     let isOver = false;
@@ -115,7 +115,7 @@ export class Run {
       ...tally.counts,
       onDisk: map.count,
       untried: tally.known - tally.ended,
-      keepingFromStart: debts.countUnsealed({ isManaged, isOrdered: false }),
+      keepingFromStart: debts.countAwaited(this.inventory.hearsay.holderCount, told),
       unknown: this.unknown,
       mayLackMore: !this.knowsWhatIsOwed,
       stopped,

@@ -3,11 +3,8 @@ import type { Repair, RepairBackoff } from '../../src/api/protection.ts';
 import { type BudgetPlan, planBudget } from '../../src/protection/disruptions/budget-plan.ts';
 import { objectionTo } from '../../src/protection/disruptions/may-go.ts';
 import { planAdoption } from '../../src/protection/disruptions/adoption-plan.ts';
-import {
-  crashingIds,
-  planRepair as planWith,
-  whyNotRestartable,
-} from '../../src/protection/disruptions/repair-plan.ts';
+import { crashingIds, planRepair as planWith } from '../../src/protection/disruptions/repair-plan.ts';
+import { whyNotRestartable } from '../../src/protection/pods/restartable.ts';
 import { planRollout } from '../../src/protection/disruptions/rollout-plan.ts';
 import { needsGuard, rolloutStateOf, rolloutStatesOf } from '../../src/protection/disruptions/rollout-state.ts';
 import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';

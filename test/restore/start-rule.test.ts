@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { type RunningAgent, startAgent } from '../../src/agent/agent.ts';
 import { createLogger } from '../../src/base/log.ts';
+import { exitCodeOf } from '../../src/cli/restore/summary.ts';
 import { SEAL_FILE_NAME, START_NOW_FILE_NAME, UNFINISHED_FILE_NAME } from '../../src/disk/data-directory.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { verdictOf } from '../../src/restore/outcome.ts';
@@ -101,10 +102,10 @@ describe('safekeepers that are restored at the same time', () => {
     remove(disks);
   });
 
-  test('seal the timelines that a compute would create again, and start', async () => {
+  test('seal the timelines that a compute would create again, and start, where an operator lifts seals', async () => {
     await using survivor = await startPeer(1, TIMELINES, withoutGeneration);
     const disks = await emptyDisks(2, 3);
-    for (const { summary } of await restoreTogether(disks, [survivor], { onPartial: 'wait' })) {
+    for (const { summary } of await restoreTogether(disks, [survivor], { onPartial: 'wait', isManaged: true })) {
       expect(summary).toMatchObject({ restored: 0, sealed: 4, keepingFromStart: 0, starts: 'LeftToOperator' });
     }
     for (const { data } of disks) expect([...filesOf(data.path, FIRST).keys()]).toEqual([SEAL_FILE_NAME]);
@@ -164,12 +165,42 @@ test('interrupt computes once, however long copies keep failing', async () => {
   for (const proxy of proxies) proxy.react = onRequest(/\/snapshot\//, { kind: 'Answer', status: 500, body: {} });
   const changes = { onPartial: 'wait' as const, attemptsMax: 4, timeoutMs: 60_000 };
   const { summary } = await run(data.path, proxies, changes);
-  expect(summary).toMatchObject({ failed: 1, restored: 0, sealed: 1 });
+  expect(summary).toMatchObject({ failed: 1, restored: 0, keepingFromStart: 1 });
   const requests = proxies.flatMap((proxy) => proxy.requests);
   const copies = requests.filter(({ path }) => path.includes('/snapshot/'));
-  expect(copies.length).toBe(changes.attemptsMax);
+  expect(copies.length).toBeGreaterThanOrEqual(changes.attemptsMax);
   const raised = requests.filter(({ path }) => path.endsWith('/term_bump')).map(({ body }) => body);
   expect(new Set(raised).size).toBe(1);
+});
+
+describe('where nothing would lift a seal', () => {
+  test('wait outlasts a peer that is away for longer than --unknown-timeout', async () => {
+    using data = temporaryData();
+    await using first = await startPeer(1, [FIRST], withoutGeneration);
+    await using second = await startPeer(2, [FIRST], withoutGeneration);
+    await using late = await startProxy();
+    late.target = REFUSING_URL;
+    const tally = new Tally({ ...NO_LISTENER, onEnded: () => void (late.target = second.url) });
+    const { summary } = await run(data.path, [first, late], { onPartial: 'wait', timeoutMs: 1_000_000, tally });
+    expect([verdictOf(summary), summary.sealed]).toEqual(['Everything', undefined]);
+    expect(walOf(data.path, FIRST)).toEqual(walOf(first.dataDirectory, FIRST));
+  });
+
+  test.each(['wait', 'continue'] as const)('%s fails without a seal if nothing was restored', async (onPartial) => {
+    using data = temporaryData();
+    await using first = await startPeer(1, [FIRST], withoutGeneration);
+    const { summary } = await run(data.path, [first, { url: REFUSING_URL }], { onPartial, timeoutMs: 20_000 });
+    expect(exitCodeOf(summary, onPartial)).not.toBe(0);
+    expect(existsSync(directoryOf(data.path, FIRST))).toBe(false);
+  });
+
+  test('it seals and starts if the peer that is away starts only afterwards', async () => {
+    using data = temporaryData();
+    await using first = await startPeer(1, [FIRST], withoutGeneration);
+    const changes = { onPartial: 'wait', holdsUpPeers: true, timeoutMs: 1_000_000 } as const;
+    const { summary } = await run(data.path, [first, { url: REFUSING_URL }], changes);
+    expect(summary).toMatchObject({ sealed: 1, starts: 'LeftToOperator' });
+  });
 });
 
 test('do not treat the cluster as new while one peer is silent', async () => {

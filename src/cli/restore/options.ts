@@ -163,7 +163,7 @@ function addBounds(command: Command): Command {
     .addOption(
       new Option(
         '--on-partial <what>',
-        'after an incomplete restore: fail (exit code 4), or seal the rest and continue (0); wait does that once all timelines are known',
+        'after an incomplete restore: fail (exit code 4), or seal the rest and continue (0); wait tries again, and seals where the operator restarts the pod',
       )
         .choices(['fail', 'continue', 'wait'])
         .default('fail'),

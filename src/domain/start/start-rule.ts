@@ -41,10 +41,11 @@ export function mustSeal(
   if (own === 'Unjudged') return false;
   if (own === 'Unfit') return true;
   if (own === 'Doubted') {
-    // It may be the best replica there is: all may share the damage, and all may be asked to repair at once.
+    // Its vote loses no commit, so it is not given up for good. And it may be the best replica there is: all may share
+    // the damage, and all may be asked to repair at once.
     const canBeReplaced =
       others.includes('Present') && others.every((state) => state === 'Present' || state === 'Unreachable');
-    return canBeReplaced && refusal !== 'WalDamaged';
+    return isManaged && canBeReplaced && refusal !== 'WalDamaged';
   }
   // The order gives up what nobody has, so that a compute can begin again at the pageserver's position.
   if (isOrdered && refusal === 'AllReplicasLost') return false;
@@ -52,6 +53,22 @@ export function mustSeal(
   // What a compute creates lacks the generation, and has a vote only beside others of its kind. The operator can pull a
   // missing replica, but needs a restart for a sealed one.
   return isManaged && others.some((state) => state === 'Lost' || state === 'Hollow');
+}
+
+/**
+ * Whether the start waits for the timeline where nothing would lift its seal. `holderCount` peers have listed timelines,
+ * and `isWatched` says that an operator names this one.
+ */
+export function isWorthWaiting(
+  { own, hasGeneration, refusal, others }: Debt,
+  holderCount: number,
+  isWatched: boolean,
+): boolean {
+  // The operator pulls it while the safekeeper runs.
+  if (own === 'Missing' && hasGeneration === true) return false;
+  const isLost = (refusal === 'QuorumLost' || refusal === 'AllReplicasLost') && !others.includes('Unreachable');
+  // A rescue needs running safekeepers. And members that lack it but have kept their disks have most likely deleted it.
+  return !(isLost && (isWatched || holderCount >= Math.max(1, others.length)));
 }
 
 /** Long enough for a peer to give up its own wait, and for its safekeeper to start. */
@@ -95,14 +112,21 @@ export interface Refilled {
   readonly stopped: string | undefined;
   /** Complete timelines on the disk. */
   readonly onDisk: number;
+  /** Timelines that are {@link isWorthWaiting}. */
+  readonly keepingFromStart: number;
 }
 
 /** Reason of a stop by a person or by the parent process. */
 export const INTERRUPTED = 'Interrupted';
 
-/** Whether the safekeeper starts after an incomplete refill, with its debts sealed. A disk that was in use always starts. */
-export function startsIncomplete(onPartial: OnPartial, { mayLackMore, stopped, onDisk }: Refilled): boolean {
+/**
+ * Whether the safekeeper starts after an incomplete refill, with its debts sealed. A disk that was in use always starts.
+ * Unless it `prefersSeals`, it goes on trying: a peer that is late would otherwise cost a replica until a person comes.
+ */
+export function startsIncomplete(onPartial: OnPartial, refilled: Refilled, prefersSeals: boolean): boolean {
+  const { mayLackMore, stopped, onDisk, keepingFromStart } = refilled;
   if (onPartial === 'fail' || stopped === INTERRUPTED || stopped === 'SafekeeperIdConflict') return false;
   // After a power cut safekeepers with timelines may all wait for each other.
-  return (onPartial === 'continue' && onDisk > 0) || (!mayLackMore && stopped === undefined);
+  if (onPartial === 'continue' && onDisk > 0) return true;
+  return !mayLackMore && stopped === undefined && (prefersSeals || keepingFromStart === 0);
 }

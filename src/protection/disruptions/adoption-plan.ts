@@ -3,7 +3,7 @@ import { formatTimestamp } from '../../base/clock.ts';
 import { idOf, isReplaced, podAfter } from '../pods/cluster-view.ts';
 import { cannotPullRestore, findRestore, hasPulled, restoreReport } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
-import { whyNotRestartable } from './repair-plan.ts';
+import { whyNotRestartable } from '../pods/restartable.ts';
 import { inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
 import { STARTING_MS } from './rollout-state.ts';

@@ -8,9 +8,8 @@ import {
 } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { type ClusterView, entryOf, idOf, isVerified, neededIds, podAfter } from '../pods/cluster-view.ts';
-import { layoutOf } from '../pods/identities.ts';
-import { findRestore, findSafekeeper, isPersistent, readsRoster } from '../pods/layout.ts';
-import { hasTemplate, isTerminating, type Pod } from '../pods/pod.ts';
+import { findSafekeeper } from '../pods/layout.ts';
+import { isTerminating, type Pod } from '../pods/pod.ts';
 import { absentIds, isUnderWay, objectionTo, podToRepair } from './may-go.ts';
 
 const FIRST_PAUSE_MS = 60_000;
@@ -147,11 +146,4 @@ function isCrashing(pod: Pod): boolean {
   // Waiting for an image is no crash, and is how a person stops a safekeeper.
   const isDown = state?.terminated !== undefined || state?.waiting?.reason === 'CrashLoopBackOff';
   return restartCount >= CRASHES_MIN && isDown && exitCode !== 0;
-}
-
-/** Why the operator never restarts this pod on its own: it has to come back, with its disk. */
-export function whyNotRestartable(view: ClusterView, pod: Pod): string | undefined {
-  if (!hasTemplate(pod)) return 'it has no StatefulSet or Deployment';
-  if (!isPersistent(layoutOf(pod, view.identities))) return 'its data is on no persistent volume';
-  return findRestore(pod) === undefined || readsRoster(pod) ? undefined : 'its restore container reads no roster';
 }

@@ -4,6 +4,7 @@ import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { urlOf } from '../../api/pod-selection.ts';
 import { type ClusterView, idOf, isNewCluster, isReplaced, memberSetsOf } from './cluster-view.ts';
 import { isTerminating, type Pod } from './pod.ts';
+import { whyNotRestartable } from './restartable.ts';
 import { comesAfter, type Workload } from './workloads.ts';
 
 /** What the `restore` container of a pod needs to know about the cluster. The webhook does not read the pod's workload. */
@@ -18,18 +19,16 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
-  const tellsAll = hasAllHolders && ownId !== undefined && status.protection?.timelines?.areAllNamed === true;
   const known = identities.flatMap(({ id, slot, hadTimelines }) => {
     const other = others.find((each) => idOf(view, each) === id);
     // The previous pod of this safekeeper is listed, because it must have ended.
     if (id === ownId && other === undefined) return [];
-    // Each would wait for the other for good.
-    const waitsForUs = other === undefined && comesAfter(slot, pod, workload);
     return [
       {
         id,
         ...addressOf(other, namespace, discovery),
-        isSpare: id === ownId || (hasAllHolders && hadTimelines === false) || (tellsAll && waitsForUs),
+        isSpare: id === ownId || (hasAllHolders && hadTimelines === false),
+        startsLater: (other === undefined && comesAfter(slot, pod, workload)) || undefined,
       },
     ];
   });
@@ -46,6 +45,7 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     memberSets: memberSetsOf(view),
     isNew: isNewCluster(view),
     isComplete: hasAllHolders || status.protection?.observedEmpty === true,
+    isUnmanaged: spec.protection?.injectRestore !== true || whyNotRestartable(view, pod) !== undefined || undefined,
     repair:
       repair !== undefined && repair.safekeeper === ownId && repair.timelines.length > 0
         ? repair.timelines

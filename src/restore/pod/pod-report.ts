@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import type { RestoreReport } from '../../api/roster.ts';
+import { CONTAINER_REVISION, type RestoreReport } from '../../api/roster.ts';
 import type { Logger } from '../../base/log.ts';
 import { nodeFileSystem } from '../../disk/node-file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
@@ -49,6 +49,7 @@ export class PodReport {
     if (!isInPod()) return;
     const quarantine = await measureQuarantine(nodeFileSystem, dataDirectory).catch(() => undefined);
     const report: RestoreReport = {
+      revision: CONTAINER_REVISION,
       restored,
       bytes,
       quarantine,
