@@ -62,7 +62,9 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
 export async function runKubectlPlugin(argv: readonly string[]): Promise<number> {
   const { kubectlProgram } = await import('./kubectl-program.ts');
   const program = withCommonOptions(kubectlProgram());
-  return await execute(program, commandFirst(argv, program.commands, program));
+  const warn = (flag: string, command: string) =>
+    process.stderr.write(printableOutput(`Warning: ${flag} has no effect on ${command}.\n`));
+  return await execute(program, commandFirst(argv, program.commands, program, warn));
 }
 
 /** Completes a command line of `kubectl safekeepers` for kubectl. */

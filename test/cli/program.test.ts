@@ -173,7 +173,7 @@ test.each([
   [['approve', 'skt'], '"skt" is a type: write skt NAME'],
   [['force-donor', 'skt', 'x', 'y'], 'one timeline at a time'],
   [['approve', 'x', '--yes'], "unknown option '--yes'"],
-  [['-o', 'json', 'repair', '2'], "unknown option '-o'"],
+  [['--deep', 'repair', '2'], "unknown option '--deep'"],
   [['inspect', '2', '--timeline', 'main'], '32 hex digits'],
   [['pause', 'x', '--for', 'ever'], 'write it like 30s, 5m or 1h30m'],
 ])('kubectl safekeepers %j is bad usage', async (argv, message) => {

@@ -311,3 +311,19 @@ test('json has the objects as they are stored', async () => {
   await world.put(timelineObject('linked', { ...redundantStatus(), message: link }));
   expect(JSON.parse((await run('$K linked -o json')).stdout).status.message).toBe(link);
 });
+
+test('a wrapper may give -o json and the other options of the status to every command', async () => {
+  const paused = await run('$K -o json pause skt/safe');
+  expect([paused.code, JSON.parse(paused.stdout)]).toEqual([
+    0,
+    { namespace: world.api.namespace, messages: ['safekeepertimeline.safekeeper.dev/safe paused'] },
+  ]);
+  const resumed = await run('$K -o wide --all resume skt/safe');
+  expect([resumed.code, resumed.stderr]).toEqual([0, expect.stringContaining('--all has no effect on resume')]);
+  expect((await world.timeline('safe')).spec.paused).toBe(false);
+});
+
+test('crds -o yaml prints, and writes the directory yaml', async () => {
+  const { code, stdout } = await run(`cd ${directory} && $S crds -o yaml && ls yaml`);
+  expect([code, stdout]).toEqual([0, expect.stringMatching(/kind: CustomResourceDefinition[^]*kustomization\.yaml/)]);
+});

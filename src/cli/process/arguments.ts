@@ -4,9 +4,15 @@ import type { Command, Option } from 'commander';
 
 /**
  * The command line with its command first, so that every flag belongs to the command wherever it stands. `commands` are
- * the candidates; `root` knows the flags of a line without a command.
+ * the candidates; `root` knows the flags of a line without a command. Before a command that has no use for one of these,
+ * it goes to `onIgnored`: a wrapper script may give them to every command.
  */
-export function commandFirst(argv: readonly string[], commands: readonly Command[], root: Command): string[] {
+export function commandFirst(
+  argv: readonly string[],
+  commands: readonly Command[],
+  root: Command,
+  onIgnored: (flag: string, command: string) => void = () => undefined,
+): string[] {
   for (const [at, word] of argv.entries()) {
     const command = commands.find((each) => each.name() === word);
     if (command === undefined) continue;
@@ -15,9 +21,30 @@ export function commandFirst(argv: readonly string[], commands: readonly Command
     // `help` has no flags of its own, and `--version` is the program's.
     if (word === 'help') return argv.slice(at);
     if (before.some((flag) => flag === '--version' || flag === '-V')) return ['--version'];
-    return [word, ...plainFlags([...argv.slice(0, at), ...argv.slice(at + 1)], command.options)];
+    const taken = singleFlags(before, [...command.options, ...root.options]).filter((flag) => {
+      const isIgnored = accepts(root, flag) && !accepts(command, flag);
+      if (isIgnored) onIgnored(flag.join(' '), word);
+      return !isIgnored;
+    });
+    return [word, ...plainFlags([...taken.flat(), ...argv.slice(at + 1)], command.options)];
   }
   return plainFlags(argv, root.options);
+}
+
+/** Each flag with its value. A group such as `-An` is taken apart. */
+function singleFlags([word, ...rest]: readonly string[], options: readonly Option[]): string[][] {
+  if (word === undefined) return [];
+  const first = options.find(({ short }) => short === word.slice(0, 2));
+  if (first?.required === false && /^-\w\w/.test(word))
+    return [[word.slice(0, 2)], ...singleFlags([`-${word.slice(2)}`, ...rest], options)];
+  const count = takesNextWord(word, options) ? 1 : 0;
+  return [[word, ...rest.slice(0, count)], ...singleFlags(rest.slice(count), options)];
+}
+
+function accepts({ options }: Command, [word = '', next]: readonly string[]): boolean {
+  const [, flag, attached = ''] = /^(--[^=]*|-.)=?(.*)$/s.exec(word) ?? [];
+  const option = options.find(({ short, long }) => flag !== undefined && (short === flag || long === flag));
+  return option !== undefined && option.argChoices?.includes(next ?? attached) !== false;
 }
 
 function areOnlyFlags(words: readonly string[], options: readonly Option[]): boolean {

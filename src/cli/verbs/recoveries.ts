@@ -6,9 +6,9 @@ import { labels } from '../../api/names.ts';
 import { parseOne } from '../../status/objects/targets.ts';
 import { NameArgument } from '../completion/name-argument.ts';
 import { durationOption } from '../options/values.ts';
-import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
+import { addNamespaceOptions } from '../options/kube-options.ts';
 import { withExamples } from '../process/help.ts';
-import { openNamedSession } from './session.ts';
+import { addResultOption, openNamedSession, type VerbFlags, withResult } from './session.ts';
 import { addSeveral, forEachChosen, type SeveralFlags } from './several.ts';
 
 // The commands that decide on recoveries. src/admin does their work.
@@ -31,7 +31,7 @@ export function approveCommand(program: string): Command {
       if (flags.proposal !== undefined) parseOne(args);
       await forEachChosen(args, flags, 'proposed', (session, target) => approve(session, target, flags.proposal));
     });
-  return withExamples(command, [
+  return withExamples(addResultOption(command), [
     [`${program} approve NAME`, 'the proposal that is open now'],
     [`${program} approve -l ${labels.cluster}=main`, 'all of a cluster, for example after a lost disk'],
     [`${program} approve NAME -n neon --proposal ID`, 'exactly this one, or nothing'],
@@ -51,12 +51,12 @@ export function forceDonorCommand(program: string): Command {
     .usage('[options] <name>')
     .option('--proposal <id>', 'only if this is the open proposal')
     .option('-y, --yes', 'do not ask; the loss is still printed')
-    .action(async (args: string[], flags: ForceDonorOptions & NamespaceFlags) => {
+    .action(async (args: string[], flags: ForceDonorOptions & VerbFlags) => {
       const target = parseOne(args);
-      await using session = await openNamedSession(flags);
+      await using session = withResult(await openNamedSession(flags), flags);
       await forceDonor(session, target, flags);
     });
-  return withExamples(command, [
+  return withExamples(addResultOption(command), [
     [`${program} force-donor NAME`, 'print what is lost, and ask'],
     [`${program} force-donor NAME --proposal ID --yes`, 'for scripts: exactly this proposal'],
   ]);
@@ -81,7 +81,7 @@ export function pauseCommand(program: string): Command {
     .action(async (args: string[], flags: PauseFlags) => {
       await forEachChosen(args, flags, 'all', (session, target) => pause(session, target, flags.for));
     });
-  return withExamples(command, [
+  return withExamples(addResultOption(command), [
     [`${program} pause skc/main --for 2h`, 'a cluster, for two hours of maintenance'],
     [`${program} pause NAME`, 'a timeline, until it is resumed'],
   ]);
@@ -95,5 +95,5 @@ export function resumeCommand(program: string): Command {
   ).action((args: string[], flags: SeveralFlags) =>
     forEachChosen(args, flags, 'all', (session, target) => resume(session, target)),
   );
-  return withExamples(command, [[`${program} resume skc/main`, 'a cluster and its timelines']]);
+  return withExamples(addResultOption(command), [[`${program} resume skc/main`, 'a cluster and its timelines']]);
 }

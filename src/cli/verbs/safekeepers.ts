@@ -9,13 +9,12 @@ import { parseTimelineId } from '../../domain/ids.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
 import { addJsonOptions, idArgument, type JsonFlags, parseSafekeeperOrPod, wantsJson } from '../options/values.ts';
 import { withExamples } from '../process/help.ts';
-import { openNamedSession, openSession } from './session.ts';
+import { addResultOption, openNamedSession, openSession, type VerbFlags, withResult } from './session.ts';
 
 // The commands about one safekeeper. src/admin does their work.
 
 /** The flags for `Options`, whose `Field` may still be the name of a pod. */
-type Named<Options, Field extends string> = NamespaceFlags &
-  Omit<Options, Field> & { [Key in Field]?: NamedSafekeeper };
+type Named<Options, Field extends string> = VerbFlags & Omit<Options, Field> & { [Key in Field]?: NamedSafekeeper };
 
 /** `repair 3`: exit code 3 when that is not safe, or was not confirmed. */
 export function repairCommand(program: string): Command {
@@ -27,11 +26,11 @@ export function repairCommand(program: string): Command {
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
     .option('-y, --yes', 'do not ask; what is given up is still printed')
-    .action(async (named: NamedSafekeeper, flags: RepairOptions & NamespaceFlags) => {
-      await using session = await openNamedSession(flags);
+    .action(async (named: NamedSafekeeper, flags: RepairOptions & VerbFlags) => {
+      await using session = withResult(await openNamedSession(flags), flags);
       await repair(session, await idOfSafekeeper(session, named, flags.cluster), flags);
     });
-  return withExamples(command, [
+  return withExamples(addResultOption(command), [
     [`${program} repair 3`, 'check that the others suffice, and ask'],
     [`${program} repair 3 --new-disk`, 'for a pod that is Pending because its node is gone'],
   ]);
@@ -50,14 +49,14 @@ export function replaceCommand(program: string): Command {
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
     .action(async (named: NamedSafekeeper, flags: Named<ReplaceOptions, 'by'>) => {
       if ((flags.by === undefined) === (flags.undo !== true)) throw badUsage('give either --by or --undo');
-      await using session = await openNamedSession(flags);
+      await using session = withResult(await openNamedSession(flags), flags);
       const idOf = (each: NamedSafekeeper) => idOfSafekeeper(session, each, flags.cluster);
       await replace(session, await idOf(named), {
         ...flags,
         by: flags.by === undefined ? undefined : await idOf(flags.by),
       });
     });
-  return withExamples(command, [
+  return withExamples(addResultOption(command), [
     [`${program} replace 3 --by 4`, 'say what that means, and ask'],
     [`${program} replace 3 --undo`, 'keep safekeeper 3, before the first copy'],
   ]);
@@ -80,14 +79,14 @@ export function drainCommand(program: string): Command {
     .option('-y, --yes', 'do not ask; what may go wrong is still printed')
     .action(async (named: NamedSafekeeper, flags: Named<DrainOptions, 'to'>) => {
       if ((flags.to === undefined) === (flags.undo !== true)) throw badUsage('give either --to or --undo');
-      await using session = await openNamedSession(flags);
+      await using session = withResult(await openNamedSession(flags), flags);
       const idOf = (each: NamedSafekeeper) => idOfSafekeeper(session, each, flags.cluster);
       await drain(session, await idOf(named), {
         ...flags,
         to: flags.to === undefined ? undefined : await idOf(flags.to),
       });
     });
-  return withExamples(command, [
+  return withExamples(addResultOption(command), [
     [`${program} drain 3 --to 4`, 'say what that means, and ask'],
     [`${program} drain 3 --undo`, 'leave the other timelines where they are'],
   ]);

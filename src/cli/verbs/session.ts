@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import { type Command, Option } from 'commander';
 import type { Console, Session } from '../../admin/session.ts';
 import { systemClock } from '../../base/clock.ts';
 import { NEVER_ABORTED } from '../../base/deadline.ts';
@@ -26,6 +27,29 @@ export async function openSession(flags: NamespaceFlags): Promise<Session & Asyn
     clock: systemClock,
     signal: NEVER_ABORTED,
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
+  };
+}
+
+export interface VerbFlags extends NamespaceFlags {
+  readonly output?: 'json';
+}
+
+/** For a command that only says what it has done. Its session goes through {@link withResult}. */
+export function addResultOption(command: Command): Command {
+  return command.addOption(new Option('-o, --output <format>', 'print the result for scripts').choices(['json']));
+}
+
+/** With `-o json` the lines of the result are printed as one document when the session ends, also after a failure. */
+export function withResult(session: Session & AsyncDisposable, { output }: VerbFlags): Session & AsyncDisposable {
+  if (output !== 'json') return session;
+  const messages: string[] = [];
+  return {
+    ...session,
+    console: { ...session.console, print: (line) => void messages.push(line) },
+    [Symbol.asyncDispose]: async () => {
+      session.console.print(JSON.stringify({ namespace: session.namespace, messages }));
+      await session[Symbol.asyncDispose]();
+    },
   };
 }
 

@@ -3,13 +3,13 @@ import { findSelected, type Selected } from '../../admin/find.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { badUsage } from '../../base/failure.ts';
 import type { NameArgument } from '../completion/name-argument.ts';
-import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
+import { addNamespaceOptions } from '../options/kube-options.ts';
 import { checkScope } from '../../status/model/scope.ts';
 import { parseNamed, parseTargets, type Target } from '../../status/objects/targets.ts';
-import { openSession, withoutRepeats } from './session.ts';
+import { openSession, type VerbFlags, withoutRepeats, withResult } from './session.ts';
 import type { Session } from '../../admin/session.ts';
 
-export interface SeveralFlags extends NamespaceFlags {
+export interface SeveralFlags extends VerbFlags {
   readonly selector?: string;
 }
 
@@ -35,7 +35,7 @@ export async function forEachChosen(
   // As with kubectl an empty selector counts as none, so that it does not select everything.
   const named = selector === '' ? parseNamed(args) : undefined;
   if (named === undefined) checkSelector(args, selector);
-  await using session = await openSession(flags);
+  await using session = withResult(await openSession(flags), flags);
   const targets = named ?? (await findSelected(session, selector, selected));
   const quieter = { ...session, console: withoutRepeats(session.console) };
   // Named objects are handled in their order.
