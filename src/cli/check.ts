@@ -23,9 +23,10 @@ import { ASCII_GLYPHS, UNICODE_GLYPHS } from '../terminal/glyphs.ts';
 import { widthOf } from '../terminal/line.ts';
 import { knowsUnicode, lineWidthOf } from '../terminal/output.ts';
 import { type Checked, checkNamespace, type CheckedNamespace } from '../protection/check/check-namespace.ts';
+import { awaitsProof } from '../protection/check/earlier-releases.ts';
 import { groupSafekeepers } from '../protection/check/find-safekeepers.ts';
 import { findInstallation } from '../protection/check/installation.ts';
-import { patchCommands } from '../protection/check/patches.ts';
+import { describeOutdated, patchCommands } from '../protection/check/patches.ts';
 
 interface CheckFlags extends NamespaceFlags {
   readonly allNamespaces?: boolean;
@@ -40,7 +41,10 @@ export function checkCommand(program: string): Command {
     ),
   )
     .option('-A, --all-namespaces', 'all namespaces')
-    .option('--patch', 'print commands that add the restore container to the workloads, for use without the webhook')
+    .option(
+      '--patch',
+      'print commands that add the restore container to the workloads or update it, for use without the webhook',
+    )
     .action(async (flags: CheckFlags) => {
       process.exitCode = await check(flags);
     });
@@ -50,7 +54,7 @@ export function checkCommand(program: string): Command {
       [`${program} check -A`, 'find safekeepers and what endangers them, also before anything is installed'],
       [`${program} check -n neon | kubectl apply -f -`, 'protect them'],
     ],
-    'Exit codes: 0 protected, or patches printed; 1 there are findings, or no safekeepers; 2 bad usage.',
+    'Exit codes: 0 protected, only a first proof is outstanding, or patches printed; 1 there are other findings, or no safekeepers; 2 bad usage.',
   );
 }
 
@@ -64,18 +68,19 @@ async function check(flags: CheckFlags): Promise<number> {
     throw new Failure('NoPods', `there are no safekeeper pods and no SafekeeperCluster in ${where}`);
   }
   const output = new Set<string>();
-  let isProtected = true;
+  let passes = true;
   for (const scope of scopes) {
     for (const checked of await checkNamespace(scope)) {
-      print(process.stderr, formatFindings(checked));
-      isProtected &&= checked.findings.length === 0;
+      const notes = [...(checked.notes ?? []), ...(await outdatedOf(scope, checked, flags))];
+      print(process.stderr, formatFindings({ ...checked, notes }));
+      passes &&= checked.findings.every((each) => awaitsProof(each, checked.view?.pods ?? []));
       const documents = checked.manifests.map((each) => `---\n${stringify(each, { version: '1.1', lineWidth: 0 })}`);
       for (const text of flags.patch === true ? await patchesOf(scope, checked, flags) : documents) output.add(text);
     }
   }
   // What is applied must not be redacted.
   process.stdout.write(escapeControls([...output].join('')));
-  return isProtected || flags.patch === true ? EXIT.done : EXIT.failed;
+  return passes || flags.patch === true ? EXIT.done : EXIT.failed;
 }
 
 async function findScopes(
@@ -124,8 +129,23 @@ async function patchesOf(
       'NoCluster',
       '--patch needs a SafekeeperCluster with spec.discovery: without --patch this command prints one',
     );
-  const commands = await patchCommands(client, view, image, `kubectl${connectionArguments(flags)}`, signal);
+  const commands = await patchCommands({
+    client,
+    view,
+    image,
+    kubectl: `kubectl${connectionArguments(flags)}`,
+    signal,
+  });
   return commands.map((command) => `${command}\n`);
+}
+
+async function outdatedOf(
+  { client, installation: { image }, signal }: CheckedNamespace,
+  { view }: Checked,
+  flags: CheckFlags,
+): Promise<string[]> {
+  if (image === undefined || view === undefined) return [];
+  return await describeOutdated({ client, view, image, kubectl: `kubectl${connectionArguments(flags)}`, signal });
 }
 
 function formatFindings({ title, findings, notes = [] }: Checked): string {

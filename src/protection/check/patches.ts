@@ -2,37 +2,104 @@ import { Failure } from '../../base/failure.ts';
 import { shellWord } from '../../base/text.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
-import { findRestore } from '../pods/layout.ts';
-import { workloadOf } from '../pods/pod.ts';
-import { injectionFor, injectionPatch } from '../pods/restore-container.ts';
+import { findRestore, hasPulled } from '../pods/layout.ts';
+import { namePods, type Pod, workloadOf } from '../pods/pod.ts';
+import { injectionFor, injectionPatch, withoutInjection } from '../pods/restore-container.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
+import { isOutdated } from './earlier-releases.ts';
 
-/** For each workload without `restore`, the command that adds what the webhook would. `kubectl` is how it begins. */
-export async function patchCommands(
-  client: KubeClient,
-  view: ClusterView,
-  image: string,
-  kubectl: string,
-  signal: AbortSignal,
-): Promise<string[]> {
-  const { namespace } = view;
+export interface Patching {
+  readonly client: Pick<KubeClient, 'get'>;
+  readonly view: ClusterView;
+  /** The operator's. */
+  readonly image: string;
+  /** How a command begins. */
+  readonly kubectl: string;
+  readonly signal: AbortSignal;
+}
+
+/** Where a pod is defined. */
+interface Source {
+  readonly spec: Pod['spec'];
+  /** JSON Pointer to the object that has `spec`. */
+  readonly root: string;
+  readonly commandFor: (patch: readonly object[]) => string;
+}
+
+/** For each workload, the command that adds what the webhook would, or that replaces an outdated container's image. */
+export async function patchCommands(patching: Patching): Promise<string[]> {
+  const { view, image } = patching;
   const commands = new Set<string>();
   for (const pod of view.pods) {
-    const { kind, name } = workloadOf(pod) ?? { kind: 'Pod', name: pod.metadata.name };
-    const hasTemplate = kind === 'StatefulSet' || kind === 'Deployment';
-    const { spec } = hasTemplate
-      ? (await client.get(workloadType(kind), { namespace, name }, signal)).spec.template
-      : pod;
-    if (findRestore({ ...pod, spec }) !== undefined) continue;
+    const source = await sourceOf(patching, pod);
+    const { spec, root, commandFor } = source;
+    if (findRestore({ ...pod, spec }) !== undefined) {
+      const update = isOutdated(pod, image) ? updateCommand(pod, source, image) : undefined;
+      if (update !== undefined) commands.add(update);
+      continue;
+    }
     const injection = injectionFor(view, { ...pod, spec }, image);
     if (!injection.ok)
       throw new Failure(injection.error.reason, `pod ${pod.metadata.name}: ${injection.error.message}`);
-    const patch = JSON.stringify(injectionPatch(spec, injection.value, hasTemplate ? '/spec/template' : ''));
-    commands.add(
-      hasTemplate
-        ? `${kubectl} patch ${kind.toLowerCase()} ${name} -n ${namespace} --type=json --patch=${shellWord(patch)}`
-        : `# Apply this JSON Patch where pod ${pod.metadata.name} is defined: ${patch}`,
-    );
+    commands.add(commandFor(injectionPatch(spec, injection.value, root)));
   }
   return [...commands];
+}
+
+/** Names the pods whose `restore` container is outdated, and how they get today's. */
+export async function describeOutdated(patching: Patching): Promise<string[]> {
+  const podsByRemedy = new Map<string, Pod[]>();
+  for (const pod of patching.view.pods.filter((each) => isOutdated(each, patching.image))) {
+    const remedy = await remedyFor(patching, pod);
+    podsByRemedy.set(remedy, [...(podsByRemedy.get(remedy) ?? []), pod]);
+  }
+  return [...podsByRemedy].map(
+    ([remedy, pods]) =>
+      `The restore container of ${namePods(pods)} is outdated (${pods.map(findRestore)[0]?.image}), and lacks the protections of later releases. ${remedy}`,
+  );
+}
+
+async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
+  const { view, image, signal } = patching;
+  const byHand = `Give it the program of ${image}.`;
+  const source = await sourceOf(patching, pod).catch(() => signal.throwIfAborted());
+  if (source === undefined) return byHand;
+  const isInjected = source.root === '' && view.spec.protection?.injectRestore === true;
+  const next = findRestore({ ...pod, spec: isInjected ? withoutInjection(source.spec) : source.spec });
+  if (next === undefined) return 'The webhook gives the current one to each new pod.';
+  if (next.image === image) return `Create the pods again, one at a time, on nodes that have the current ${image}.`;
+  const command = updateCommand(pod, source, image);
+  if (command === undefined) return byHand;
+  return source.root === ''
+    ? command.replace(/^# /, '')
+    : `This restarts the pods with the current one: \`${command}\`.`;
+}
+
+/** Released flags stay, so only the image changes. A command of the user's own may need the user's own image. */
+function updateCommand(pod: Pod, { spec, root, commandFor }: Source, image: string): string | undefined {
+  const container = findRestore({ ...pod, spec });
+  if (container === undefined || container.image === image) return undefined;
+  if (container.command !== undefined && !hasPulled(pod, image)) return undefined;
+  const path = `${root}/spec/initContainers/${spec.initContainers?.indexOf(container)}`;
+  return commandFor([
+    { op: 'test', path: `${path}/name`, value: container.name },
+    { op: 'replace', path: `${path}/image`, value: image },
+  ]);
+}
+
+async function sourceOf({ client, view: { namespace }, kubectl, signal }: Patching, pod: Pod): Promise<Source> {
+  const { kind, name } = workloadOf(pod) ?? { kind: 'Pod', name: pod.metadata.name };
+  if (kind !== 'StatefulSet' && kind !== 'Deployment')
+    return {
+      spec: pod.spec,
+      root: '',
+      commandFor: (patch) =>
+        `# Apply this JSON Patch where pod ${pod.metadata.name} is defined: ${JSON.stringify(patch)}`,
+    };
+  return {
+    spec: (await client.get(workloadType(kind), { namespace, name }, signal)).spec.template.spec,
+    root: '/spec/template',
+    commandFor: (patch) =>
+      `${kubectl} patch ${kind.toLowerCase()} ${name} -n ${namespace} --type=json --patch=${shellWord(JSON.stringify(patch))}`,
+  };
 }
