@@ -917,6 +917,26 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map
+                internal:
+                  description: The operator's own bookkeeping, which may change in any release.
+                  properties:
+                    refusedDryRun:
+                      description: Set while dry runs of pods are refused. A real pod that is admitted later overrules that.
+                      properties:
+                        message:
+                          description: The refusal.
+                          maxLength: 2048
+                          type: string
+                        since:
+                          description: When it was first seen.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                      required:
+                        - message
+                        - since
+                      type: object
+                  type: object
                 lease:
                   description: The Lease that the operator renews while it manages this cluster. Absent when it runs without leader
                     election.
@@ -1551,13 +1571,27 @@ spec:
                           minimum: 0
                           type: integer
                         image:
-                          description: Set if a pod has failed to pull it.
+                          description: Set if a pod has failed to start with it.
                           maxLength: 1024
+                          type: string
+                        message:
+                          description: How the container has failed in a pod.
+                          maxLength: 2048
                           type: string
                         reason:
                           description: The finding that says why.
                           maxLength: 64
                           type: string
+                        safekeepers:
+                          description: Set if it is withheld only from these, because it works for others.
+                          items:
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          maxItems: 128
+                          type: array
+                          x-kubernetes-list-type: set
                       required:
                         - reason
                       type: object

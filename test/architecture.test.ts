@@ -99,7 +99,7 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     pods: [],
     webhook: ['pods'],
     proofs: ['pods', 'webhook'],
-    disruptions: ['pods'],
+    disruptions: ['pods', 'proofs'],
     findings: ['pods', 'webhook', 'proofs', 'disruptions'],
     check: ['pods', 'webhook', 'proofs', 'disruptions', 'findings'],
   },

@@ -36,6 +36,14 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicybindings]
     verbs: [list]
+  # Whether a policy that refuses a dry run depends on who asks.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [validatingadmissionpolicies]
+    verbs: [get]
+  # Whether a pod can run only on its present node.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
 ---
 # Bound in each namespace with protected safekeepers.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -51,6 +59,9 @@ rules:
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [get]
   - apiGroups: [apps]
     resources: [statefulsets, deployments, replicasets]
     verbs: [get]

@@ -22,7 +22,7 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch, list]
-  # Tokens and certificates that a SafekeeperCluster in the same namespace refers to.
+  # Tokens and certificates that a SafekeeperCluster in the same namespace refers to, and whether a pod's own exist.
   - apiGroups: [""]
     resources: [secrets, configmaps]
     verbs: [get]
@@ -34,7 +34,7 @@ rules:
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [list, create, patch, delete]
-  # To warn of a majority in one zone.
+  # To warn of a majority in one zone, and to restart no pod that its node would not take back.
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get]

@@ -17,7 +17,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList, listMap } from './lists.ts';
-import { protectionStatusSchema } from './protection.ts';
+import { protectionStatusSchema, refusedDryRunSchema } from './protection.ts';
 
 export type SafekeeperClusterStatus = z.output<typeof clusterStatusSchema>;
 
@@ -138,6 +138,10 @@ export const clusterStatusSchema = z
       )
       .optional(),
     protection: protectionStatusSchema.optional(),
+    internal: z
+      .object({ refusedDryRun: refusedDryRunSchema.optional() })
+      .describe("The operator's own bookkeeping, which may change in any release.")
+      .optional(),
     conditions: conditionsSchema.optional(),
   })
   .describe('What the operator observed. Only the operator writes it.');

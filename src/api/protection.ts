@@ -27,6 +27,8 @@ export type AcceptedLoss = z.output<typeof acceptedLossSchema>;
 export type RepairBackoff = z.output<typeof backoffSchema>;
 export type TimelineGroup = z.output<typeof timelineGroupSchema>;
 export type PodEvent = z.output<typeof podEventSchema>;
+export type Withheld = NonNullable<ProtectionStatus['withheld']>;
+export type RefusedDryRun = z.output<typeof refusedDryRunSchema>;
 export type Finding = z.output<typeof findingSchema>;
 
 /** Type of the condition that says whether a lost disk would be healed. */
@@ -203,6 +205,13 @@ const findingSchema = z.object({
   fix: message().describe('What to do about it.'),
 });
 
+export const refusedDryRunSchema = z
+  .object({
+    message: message().describe('The refusal.'),
+    since: timestamp().describe('When it was first seen.'),
+  })
+  .describe('Set while dry runs of pods are refused. A real pod that is admitted later overrules that.');
+
 export const protectionStatusSchema = z
   .object({
     findings: atomicList(findingSchema, FINDING_COUNT_MAX).describe('Why the condition Protected is not True.'),
@@ -212,7 +221,11 @@ export const protectionStatusSchema = z
     withheld: z
       .object({
         reason: cause().describe('The finding that says why.'),
-        image: z.string().max(PATH_LENGTH_MAX).describe('Set if a pod has failed to pull it.').optional(),
+        message: message().describe('How the container has failed in a pod.').optional(),
+        image: z.string().max(PATH_LENGTH_MAX).describe('Set if a pod has failed to start with it.').optional(),
+        safekeepers: listSet(safekeeperId(), bounds.safekeeperCountMax)
+          .describe('Set if it is withheld only from these, because it works for others.')
+          .optional(),
         generation: count().describe('Of the spec at that time. Another spec or image is tried again.').optional(),
       })
       .describe('Set while new pods get no restore container, because it would keep them from starting.')

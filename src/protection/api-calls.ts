@@ -1,7 +1,7 @@
 import type { V1SelfSubjectAccessReview } from '@kubernetes/client-node';
 import { isApiError } from '../kube/api-error.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
-import type { BuiltIn, KubeObject, ResourceType } from '../kube/object.ts';
+import type { BuiltIn, KubeObject, ObjectName, ResourceType } from '../kube/object.ts';
 
 type AccessReview = BuiltIn<V1SelfSubjectAccessReview>;
 
@@ -18,6 +18,22 @@ export async function unlessMissing<Value>(call: Promise<Value>): Promise<Value 
     return await call;
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;
+    throw error;
+  }
+}
+
+/** Undefined when the object may not be read. */
+export async function getIfPossible<T extends KubeObject>(
+  client: Pick<KubeClient, 'get'>,
+  type: ResourceType<T>,
+  at: ObjectName,
+  signal: AbortSignal,
+): Promise<T | 'Missing' | undefined> {
+  try {
+    return await client.get(type, at, signal);
+  } catch (error) {
+    if (isApiError(error, 'NotFound')) return 'Missing';
+    if (isApiError(error, 'Forbidden')) return undefined;
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
-import type { ProtectionStatus } from '../api/protection.ts';
+import type { ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import { type Applied, Applier, type ApplierOptions } from './apply.ts';
@@ -15,6 +15,7 @@ export type ClusterProtectionOptions = ObserverOptions & ApplierOptions & Report
 export interface Outcome {
   readonly protection: ProtectionStatus;
   readonly budget: string | undefined;
+  readonly refusedDryRun: RefusedDryRun | undefined;
   /** Whether pods wait for the operator when they start or roll. */
   readonly isActive: boolean;
 }
@@ -44,15 +45,25 @@ export class ClusterProtection {
     const round: Round = { object, findings: [], signal };
     const observed = await this.observer.observe(round, spec, cluster, this.registration);
     if (observed === undefined) {
-      const { protection = NOTHING_YET, maintenance } = object.status ?? {};
-      return { protection: { ...protection, findings: round.findings }, budget: maintenance?.budget, isActive: false };
+      const { protection = NOTHING_YET, maintenance, internal } = object.status ?? {};
+      return {
+        protection: { ...protection, findings: round.findings },
+        budget: maintenance?.budget,
+        refusedDryRun: internal?.refusedDryRun,
+        isActive: false,
+      };
     }
     const planned = plan(observed);
     const applied = await this.applier.apply(round, observed, planned, cluster);
     const protection = this.reporter.report(round, observed, planned, applied);
     cluster?.expectRepairs(planned.outlooks);
     this.follow(applied);
-    return { protection, budget: applied.budget, isActive: observed.rehearsals !== undefined };
+    return {
+      protection,
+      budget: applied.budget,
+      refusedDryRun: observed.refusedDryRun,
+      isActive: observed.rehearsals !== undefined,
+    };
   }
 
   /** The next plan builds on what this one has changed. */

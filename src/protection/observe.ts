@@ -1,22 +1,28 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
-import type { ProtectionStatus } from '../api/protection.ts';
+import type { ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
 import type { Clock } from '../base/clock.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { listIfPossible, mayChangePods } from './api-calls.ts';
+import { needsProof } from './disruptions/adoption-plan.ts';
 import { DISRUPTION_BUDGETS, type PodDisruptionBudget, sortBudgets } from './disruptions/budget.ts';
 import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
 import { crashingIds, type WantedRepairs } from './disruptions/repair-plan.ts';
 import { rolloutStatesOf } from './disruptions/rollout-state.ts';
+import { openEviction } from './withholding.ts';
 import type { Evidence } from './findings/evidence.ts';
 import { Surveys } from './findings/surveys.ts';
 import { readZones, type Zones } from './findings/zones.ts';
-import { type ClusterView, isLabelled, needsPermission } from './pods/cluster-view.ts';
+import { type ClusterView, idOf, isLabelled, needsPermission } from './pods/cluster-view.ts';
 import { learnIdentities } from './pods/identities.ts';
-import { readsRoster } from './pods/layout.ts';
+import { findRestore, readsRoster } from './pods/layout.ts';
 import { readView } from './pods/read-view.ts';
+import { successorOf } from './pods/successor.ts';
 import { type Owners, readOwners } from './pods/workloads.ts';
+import { followRefusal, overruleByRealPods } from './proofs/real-pods.ts';
 import { NETWORK_POLICIES, type NetworkPolicy } from './proofs/network-policies.ts';
+import { readRefusedCreation } from './proofs/refused-creation.ts';
 import { Rehearsals } from './proofs/rehearsals.ts';
+import { readSite, type Site } from './proofs/site.ts';
 import { Recent, recheckMs, SLOW_RECHECK_MS } from './recent.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
@@ -37,6 +43,7 @@ export interface Observed extends Evidence {
   /** False while the cluster is paused, or cannot be scanned. */
   readonly mayRestart: boolean;
   readonly wantedRepairs: WantedRepairs;
+  readonly refusedDryRun?: RefusedDryRun | undefined;
 }
 
 export const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
@@ -47,18 +54,23 @@ export class Observer {
   private readonly surveys: Surveys;
   private readonly rehearsals: Rehearsals;
   private readonly recent;
+  private restoring: ReadonlySet<string> = new Set();
 
   constructor(options: ObserverOptions) {
     const { clock, requestReconcile } = options;
     this.options = options;
     this.surveys = new Surveys(clock, requestReconcile);
-    this.rehearsals = new Rehearsals({ ...options, onResult: requestReconcile });
+    const lacksPolicies = async () =>
+      (await readGuardPolicy(options.client, options.stop).catch(() => undefined)) === 'Unsupported';
+    this.rehearsals = new Rehearsals({ ...options, lacksPolicies, onResult: requestReconcile });
     this.recent = {
       permission: new Recent<boolean>(clock),
       guard: new Recent<GuardPolicyState>(clock),
       budgets: new Recent<readonly PodDisruptionBudget[]>(clock),
       policies: new Recent<readonly NetworkPolicy[] | undefined>(clock),
       zones: new Recent<Zones>(clock),
+      sites: new Recent<Evidence['sites']>(clock),
+      creation: new Recent<string | undefined>(clock),
     };
   }
 
@@ -78,7 +90,7 @@ export class Observer {
     const owners = isManaged ? await this.readOwners(round, view) : undefined;
     const operator = registration?.isRegistered === true ? webhook?.operator : undefined;
     const nowMs = clock.wallTimeMs();
-    return {
+    const observed: Observed = {
       ...view,
       nowMs,
       mayChange,
@@ -86,7 +98,8 @@ export class Observer {
       generation: round.object.metadata.generation,
       owners: owners ?? new Map(),
       rolloutStates: owners === undefined ? new Map() : rolloutStatesOf(view.pods, owners, nowMs),
-      rehearsals: owners === undefined ? undefined : this.rehearsals.update(view, owners, operator),
+      ...this.rehearse(view, owners, operator, nowMs),
+      restoring: this.followRestores(view, cluster),
       guard: isManaged ? await this.readGuard(round, view) : undefined,
       budgets: await this.readBudgets(round, view),
       networkPolicies: isManaged ? await this.readNetworkPolicies(round, view) : undefined,
@@ -98,6 +111,7 @@ export class Observer {
       mayRestart: cluster?.isPaused === false,
       wantedRepairs: cluster?.repairs(crashingIds(view)) ?? new Map(),
     };
+    return owners === undefined ? observed : { ...observed, ...(await this.readSuccessors(round, observed)) };
   }
 
   /** After a write to the budget. */
@@ -121,6 +135,48 @@ export class Observer {
       ...view,
       status: { ...view.status, protection: { ...protection, timelines } },
       identities: learnIdentities(view.identities, view.status, view.pods, directoryOf, cluster.nextRepairOf),
+    };
+  }
+
+  private rehearse(view: ClusterView, owners: Owners | undefined, operator: Evidence['operator'], nowMs: number) {
+    const tried = owners === undefined ? undefined : this.rehearsals.update(view, owners, operator);
+    const refusedDryRun = followRefusal(view.status.internal?.refusedDryRun, tried, nowMs);
+    return { refusedDryRun, rehearsals: tried?.map((each) => overruleByRealPods(view, each, refusedDryRun)) };
+  }
+
+  /** A container that has responded once is at work, also when it is too busy for a scan. */
+  private followRestores(view: ClusterView, cluster: ScannedCluster | undefined): ReadonlySet<string> {
+    const hasResponded = view.pods.filter(
+      (pod) =>
+        this.restoring.has(pod.metadata.uid ?? '') || cluster?.isRestoring(pod.metadata.name, idOf(view, pod)) === true,
+    );
+    this.restoring = new Set(hasResponded.map(({ metadata }) => metadata.uid ?? ''));
+    return this.restoring;
+  }
+
+  private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
+    const { client } = this.options;
+    const { pods, owners, namespace } = observed;
+    if (!isRestartInSight(observed)) return {};
+    const successions = pods.map((pod) => ({ pod, next: successorOf(pod, owners.get(pod)?.workload), pods }));
+    const readSites = async () => {
+      const sites = new Map<string, Site>();
+      for (const each of successions)
+        sites.set(each.pod.metadata.uid ?? '', await readSite(client, each, round.signal));
+      return sites;
+    };
+    const input = successions.map(({ pod, next }) => [pod.metadata.uid, pod.spec.nodeName, next.spec]);
+    const eviction = openEviction(observed);
+    const isAway = eviction !== undefined && pods.every((pod) => idOf(observed, pod) !== eviction.safekeeper);
+    const readCreation = async () =>
+      isAway ? await readRefusedCreation(client, namespace, eviction, round.signal) : undefined;
+    return {
+      sites: await attempt(round, 'read the nodes and volumes', () =>
+        this.recent.sites.get(input, recheckMs(true), readSites),
+      ),
+      refusedCreation: await attempt(round, 'read the events', () =>
+        this.recent.creation.get([eviction, isAway], recheckMs(true), readCreation),
+      ),
     };
   }
 
@@ -168,4 +224,13 @@ export class Observer {
       this.recent.zones.get(nodes, SLOW_RECHECK_MS, () => readZones(this.options.client, pods, round.signal));
     return (await attempt(round, 'read the nodes', read)) ?? new Map();
   }
+}
+
+function isRestartInSight(observed: Observed): boolean {
+  const { spec, pods, rolloutStates, wantedRepairs } = observed;
+  const isAdopting =
+    spec.protection?.restartPods === true &&
+    (pods.some((pod) => findRestore(pod) === undefined) || needsProof(observed));
+  const isRolling = [...rolloutStates.values()].includes('Outdated');
+  return isAdopting || isRolling || wantedRepairs.size > 0 || openEviction(observed) !== undefined;
 }

@@ -1,5 +1,5 @@
 import type { Finding, ProtectionStatus } from '../api/protection.ts';
-import { planAdoption, stuckOnImage } from './disruptions/adoption-plan.ts';
+import { planAdoption } from './disruptions/adoption-plan.ts';
 import { type BudgetPlan, planBudget } from './disruptions/budget-plan.ts';
 import { type Marks, marksFor } from './disruptions/marks.ts';
 import { isUnderWay, podToRepair } from './disruptions/may-go.ts';
@@ -8,14 +8,15 @@ import { CRASHING, planRepair, type Repairs } from './disruptions/repair-plan.ts
 import type { Restart } from './disruptions/restart.ts';
 import { planRollout } from './disruptions/rollout-plan.ts';
 import type { RolloutStates } from './disruptions/rollout-state.ts';
+import { whyStranded } from './disruptions/stranding.ts';
+import { findStuck, planWithholding } from './withholding.ts';
 import { runChecks } from './findings/checks.ts';
 import { isAccepted } from './findings/finding.ts';
 import type { Observed } from './observe.ts';
-import { idOf } from './pods/cluster-view.ts';
-import { cannotPullRestore, findRestore, hasPulled } from './pods/layout.ts';
+import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
 import type { Pod } from './pods/pod.ts';
 import { whyNotRestartable } from './pods/restartable.ts';
-import { type Rehearsal, rehearsalName } from './proofs/rehearsals.ts';
+import { rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
 import type { WebhookEntry } from './webhook/registration.ts';
 
@@ -39,8 +40,10 @@ export interface Plan {
 const STOP_ADOPTION: ReadonlySet<string> = new Set([
   'WebhookUnavailable',
   'PodRefused',
+  'PodWouldNotStart',
   'RestoreRefused',
   'ImageNotPullable',
+  'RestoreDoesNotRun',
   'NetworkPolicyMissing',
   'RestoreMisconfigured',
   'PeersUnreachable',
@@ -49,7 +52,7 @@ const STOP_ADOPTION: ReadonlySet<string> = new Set([
 
 /** A pure function. */
 export function plan(seen: Observed): Plan {
-  const withheld = planWithholding(seen);
+  const withheld = planWithholding(seen, seen.generation);
   const findings = runChecks({ ...seen, withheld });
   const observed = { ...seen, rolloutStates: guardedStates(seen) };
   const { pods, owners, mayChange, mayRestart, wantedRepairs, rolloutStates, nowMs } = observed;
@@ -91,49 +94,63 @@ function planWebhook({ spec: { source, protection }, mayChange }: Observed): Pla
   return { selector: source.pods.selector, failurePolicy: protection.failurePolicy };
 }
 
-/** A pod without `restore` is better than none, unless the spec says `Fail`. */
-function planWithholding(observed: Observed): Plan['withheld'] {
-  const { spec, status, rehearsals, operator, generation, pods } = observed;
-  const before = status.protection?.withheld;
-  if (spec.protection?.injectRestore !== true || spec.protection.failurePolicy === 'Fail') return undefined;
-  if (rehearsals === undefined || operator === undefined) return before;
-  const { image } = operator;
-  const failedPull = { reason: 'ImageNotPullable', image, generation };
-  if (before?.image === image && before.generation === generation) return before;
-  if (before?.image === undefined && stuckOnImage(observed) !== undefined) return failedPull;
-  if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
-  const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
-  // The proof goes with the pods. While all are away or starting, their disks are most likely to need the container.
-  const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
-  if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
-    return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
-  const isOpen = rehearsals.some(({ admission }) => admission === undefined || admission.kind === 'Unknown');
-  return isOpen && before?.image === undefined ? before : undefined;
-}
-
 /** A repair is recorded in one reconcile, and carried out in a later one, when the budget is closed. */
 function planRestart(observed: Observed, { repair }: Repairs, findings: readonly Finding[]): Restart | undefined {
-  const { status, spec, mayChange, mayRestart } = observed;
+  const { status, mayChange, mayRestart } = observed;
   if (mayChange !== true) return undefined;
   const pod = podToRepair(observed);
   if (pod !== undefined)
     return repair === status.protection?.repair ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, pod } : undefined;
   if (isUnderWay(repair) && repair !== status.protection?.repair) return undefined;
-  const obstacle = findings.find((finding) => STOP_ADOPTION.has(finding.reason) && !isAccepted(spec, finding));
-  const obstacleTo = (each: Pod) => {
-    if (obstacle !== undefined) return `the finding ${obstacle.reason}`;
-    const isProven =
-      rehearsalOf(observed, each)?.admission?.kind === 'Admitted' && status.protection?.withheld === undefined;
-    return (
-      whyNoRestore(observed, each) ?? (isProven ? undefined : 'no dry run has shown that its successor is admitted')
-    );
-  };
-  const [rollout, adoption] = [planRollout(observed), planAdoption(observed, obstacleTo)];
+  const rollout = planRollout(
+    observed,
+    (each) => whyNotCreated(observed, each) ?? strandingOf(observed, each, 'Rollout'),
+  );
+  const adoption = planTakingBack(observed) ?? planAdoption(observed, (each) => whyNotProven(observed, findings, each));
   const restart =
     [rollout, adoption].find((each) => each !== undefined && each.heldBy === undefined) ?? rollout ?? adoption;
   return restart === undefined || mayRestart
     ? restart
     : { ...restart, heldBy: 'the cluster is paused, or cannot be scanned' };
+}
+
+/** Once the webhook knows that the successor gets no `restore`. */
+function planTakingBack(observed: Observed): Restart | undefined {
+  const { pod, safekeeper } = findStuck(observed) ?? {};
+  return pod !== undefined && isWithheldFrom(observed.status.protection?.withheld, safekeeper)
+    ? { kind: 'Delete', cause: 'RemoveRestore', pod }
+    : undefined;
+}
+
+/** Why the pod's successor is not known to start with a working `restore`. */
+function whyNotProven(observed: Observed, findings: readonly Finding[], pod: Pod): string | undefined {
+  const obstacle = findings.find((finding) => STOP_ADOPTION.has(finding.reason) && !isAccepted(observed.spec, finding));
+  if (obstacle !== undefined) return `the finding ${obstacle.reason}`;
+  const isAdmitted = rehearsalOf(observed, pod)?.admission?.kind === 'Admitted';
+  return (
+    whyNoRestore(observed, pod) ??
+    (isAdmitted ? strandingOf(observed, pod, 'AddRestore') : 'no dry run has shown that its successor is admitted')
+  );
+}
+
+function strandingOf(observed: Observed, pod: Pod, cause: string): string | undefined {
+  // A pod without a node has nothing to lose.
+  if (pod.spec.nodeName === undefined) return undefined;
+  return whyStranded(observed, pod, observed.sites?.get(pod.metadata.uid ?? ''), cause);
+}
+
+/** What is known to keep the API server from creating the pod's successor. */
+function whyNotCreated(observed: Observed, pod: Pod): string | undefined {
+  const { spec, status, registration } = observed;
+  const rehearsal = rehearsalOf(observed, pod);
+  const kind = rehearsal?.admission?.kind;
+  if (rehearsal !== undefined && kind === undefined && registration?.problem === undefined)
+    return 'its successor has not been tried yet';
+  const isRefused =
+    kind === 'PodRefused' ||
+    (kind === 'RestoreRefused' && !isWithheldFrom(status.protection?.withheld, idOf(observed, pod))) ||
+    (kind === 'NotInjected' && spec.protection?.failurePolicy === 'Fail');
+  return isRefused ? 'its successor would be refused' : undefined;
 }
 
 function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlooks'] {
@@ -153,7 +170,9 @@ function whyNoRepair(observed: Observed, pod: Pod): string | undefined {
   if (mayChange === false) return 'it has no permission to change pods';
   // Nothing else keeps a drain from taking a second pod meanwhile.
   if (planOwnBudget(observed, false) === 'Remove') return 'it has no PodDisruptionBudget of its own';
-  return whyNotRestartable(observed, pod) ?? whyNoRestore(observed, pod);
+  const stranding =
+    observed.sites?.has(pod.metadata.uid ?? '') === true ? strandingOf(observed, pod, 'Repair') : undefined;
+  return whyNotRestartable(observed, pod) ?? whyNoRestore(observed, pod) ?? stranding;
 }
 
 /** What is known to keep the pod's successor from running `restore`. */
@@ -163,7 +182,7 @@ function whyNoRestore(observed: Observed, pod: Pod): string | undefined {
   const isInjected =
     restore === 'Webhook' &&
     observed.registration?.problem === undefined &&
-    observed.status.protection?.withheld === undefined &&
+    !isWithheldFrom(observed.status.protection?.withheld, idOf(observed, pod)) &&
     admission?.kind !== 'NotInjected' &&
     admission?.kind !== 'RestoreRefused';
   return restore === 'Template' || isInjected ? undefined : 'its successor would have no restore container';
@@ -172,8 +191,4 @@ function whyNoRestore(observed: Observed, pod: Pod): string | undefined {
 /** Without the permission for dry runs, as after an upgrade of the image alone, repairs go on. */
 function isRehearsed(observed: Observed, pod: Pod): boolean {
   return observed.budgets?.own !== undefined && rehearsalOf(observed, pod)?.admission !== undefined;
-}
-
-function rehearsalOf({ rehearsals, owners }: Observed, pod: Pod): Rehearsal | undefined {
-  return rehearsals?.find(({ of }) => of === rehearsalName(pod, owners));
 }

@@ -64,6 +64,7 @@ export class ProtectionReconciler {
       ...status,
       maintenance: status.maintenance === undefined ? undefined : { ...status.maintenance, budget },
       protection: outcome?.protection ?? protection,
+      internal: internalOf(status, outcome ?? object.status?.internal),
       conditions: [...(status.conditions ?? []), ...own],
     };
   };
@@ -78,7 +79,11 @@ export class ProtectionReconciler {
       return await this.release(key, signal);
     // The cluster's first status enqueues it.
     if (entry === undefined || entry.uid !== object.metadata.uid) return { kind: 'Done' };
-    const status = { ...entry.status, protection: entry.outcome?.protection ?? object.status?.protection };
+    const status = {
+      ...entry.status,
+      protection: entry.outcome?.protection ?? object.status?.protection,
+      internal: internalOf(entry.status, entry.outcome ?? object.status?.internal),
+    };
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
     const before = entry.outcome;
     entry.outcome = { ...found, generation: object.metadata.generation };
@@ -127,14 +132,22 @@ export class ProtectionReconciler {
   }
 }
 
+function internalOf(
+  { internal }: SafekeeperClusterStatus,
+  { refusedDryRun }: SafekeeperClusterStatus['internal'] = {},
+): SafekeeperClusterStatus['internal'] {
+  return refusedDryRun === undefined ? internal : { ...internal, refusedDryRun };
+}
+
 function inputsOf({ state, observedGeneration, maintenance, safekeepers }: SafekeeperClusterStatus): unknown {
   return [state, observedGeneration, maintenance, safekeepers?.map((each) => ({ ...each, lastSeen: undefined }))];
 }
 
 /** Whether the parts of a status that are decided here differ. */
 export function hasProtectionChanged(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
-  const partsOf = ({ protection, conditions }: SafekeeperClusterStatus) => [
+  const partsOf = ({ protection, internal, conditions }: SafekeeperClusterStatus) => [
     protection,
+    internal?.refusedDryRun,
     findCondition(conditions, PROTECTED),
   ];
   return !semanticEqual(partsOf(before), partsOf(after));

@@ -8,9 +8,12 @@ import type { KubeClient } from '../kube/kube-client.ts';
 import { keyOf } from '../kube/object.ts';
 import { objectionTo } from './disruptions/may-go.ts';
 import type { Restart } from './disruptions/restart.ts';
+import { type StrandingView, whyStranded } from './disruptions/stranding.ts';
 import { type ClusterView, idOf, isServing, neededIds } from './pods/cluster-view.ts';
 import { isTerminating, PODS } from './pods/pod.ts';
 import { readView } from './pods/read-view.ts';
+import { successorOf } from './pods/successor.ts';
+import { readSite } from './proofs/site.ts';
 import type { Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 
@@ -24,7 +27,7 @@ export interface ReplaceOptions {
 export async function replacePod(
   { client, isLeading, log }: ReplaceOptions,
   round: Round,
-  view: ClusterView,
+  view: ClusterView & StrandingView,
   restart: Restart,
   cluster: ScannedCluster,
 ): Promise<boolean> {
@@ -44,14 +47,14 @@ export async function replacePod(
 }
 
 /**
- * Asks once more, with the newest facts: a drain may have taken another pod before the budget closed, and a scan may be ahead
- * of the status. Returns the pod as it is now, if it may still go.
+ * Asks once more, with the newest facts: a drain may have taken another pod before the budget closed, a node may have been
+ * cordoned, and a scan may be ahead of the status. Returns the pod as it is now, if it may still go.
  */
 async function confirm(
   client: KubeClient,
   { object, signal }: Round,
-  view: ClusterView,
-  { pod }: Restart,
+  view: ClusterView & StrandingView,
+  { pod, cause }: Restart,
   cluster: ScannedCluster,
 ) {
   // The webhook reads these, and by the repair two operators agree on one.
@@ -59,6 +62,11 @@ async function confirm(
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);
   if (!hasSameSettings(object, stored) || !isStored('repair') || !isStored('withheld')) return undefined;
+  if (isServing(view, pod)) {
+    const next = successorOf(pod, view.owners.get(pod)?.workload);
+    const site = await readSite(client, { pod, next, pods: view.pods }, signal);
+    if (whyStranded(view, pod, site, cause) !== undefined) return undefined;
+  }
   const others = isServing(view, pod) ? neededIds(view).filter((id) => id !== idOf(view, pod)) : [];
   const responses = await Promise.allSettled(others.map(async (id) => await cluster.clientOf(id)?.nodeStatus(signal)));
   if (responses.some(({ status }) => status === 'rejected')) return undefined;

@@ -24,7 +24,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   Rollout: 'because it is outdated',
   AddRestore: 'to give it the restore container',
   ProveRestore: 'so that its restore container shows that it reaches its peers',
-  RemoveRestore: 'so that it starts without the restore container, whose image it cannot pull',
+  RemoveRestore: 'so that it starts without the restore container, which keeps it from coming back',
   [CRASHING]: 'whose safekeeper keeps crashing, so that its restore container looks for bad replicas',
 };
 

@@ -25,5 +25,7 @@ export interface ScannedCluster {
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>) => void;
   /** Undefined before the first scan. */
   readonly timelines: () => ProtectionStatus['timelines'];
+  /** Whether the last scan got a response from the `restore` container of this pod. */
+  readonly isRestoring: (pod: string, id: number | undefined) => boolean;
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
 }

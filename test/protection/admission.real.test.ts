@@ -114,6 +114,16 @@ describe.skipIf(!hasKubectl)('admission', () => {
 
   const findings = () => kubectl('get skc neon -o jsonpath={.status.protection.findings[*].reason}');
 
+  /** A policy of somebody else for new pods. */
+  async function demand(name: string, expression: string): Promise<void> {
+    const common = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name } };
+    const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }];
+    const policy = { matchConstraints: { resourceRules }, validations: [{ expression, message: 'not here' }] };
+    await kubectl('create -f -', { ...common, kind: 'ValidatingAdmissionPolicy', spec: policy });
+    const spec = { policyName: name, validationActions: ['Deny'] };
+    await kubectl('create -f -', { ...common, kind: 'ValidatingAdmissionPolicyBinding', spec });
+  }
+
   test('the operator may create pods only in dry runs', async () => {
     const create = (flags = '') =>
       kubectl(`create -f - --as=system:serviceaccount:${SYSTEM}:${SYSTEM}${flags}`, safekeeper(9));
@@ -143,18 +153,7 @@ describe.skipIf(!hasKubectl)('admission', () => {
   });
 
   test('a container that a policy refuses is withheld, also while a quota is used up', async () => {
-    const apiVersion = 'admissionregistration.k8s.io/v1';
-    const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }];
-    const validations = [{ expression: '!has(object.spec.initContainers)', message: 'no init containers' }];
-    const metadata = { name: 'strict' };
-    await kubectl('create -f -', {
-      apiVersion,
-      kind: 'ValidatingAdmissionPolicy',
-      metadata,
-      spec: { matchConstraints: { resourceRules }, validations },
-    });
-    const spec = { policyName: 'strict', validationActions: ['Deny'] };
-    await kubectl('create -f -', { apiVersion, kind: 'ValidatingAdmissionPolicyBinding', metadata, spec });
+    await demand('strict', '!has(object.spec.initContainers)');
     await poll(findings).toContain('RestoreRefused');
     await poll(injected).toBe('');
     await kubectl('create quota full --hard=pods=3');
@@ -166,6 +165,32 @@ describe.skipIf(!hasKubectl)('admission', () => {
     await poll(findings).not.toMatch(/Refused|WebhookUnavailable/);
     await kubectl('delete quota full');
     await poll(injected).toBe('operator:7');
+  });
+
+  test('a refusal that depends on who asks is no alarm, and a real pod overrules it', async () => {
+    const messages = () => kubectl('get skc neon -o jsonpath={.status.protection.findings[*].message}');
+    await demand('nobody', 'false');
+    await poll(findings).toContain('PodRefused');
+    await demand('masters', "'system:masters' in request.userInfo.groups");
+    await kubectl('delete validatingadmissionpolicybinding nobody');
+    await poll(messages).toContain('may not try the next pod');
+    await poll(findings).not.toContain('Refused');
+    // Times of creation are whole seconds.
+    const since = await kubectl('get skc neon -o jsonpath={.status.internal.refusedDryRun.since}');
+    await expect.poll(() => Date.now() - Date.parse(since)).toBeGreaterThan(1_000);
+    await kubectl('create -f -', safekeeper(6));
+    await poll(messages).not.toContain('next pod');
+    await kubectl('delete validatingadmissionpolicybinding masters');
+    await kubectl('delete pod sk-6');
+  });
+
+  test('a Secret that only the next pod would miss is a finding', async () => {
+    const container = { command: ['safekeeper', '-D', '/data', '--id=7'], envFrom: [{ secretRef: { name: 's3' } }] };
+    await kubectl('create -f -', podOf('sk-7', container));
+    await poll(findings).toContain('PodWouldNotStart');
+    await kubectl('create secret generic s3');
+    await poll(findings).not.toContain('PodWouldNotStart');
+    await kubectl('delete pod sk-7');
   });
 
   test('with Fail no safekeeper is created while the operator is down, but other pods are', async () => {

@@ -212,7 +212,6 @@ describe('a rollout', () => {
 });
 
 describe('the restore container is added', () => {
-  const RESTORE = { initContainers: [{ name: 'restore', args: ['restore', '--data-dir=/data', '--roster=/roster'] }] };
   const adoption = (pods: Pod[], { settings = { restartPods: true }, spec = {}, nowMs = 0, ...stored } = {}) => {
     const view = withPods(pods, { ...healthy.status, protection: stored as never });
     const protection = { ...view.spec.protection, ...settings } as never;
@@ -248,22 +247,6 @@ describe('the restore container is added', () => {
     const at = (minutes: number) =>
       describeStep(adoption([first, second, third], { history: tried('Unchanged'), nowMs: minutes * 60_000 }));
     expect([at(9), at(11)]).toEqual(['waits', 'Evict sk-2']);
-  });
-
-  test('and taken out again when the restarted pod cannot pull its image', () => {
-    const status = {
-      conditions: [],
-      initContainerStatuses: [{ name: 'restore', state: { waiting: { reason: 'ImagePullBackOff' } } }],
-    };
-    const stuck = pod(3, { spec: RESTORE, status, metadata: { creationTimestamp: new Date(0).toISOString() } });
-    const given = { history: tried(), withheld: { reason: 'ImageNotPullable' }, nowMs: 61_000 };
-    expect(adoption([first, second, stuck], given)).toMatchObject({
-      kind: 'Delete',
-      cause: 'RemoveRestore',
-      pod: stuck,
-    });
-    // Its disk may be empty.
-    expect(describeStep(adoption([first, second, stuck], { ...given, history: [] }))).toBe('waits');
   });
 });
 

@@ -3,9 +3,13 @@ import { KubeApiError } from '../../src/kube/api-error.ts';
 import { NOTHING_YET, type Observed } from '../../src/protection/observe.ts';
 import { plan } from '../../src/protection/plan.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
+import { discountAsker } from '../../src/protection/proofs/asker.ts';
+import { followRefusal, overruleByRealPods } from '../../src/protection/proofs/real-pods.ts';
 import { dryRunInjection } from '../../src/protection/proofs/dry-run.ts';
-import { ECHO } from '../../src/protection/webhook/admit.ts';
-import { pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
+import { findMissingReference } from '../../src/protection/proofs/references.ts';
+import { admit, ECHO } from '../../src/protection/webhook/admit.ts';
+import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
+import { GUARDED, pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
 
 const IMAGE = 'registry.example/operator:2';
 const RESTORE = { name: 'restore', image: IMAGE, args: ['restore', '--data-dir=/data', '--roster=/roster'] };
@@ -46,7 +50,12 @@ describe('a dry run', () => {
   });
 });
 
-function planned(pods: Pod[], { stored = {}, rehearsed = {}, seenIn = pods, settings = {} } = {}) {
+const EMPTY_SITE = { nodes: [], claims: new Map(), volumes: [], neighbours: [], unscheduled: [] };
+
+function planned(
+  pods: Pod[],
+  { stored = {}, rehearsed = {}, seenIn = pods, settings = {}, site = {}, observed = {} } = {},
+) {
   const view = viewOf(seenIn, { protection: { injectRestore: true, restartPods: true, ...settings } });
   const rehearsal = { next: pod(1), restore: 'Webhook', admission: { kind: 'Admitted' }, ...rehearsed };
   return plan({
@@ -63,6 +72,8 @@ function planned(pods: Pod[], { stored = {}, rehearsed = {}, seenIn = pods, sett
       ['owners', 'rolloutStates', 'surveys', 'zones', 'wantedRepairs'].map((key) => [key, new Map()]),
     ),
     conflicts: [],
+    sites: new Map(pods.map(({ metadata }) => [metadata.uid, { ...EMPTY_SITE, ...site }])),
+    ...observed,
   } as unknown as Observed);
 }
 
@@ -84,22 +95,148 @@ describe('the restore container is withheld', () => {
     const withheld = { reason: 'ImageNotPullable' };
     expect(planned([], { ...given, stored: { withheld } }).withheld).toEqual(withheld);
   });
+});
+
+describe('the restore container is taken back', () => {
+  const at = (seconds: number) => new Date(seconds * 1_000).toISOString();
+  const claimFrom = (seconds: number) => ({
+    claims: new Map([['data-sk-2', { metadata: { creationTimestamp: at(seconds) } }]]),
+  });
+  const SAME_DISK = claimFrom(-3_600);
+  const KILLED = { terminated: { exitCode: 137, reason: 'OOMKilled' } };
+  const evicted = (cause: string) => [{ at: at(0), action: 'Evicted', cause, podUid: 'uid-3', safekeeper: 3 }];
+
+  /** The next two rounds after safekeeper 3 was evicted, and `restore` has been in this state for a minute. */
+  function after(state: object, { cause = 'AddRestore', others = { labels: VERIFIED } as object, ...rest } = {}) {
+    const { status, ...starting } = restoring(state);
+    const metadata = { uid: 'new', creationTimestamp: at(0) };
+    const pods = [
+      pod(1, others),
+      pod(2, others),
+      pod(3, { ...starting, metadata, status: { ...status, conditions: [] } }),
+    ];
+    const given = { seenIn: threePods(others), site: SAME_DISK, ...rest };
+    const { withheld } = planned(pods, { ...given, stored: { history: evicted(cause) } });
+    const { restart, findings } = planned(pods, { ...given, stored: { history: evicted(cause), withheld } });
+    return { withheld, findings, isDeleted: restart?.cause === 'RemoveRestore' };
+  }
 
   test.each([
-    ['ProveRestore', restoring(RAN, 'public/operator:1'), 'RemoveRestore'],
-    ['Rollout', { labels: VERIFIED }, 'RemoveRestore'],
-    // The registry is down for a moment, and the others would lose their container.
-    ['Rollout', restoring(RAN), undefined],
-    ['External', { labels: VERIFIED }, undefined],
-  ])('from a pod that cannot pull it after a restart for %s (%#)', (cause, others, next) => {
-    const metadata = { uid: 'new', creationTimestamp: new Date(0).toISOString() };
-    const pods = [pod(1, others), pod(2, others), pod(3, { ...restoring(CANNOT_PULL), metadata })];
-    const history = [{ at: metadata.creationTimestamp, action: 'Evicted', cause, podUid: 'uid-3', safekeeper: 3 }];
-    const seenIn = threePods(others);
-    const { withheld } = planned(pods, { stored: { history }, seenIn });
-    expect(withheld?.image).toBe(next && IMAGE);
-    if (next) expect(planned(pods, { stored: { history, withheld }, seenIn }).restart?.cause).toBe(next);
+    [CANNOT_PULL, 'ImageNotPullable', 'cannot pull'],
+    [KILLED, 'RestoreDoesNotRun', 'code 137 (OOMKilled)'],
+    [
+      { waiting: { reason: 'CreateContainerConfigError', message: 'will run as root' } },
+      'RestoreDoesNotRun',
+      'as root',
+    ],
+    [{ running: {} }, 'RestoreDoesNotRun', 'neither ended nor responded'],
+  ])('from a pod in which it is %j', (state, reason, words) => {
+    const { withheld, findings, isDeleted } = after(state);
+    expect([withheld, isDeleted]).toEqual([expect.objectContaining({ reason, safekeepers: undefined }), true]);
+    expect(findings.find((each) => each.reason === reason)?.message).toContain(words);
   });
+
+  test('only from that safekeeper where it works for others', () => {
+    const { withheld, isDeleted } = after(CANNOT_PULL, { cause: 'Rollout', others: restoring(RAN) });
+    expect([withheld?.safekeepers, isDeleted]).toEqual([[3], true]);
+    const view = viewOf();
+    const withholding = { ...view, status: { ...view.status, protection: { ...NOTHING_YET, withheld } } };
+    expect(threePods().map((each) => admit(withholding, each, IMAGE).patch.length > 0)).toEqual([true, true, false]);
+  });
+
+  const rebooted = nodeNamed('node-3');
+  const conditions = [{ type: 'Ready', status: 'True', lastTransitionTime: at(5) }];
+  test.each([
+    ['somebody else has removed the pod', CANNOT_PULL, { cause: 'External' }],
+    ['its claim is new', CANNOT_PULL, { site: claimFrom(2) }],
+    ['its node was away', KILLED, { site: { ...SAME_DISK, nodes: [{ ...rebooted, status: { conditions } }] } }],
+    ['its claim may not be read', KILLED, { site: {} }],
+    ['it is at work', { running: {} }, { observed: { restoring: new Set(['new']) } }],
+    ['it has judged the disk', { terminated: { exitCode: 1, message: '{"restored":0,"bytes":0}' } }, {}],
+    ['another container is the obstacle', { waiting: { reason: 'PodInitializing' } }, {}],
+    ['less than a minute has passed', KILLED, { observed: { nowMs: 59_000 } }],
+    ['the spec says Fail', KILLED, { settings: { failurePolicy: 'Fail' } }],
+  ])('never when %s', (_, state, given) => {
+    expect(after(state, given)).toMatchObject({ withheld: undefined, isDeleted: false });
+  });
+
+  test('when only the real pod is denied', () => {
+    const given = { stored: { history: evicted('AddRestore') }, seenIn: threePods() };
+    const withheldAfter = (refusedCreation?: string) =>
+      planned([pod(1), pod(2)], { ...given, observed: { refusedCreation } }).withheld?.reason;
+    expect([withheldAfter('denied: unknown image'), withheldAfter()]).toEqual(['RestoreRefused', undefined]);
+  });
+});
+
+describe('a pod is not restarted when', () => {
+  const pods = threePods({ labels: { ...VERIFIED, ...GUARDED } });
+  const cordoned = nodeNamed('node-3', { spec: { unschedulable: true } });
+  const local = [volumeOn('ssd', 'node-3')];
+  const needing = (cpu: string) => ({ container: { resources: { requests: { cpu } } } });
+  const large = {
+    admission: { kind: 'Admitted', pod: pod(3, { ...needing('1500m'), spec: { nodeName: undefined } }) },
+  };
+  const room = { nodes: [nodeNamed('node-3')], volumes: local };
+  const deleted = new Map([['data-sk-2', { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } }]]);
+  const tainted = nodeNamed('node-3', { spec: { taints: [{ key: 'spot', effect: 'NoSchedule' }] } });
+
+  test.each([
+    ['its node is cordoned', { nodes: [cordoned], volumes: local }, {}, /is cordoned.*can run only there/],
+    ['its node has a new taint', { nodes: [tainted], volumes: local }, {}, /taint spot/],
+    ['its node is full', { ...room, neighbours: [pod(3, needing('1'))] }, large, /too little free cpu/],
+    ['its claim would go with it', { claims: deleted }, {}, /PVC data-sk-2 is being deleted/],
+    ['its Secret is gone', { missingReference: 'Secret s3' }, {}, /without Secret s3/],
+    ['its successor is refused', {}, { admission: { kind: 'PodRefused', message: '' } }, /would be refused/],
+    // A rollout may be meant to move it.
+    ['its volume may not move', { nodes: [cordoned] }, {}, undefined],
+    ['another pod waits for its place', { ...room, unscheduled: [pod(9, needing('1'))] }, large, undefined],
+  ])('%s', (_, site, rehearsed, heldBy) => {
+    const { restart } = planned(pods, { site, rehearsed });
+    expect(restart?.heldBy === undefined && restart?.pod === pods[2]).toBe(false);
+    const observed = { rolloutStates: new Map(pods.map((each) => [each, 'Outdated'])) };
+    const rollout = planned(pods, { site, rehearsed, observed }).restart;
+    expect(rollout).toMatchObject({ cause: 'Rollout', heldBy: heldBy && expect.stringMatching(heldBy) });
+  });
+
+  test('but the others are, and so is one that its node takes back', () => {
+    expect(planned(pods, { site: { nodes: [cordoned] } }).restart).toMatchObject({ pod: pods[1], heldBy: undefined });
+    expect(planned(pods, { site: room, rehearsed: large }).restart).toMatchObject({ pod: pods[2], heldBy: undefined });
+  });
+});
+
+test.each([
+  [{ container: { envFrom: [{ secretRef: { name: 'gone' } }] } }, 'Secret gone'],
+  [{ container: { envFrom: [{ secretRef: { name: 'gone', optional: true } }] } }, undefined],
+  [
+    { container: { env: [{ name: 'A', valueFrom: { configMapKeyRef: { name: 'there', key: 'b' } } }] } },
+    'the key b of ConfigMap there',
+  ],
+  [{ container: { env: [{ name: 'A', valueFrom: { secretKeyRef: { name: 'hidden', key: 'b' } } }] } }, undefined],
+  [{ spec: { volumes: [{ name: 'data', secret: { secretName: 'there', items: [{ key: 'a' }] } }] } }, undefined],
+  [
+    { spec: { volumes: [{ name: 'data', projected: { sources: [{ configMap: { name: 'gone' } }] } }] } },
+    'ConfigMap gone',
+  ],
+  [{ spec: { volumes: [{ name: 'unmounted', configMap: { name: 'gone' } }] } }, undefined],
+])('a pod with %j lacks %s', async (changes, missing) => {
+  const get = async (_type: unknown, { name }: { name: string }) => {
+    if (name === 'there') return { data: { a: '' } };
+    throw name === 'gone' ? new KubeApiError(404, 'NotFound', '') : new KubeApiError(403, 'Forbidden', '');
+  };
+  expect(await findMissingReference({ get } as never, pod(1, changes), new AbortController().signal)).toBe(missing);
+});
+
+test('where no policy could confine dry runs, a pod with the container stands in for them', async () => {
+  const forbidden = { kind: 'Unknown', message: '', isForbidden: true } as const;
+  const admission = await discountAsker(
+    { lacksPolicies: async () => true } as never,
+    forbidden,
+    new AbortController().signal,
+  );
+  const rehearsal = { of: '', next: pod(1), restore: 'Webhook', admission } as const;
+  const kindWith = (pods: Pod[]) =>
+    overruleByRealPods(viewOf(pods), rehearsal, followRefusal(undefined, [rehearsal], 0)).admission?.kind;
+  expect([kindWith(threePods()), kindWith(threePods(restoring(RAN)))]).toEqual(['NotAllowed', 'Admitted']);
 });
 
 test('a lone safekeeper is not restarted to show that it reaches peers', () => {

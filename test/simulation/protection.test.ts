@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { findRestore } from '../../src/protection/pods/layout.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
+import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 import { isHealthy, witnessesOf } from './checks/truth.ts';
+import type { Stored } from './machine/kubernetes.ts';
 import { Random } from './machine/random.ts';
 import type { Copy } from './neon/neon.ts';
 import { emptyReplica } from './neon/safekeeper.ts';
@@ -248,6 +250,28 @@ test.each([
     });
   },
 );
+
+test('a pod on a cordoned node gets restore only once that takes it back, and is not rolled before', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const { kubernetes } = world;
+    const cordon = (unschedulable: boolean) =>
+      kubernetes.put('nodes', nodeNamed('node-3', { spec: { unschedulable } }) as Stored);
+    const claim = { metadata: { name: 'safekeeper-3' }, spec: { volumeName: 'ssd' } };
+    kubernetes.put('persistentvolumeclaims', { apiVersion: 'v1', kind: 'PersistentVolumeClaim', ...claim });
+    kubernetes.put('persistentvolumes', volumeOn('ssd', 'node-3') as Stored);
+    cordon(true);
+    const kept = watchDisruptions(world);
+    world.resources.edit({ protection: { restartPods: true } });
+    await world.pass(120);
+    const waiting = { pod: 'safekeeper-3', heldBy: expect.stringContaining('node-3 is cordoned') };
+    expect([kept, protectionOf(world).nextRestart]).toEqual([[2, 2], { ...waiting, cause: 'AddRestore' }]);
+    world.protection!.changeTemplate();
+    await world.pass(60);
+    expect([kept, protectionOf(world).nextRestart]).toEqual([[2, 2], { ...waiting, cause: 'Rollout' }]);
+    cordon(false);
+    await adopt(world);
+  });
+});
 
 test('a start that cannot reach its ready peers is a finding, and no further pod is restarted', async () => {
   await scenario(PROTECTED, async (world) => {

@@ -4,6 +4,7 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
+import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { ClusterEntry } from '../state/registry.ts';
 import { toldTimelines } from '../state/told-timelines.ts';
@@ -35,8 +36,18 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     }),
     expectRepairs: (outlooks) => expectRepairs(cluster, outlooks),
     timelines: () => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines)),
+    isRestoring: (pod, id) => isRestoring(cluster, pod, id),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
   };
+}
+
+/** A new pod is a known safekeeper only if it has the address of the old one. */
+function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: number | undefined): boolean {
+  const state = id === undefined ? undefined : inventory.views.get(toSafekeeperId(id))?.state;
+  return (
+    discovery?.unidentified.some((each) => each.pod === pod && each.isRestoring === true) === true ||
+    (state?.kind === 'Unreachable' && state.problem.includes(BEING_RESTORED))
+  );
 }
 
 /** Those that need attention are read often anyway. */

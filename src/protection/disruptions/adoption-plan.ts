@@ -1,12 +1,11 @@
 import type { PodEvent } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
-import { idOf, isReplaced, podAfter } from '../pods/cluster-view.ts';
-import { cannotPullRestore, findRestore, hasPulled, restoreReport } from '../pods/layout.ts';
+import { idOf, isReplaced } from '../pods/cluster-view.ts';
+import { findRestore, restoreReport } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
 import { whyNotRestartable } from '../pods/restartable.ts';
 import { inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
-import { STARTING_MS } from './rollout-state.ts';
 
 // Gives `restore` to pods that exist already.
 
@@ -17,9 +16,6 @@ const PROOF_RETRY_MS = 24 * 60 * 60_000;
 export function planAdoption(view: RolloutView, obstacleTo: (pod: Pod) => string | undefined): Restart | undefined {
   const { protection } = view.spec;
   if (protection?.injectRestore !== true) return undefined;
-  const stuck = stuckOnImage(view);
-  if (stuck !== undefined && view.status.protection?.withheld !== undefined)
-    return { kind: 'Delete', cause: 'RemoveRestore', pod: stuck };
   const pods = inOrderOfRestart(
     view.pods.filter(
       (pod) => !isTerminating(pod) && !isReplaced(view, idOf(view, pod)) && whyNotAdopted(view, pod) === undefined,
@@ -31,7 +27,8 @@ export function planAdoption(view: RolloutView, obstacleTo: (pod: Pod) => string
   if (unstarted !== undefined)
     return { kind: 'Delete', cause: 'AddRestore', pod: unstarted, heldBy: obstacleTo(unstarted) ?? whyNotAgain(view) };
   if (protection.restartPods !== true) return undefined;
-  const [pod] = lacking.length > 0 || !needsProof(view) ? lacking : pods;
+  const wanted = lacking.length > 0 || !needsProof(view) ? lacking : pods;
+  const pod = wanted.find((each) => obstacleTo(each) === undefined) ?? wanted[0];
   if (pod === undefined) return undefined;
   const isRolling = [...view.rolloutStates.values()].some((state) =>
     ['Outdated', 'Pending', 'Deadlocked'].includes(state),
@@ -50,23 +47,8 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
   return isWithheld ? 'a restart would also update it (OnDelete)' : whyNotRestartable(view, pod);
 }
 
-/**
- * The pod that the operator has evicted last, if it cannot pull the image of `restore`. Its disk is known to be intact. A rollout
- * waits where other pods have pulled that image: they would all lose the container because a registry was down.
- */
-export function stuckOnImage(view: RolloutView): Pod | undefined {
-  const last = view.status.protection?.history?.find(
-    ({ action, cause }) => action === 'Evicted' && cause !== 'External',
-  );
-  const pod = last?.result === undefined ? podAfter(view, last?.safekeeper, last?.podUid) : undefined;
-  if (pod === undefined || !cannotPullRestore(pod) || whyNotRestartable(view, pod) !== undefined) return undefined;
-  const isOverdue = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= STARTING_MS;
-  const isPulled = view.pods.some((other) => hasPulled(other, findRestore(pod)?.image ?? ''));
-  return isOverdue && !(last?.cause === 'Rollout' && isPulled) ? pod : undefined;
-}
-
 /** No start has tried to reach a peer, as with the containers of an earlier release. */
-function needsProof(view: RolloutView): boolean {
+export function needsProof(view: Pick<RolloutView, 'nowMs' | 'pods' | 'status'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;
   return !isRecent && view.pods.length > 1 && view.pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0);
 }
@@ -82,6 +64,6 @@ function whyNotAgain(view: RolloutView): string | undefined {
     : undefined;
 }
 
-function lastOf({ status }: RolloutView, cause: string): PodEvent | undefined {
+function lastOf({ status }: Pick<RolloutView, 'status'>, cause: string): PodEvent | undefined {
   return status.protection?.history?.find((event) => event.cause === cause);
 }

@@ -23,8 +23,11 @@ export interface RolloutView extends ClusterView {
   readonly nowMs: number;
 }
 
-/** The outdated pod whose turn it is, if any. */
-export function planRollout(view: RolloutView): Restart | undefined {
+/** The outdated pod whose turn it is, if any. `obstacleTo` says why a pod's successor is known not to start. */
+export function planRollout(
+  view: RolloutView,
+  obstacleTo: (pod: Pod) => string | undefined = () => undefined,
+): Restart | undefined {
   const { rolloutStates, owners } = view;
   const pods = podsInUse(view);
   const outdated = inOrderOfRestart(
@@ -45,7 +48,7 @@ export function planRollout(view: RolloutView): Restart | undefined {
   if (pod === undefined) return undefined;
   // The workload's own controller ignores budgets. One of others that allows no eviction must not stop its rollout.
   const kind = refusingBudget(view, pod) === undefined ? 'Evict' : 'Delete';
-  return { kind, cause: 'Rollout', pod, heldBy: whyNoTurn(view) };
+  return { kind, cause: 'Rollout', pod, heldBy: whyNoTurn(view) ?? obstacleTo(pod) };
 }
 
 /** Name of a budget of others that would refuse the pod's eviction. Kubernetes refuses it whenever two select the pod. */

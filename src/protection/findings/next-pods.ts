@@ -1,5 +1,6 @@
 import type { Finding } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
+import { nameAll } from '../../base/text.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { whyNotAdopted } from '../disruptions/adoption-plan.ts';
 import { injectionFor, NEON_USER } from '../pods/restore-container.ts';
@@ -11,11 +12,19 @@ import type { Rehearsal } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
 import { applyManifests, finding, findingFor, setting } from './finding.ts';
 
-/** Would the pod that is created now be admitted, have `restore`, pull its image, reach its peers and write its disk? */
+/** Would the pod that is created now be admitted, start, have `restore`, pull its image, reach its peers and write its disk? */
 export function checkNextPods(evidence: Evidence): Finding[] {
-  return [checkContainer, checkRegistration, checkAdmission, checkImage, checkNetwork, checkStarts, checkProof].flatMap(
-    (check) => check(evidence),
-  );
+  return [
+    checkContainer,
+    checkRegistration,
+    checkAdmission,
+    checkReferences,
+    checkImage,
+    checkTakenBack,
+    checkNetwork,
+    checkStarts,
+    checkProof,
+  ].flatMap((check) => check(evidence));
 }
 
 /** With membership generations an empty safekeeper harms nothing, and the operator refills it. */
@@ -61,9 +70,16 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): string {
   const obstacle = pods.map((pod) => whyNotAdopted(evidence, pod)).find((why) => why !== undefined);
   if (protection?.injectRestore === true && obstacle !== undefined)
     return `Create them again, one at a time. The operator does not, because ${obstacle}.`;
+  const isRefused = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'NotAllowed') === true;
+  if (protection?.injectRestore === true && protection.restartPods === true && isRefused)
+    return `The operator restarts none, because it may not try their successors in a dry run. ${adviseTrial(evidence)}`;
   if (protection?.injectRestore === true && protection.restartPods === true)
     return 'The operator restarts them, one at a time. status.protection.nextRestart says what it waits for.';
   return `Let the operator restart them, one at a time: ${setting(evidence, { injectRestore: true, restartPods: true })}.`;
+}
+
+function adviseTrial({ namespace }: Evidence): string {
+  return `Exempt the operator's service account, or show that real pods are admitted by restarting one: \`kubectl safekeepers repair -n ${namespace} POD\`.`;
 }
 
 function checkRegistration(evidence: Evidence): Finding[] {
@@ -92,8 +108,14 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
     case 'PodRefused':
       return finding(
         'PodRefused',
-        `The API server would refuse the next pod of ${of}: ${admission.message}.`,
-        'Make the pod template and the policy agree.',
+        `The API server refuses the next pod of ${of} in the operator's dry run: ${admission.message}.`,
+        `Make the pod template and the policy agree. Does the policy depend on who asks? ${adviseTrial(evidence)}`,
+      );
+    case 'NotAllowed':
+      return finding(
+        'Undetermined',
+        `The operator may not try the next pod of ${of} in a dry run, which says nothing about real pods: ${admission.message}.`,
+        adviseTrial(evidence),
       );
     case 'RestoreRefused':
       return restoreRefused(evidence, of, next, admission.message);
@@ -135,7 +157,30 @@ export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusa
 }
 
 function withheldNote({ withheld }: Evidence): string {
-  return withheld === undefined ? '' : ' New pods start without that container.';
+  const whose = withheld?.safekeepers === undefined ? '' : ` of ${nameAll('safekeeper', withheld.safekeepers)}`;
+  return withheld === undefined ? '' : ` New pods${whose} start without that container.`;
+}
+
+function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
+  const { of, missingReference } = rehearsals.find((each) => each.missingReference !== undefined) ?? {};
+  if (missingReference === undefined) return [];
+  const message = `The next pod of ${of} would not start: ${missingReference} does not exist.`;
+  return [
+    finding('PodWouldNotStart', message, `Create it in namespace ${namespace}, or take it out of the pod template.`),
+  ];
+}
+
+/** The pod that has shown it is gone. */
+function checkTakenBack(evidence: Evidence): Finding[] {
+  const { reason, message } = evidence.withheld ?? {};
+  if (message === undefined) return [];
+  return [
+    finding(
+      reason === 'RestoreRefused' ? reason : 'RestoreDoesNotRun',
+      `The restore container has kept a pod from coming back: ${message}.${withheldNote(evidence)}`,
+      'Correct that. Another image of the operator, or any change of the spec, tries again.',
+    ),
+  ];
 }
 
 function checkImage(evidence: Evidence): Finding[] {
@@ -143,7 +188,8 @@ function checkImage(evidence: Evidence): Finding[] {
   const secret = rehearsals.find(({ missingPullSecret }) => missingPullSecret !== undefined)?.missingPullSecret;
   if (secret !== undefined) return [pullSecretMissing(evidence, secret)];
   const stuck = pods.filter(cannotPullRestore);
-  const image = stuck.map(findRestore)[0]?.image ?? withheld?.image;
+  const image =
+    stuck.map(findRestore)[0]?.image ?? (withheld?.reason === 'ImageNotPullable' ? withheld.image : undefined);
   if (image === undefined) return [];
   const message = `${stuck.length > 0 ? `${namePods(stuck)} cannot` : 'A pod could not'} pull the operator's image ${image}.${withheldNote(evidence)}`;
   const fix = `Create a pull secret in namespace ${namespace}, and name it: ${setting(evidence, { imagePullSecrets: [{ name: 'NAME' }] })}.`;

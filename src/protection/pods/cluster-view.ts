@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { toSafekeeperId } from '../../api/fields.ts';
-import { type Identity, podMarks } from '../../api/protection.ts';
+import { type Identity, podMarks, type Withheld } from '../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { identify } from './identities.ts';
 import { findRestore, readsRoster } from './layout.ts';
@@ -35,6 +35,10 @@ export function entryOf({ status }: ClusterView, { metadata }: Pod) {
 
 export function isReplaced({ spec }: ClusterView, id: number | undefined): boolean {
   return id !== undefined && spec.replace.has(toSafekeeperId(id));
+}
+
+export function isWithheldFrom(withheld: Withheld | undefined, id: number | undefined): boolean {
+  return withheld !== undefined && (withheld.safekeepers?.some((each) => each === id) ?? true);
 }
 
 /** Whether the operator has to change the pods. */

@@ -13,8 +13,12 @@ export type Admission =
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
   /** The webhook was not called, or did not respond. */
   | { readonly kind: 'NotInjected' }
-  /** `RestoreRefused`: it is admitted without the container. */
-  | { readonly kind: 'RestoreRefused' | 'PodRefused'; readonly message: string }
+  /** `RestoreRefused`: it is admitted without the container. `NotAllowed`: the refusal may depend on who asks. */
+  | {
+      readonly kind: 'RestoreRefused' | 'PodRefused' | 'NotAllowed';
+      readonly message: string;
+      readonly missesWebhook?: boolean;
+    }
   | { readonly kind: 'Unknown'; readonly message: string; readonly isForbidden: boolean };
 
 type Client = Pick<KubeClient, 'create'>;
@@ -60,6 +64,7 @@ export async function dryRunInjection(client: Client, pod: Pod, signal: AbortSig
   let result = await dryRun(client, pod, signal, 'Inject');
   if (result.kind === 'PodRefused') {
     const control = await dryRun(client, pod, signal, 'Skip');
+    if (control.kind === 'PodRefused') return { ...control, missesWebhook: !(await isEchoed(client, pod, signal)) };
     if (control.kind !== 'Admitted') return control;
     // A webhook of others may have been down for a moment, which must cost no pod its `restore`.
     result = await dryRun(client, pod, signal, 'Inject');
@@ -68,6 +73,10 @@ export async function dryRunInjection(client: Client, pod: Pod, signal: AbortSig
   if (result.kind !== 'Admitted') return result;
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
   // Quotas come last, and their refusal does not show what was injected.
+  return (await isEchoed(client, pod, signal)) ? result : { kind: 'NotInjected' };
+}
+
+async function isEchoed(client: Client, pod: Pod, signal: AbortSignal): Promise<boolean> {
   const echo = await dryRun(client, pod, signal, 'Echo');
-  return echo.kind === 'PodRefused' && echo.message.includes(ECHO) ? result : { kind: 'NotInjected' };
+  return echo.kind === 'PodRefused' && echo.message.includes(ECHO);
 }

@@ -9,8 +9,10 @@ import { type Pod, workloadOf } from '../pods/pod.ts';
 import { successorOf } from '../pods/successor.ts';
 import type { Owners } from '../pods/workloads.ts';
 import type { OperatorImage } from '../webhook/registration.ts';
+import { type AskerOptions, discountAsker } from './asker.ts';
 import { type Admission, dryRun, dryRunInjection } from './dry-run.ts';
 import { findMissingPullSecret } from './image.ts';
+import { findMissingReference } from './references.ts';
 
 /** The pod that a workload would get now, and what would become of it. */
 export interface Rehearsal {
@@ -22,9 +24,11 @@ export interface Rehearsal {
   /** Undefined until the first dry run has ended. */
   readonly admission?: Admission | undefined;
   readonly missingPullSecret?: string | undefined;
+  /** A ConfigMap, Secret or key without which it would not start. */
+  readonly missingReference?: string | undefined;
 }
 
-export interface RehearsalsOptions {
+export interface RehearsalsOptions extends AskerOptions {
   readonly client: Pick<KubeClient, 'create' | 'get'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly stop: AbortSignal;
@@ -43,8 +47,15 @@ const INTERVAL_MS = 15_000;
 /** A new entry of the webhook takes a moment to reach the API servers. */
 const FIRST_RETRY_MS = 1_000;
 
-export function rehearsalName(pod: Pod, owners: Owners): string {
+function rehearsalName(pod: Pod, owners: Owners): string {
   return owners.has(pod) ? `${workloadOf(pod)?.kind} ${workloadOf(pod)?.name}` : `Pod ${pod.metadata.name}`;
+}
+
+export function rehearsalOf(
+  { rehearsals, owners }: { readonly rehearsals?: readonly Rehearsal[] | undefined; readonly owners: Owners },
+  pod: Pod,
+): Rehearsal | undefined {
+  return rehearsals?.find(({ of }) => of === rehearsalName(pod, owners));
 }
 
 /** For each workload, without asking the API server. */
@@ -116,8 +127,14 @@ export class Rehearsals {
     operator: OperatorImage | undefined,
   ) {
     const { client, stop } = this.options;
-    if (restore !== 'Webhook' || operator === undefined) return { admission: await dryRun(client, next, stop) };
-    const admission = await dryRunInjection(client, next, stop);
+    const isInjected = restore === 'Webhook' && operator !== undefined;
+    const admission = await discountAsker(
+      this.options,
+      await (isInjected ? dryRunInjection : dryRun)(client, next, stop),
+      stop,
+    );
+    const missingReference = await findMissingReference(client, next, stop);
+    if (!isInjected) return { admission, missingReference };
     // Only the admitted pod shows the secrets of its service account.
     const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
     // A pod without any secret shows that the image needs none.
@@ -128,6 +145,6 @@ export class Rehearsals {
     const missingPullSecret = isProven
       ? undefined
       : await findMissingPullSecret(client, operator, admitted, named, stop);
-    return { admission, missingPullSecret };
+    return { admission, missingReference, missingPullSecret };
   }
 }

@@ -1,6 +1,6 @@
 import { podMarks } from '../../api/protection.ts';
 import { matchesSelector } from '../../api/pod-selection.ts';
-import type { ClusterView } from '../pods/cluster-view.ts';
+import { type ClusterView, idOf, isWithheldFrom } from '../pods/cluster-view.ts';
 import { findRestore, readsRoster } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import { injectionFor, injectionPatch } from '../pods/restore-container.ts';
@@ -40,7 +40,7 @@ export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = fal
   ];
   if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : UNCHANGED;
   const withheld = order === 'Inject' ? undefined : view.status.protection?.withheld;
-  if (withheld !== undefined)
+  if (withheld !== undefined && isWithheldFrom(withheld, idOf(view, pod)))
     return {
       patch: [],
       warning: `The pod gets no restore container, which would keep it from starting (${withheld.reason}).`,

@@ -1,6 +1,7 @@
 import { mapBounded } from '../../../base/concurrency.ts';
 import { describeError } from '../../../base/failure.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
+import { BEING_RESTORED } from '../../../safekeeper/http-api/api.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /** Where a safekeeper was last found. */
@@ -25,7 +26,7 @@ export interface Discovery {
   /** Ids that must not be used, and why ("Verified ids" in docs/internals/safety.md). */
   readonly conflicts: ReadonlyMap<SafekeeperId, string>;
   /** Pods that have not reported an id, and why, unless they belong to a known safekeeper. */
-  readonly unidentified: readonly { readonly pod: string; readonly problem: string }[];
+  readonly unidentified: readonly { readonly pod: string; readonly problem: string; readonly isRestoring?: true }[];
   /** Whether every pod is one of `safekeepers`. Otherwise the size of the cluster is unknown. */
   readonly isComplete: boolean;
   /** Safekeepers that were found and are used at a new address. */
@@ -132,7 +133,7 @@ export class PodDirectory {
   private async identify(pods: readonly SafekeeperPod[], signal: AbortSignal) {
     const settled = new Map([...this.homes].map(([id, { url, podUid }]) => [`${podUid} ${url}`, id]));
     const claims: Claim[] = [];
-    const unreachable: { pod: string; url: string | undefined; problem: string }[] = [];
+    const unreachable: { pod: string; url: string | undefined; problem: string; isRestoring?: true }[] = [];
     await mapBounded(pods, ASK_CONCURRENCY, async (pod) => {
       const { name, uid, url, trouble } = pod;
       if (url === undefined) {
@@ -144,7 +145,9 @@ export class PodDirectory {
         claims.push({ pod: { ...pod, url }, id: known ?? (await this.probes.ask(url, signal)) });
       } catch (error) {
         signal.throwIfAborted();
-        unreachable.push({ pod: name, url, problem: trouble ?? describeError(error) });
+        const problem = describeError(error);
+        const restoring = problem.includes(BEING_RESTORED) ? ({ isRestoring: true } as const) : {};
+        unreachable.push({ pod: name, url, problem: trouble ?? problem, ...restoring });
       }
     });
     return { claims, unreachable: unreachable.sort((a, b) => (a.pod < b.pod ? -1 : 1)) };

@@ -1,0 +1,39 @@
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import { getIfPossible } from '../api-calls.ts';
+import type { Admission } from './dry-run.ts';
+
+// A dry run is sent by the operator, and a real pod by its controller. A policy may tell them apart.
+
+const POLICIES: ResourceType<KubeObject & { readonly spec?: object }> = {
+  group: 'admissionregistration.k8s.io',
+  version: 'v1',
+  plural: 'validatingadmissionpolicies',
+  kind: 'ValidatingAdmissionPolicy',
+  namespaced: false,
+};
+
+export const NO_POLICIES = 'before Kubernetes 1.30 the operator may not send dry runs';
+
+export interface AskerOptions {
+  readonly client: Pick<KubeClient, 'get'>;
+  /** Whether this Kubernetes is known to have no admission policies. */
+  readonly lacksPolicies: () => Promise<boolean>;
+}
+
+/** Turns a refusal that may be meant for the operator alone into `NotAllowed`. */
+export async function discountAsker(
+  { client, lacksPolicies }: AskerOptions,
+  admission: Admission,
+  signal: AbortSignal,
+): Promise<Admission> {
+  if (admission.kind === 'Unknown' && admission.isForbidden)
+    return (await lacksPolicies()) ? { kind: 'NotAllowed', message: NO_POLICIES } : admission;
+  if (admission.kind !== 'PodRefused' && admission.kind !== 'RestoreRefused') return admission;
+  const [, name] = /ValidatingAdmissionPolicy '([^']+)'/.exec(admission.message) ?? [];
+  const policy = name === undefined ? undefined : await getIfPossible(client, POLICIES, { name }, signal);
+  const isAboutAsker =
+    /system:serviceaccount:|does not support dry run/.test(admission.message) ||
+    (typeof policy === 'object' && /request\.(userInfo|dryRun)|authorizer\./.test(JSON.stringify(policy.spec)));
+  return isAboutAsker ? { ...admission, kind: 'NotAllowed' } : admission;
+}

@@ -1,0 +1,49 @@
+import { cut } from '../../api/bounds.ts';
+import type { RefusedDryRun } from '../../api/protection.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import type { ClusterView } from '../pods/cluster-view.ts';
+import { findRestore } from '../pods/layout.ts';
+import { NO_POLICIES } from './asker.ts';
+import type { Rehearsal } from './rehearsals.ts';
+
+/** Since when the dry runs get their present refusal. */
+export function followRefusal(
+  before: RefusedDryRun | undefined,
+  rehearsals: readonly Rehearsal[] | undefined,
+  nowMs: number,
+): RefusedDryRun | undefined {
+  const messages = rehearsals?.flatMap((rehearsal) => refusalOf(rehearsal) ?? []) ?? [];
+  const isOpen = rehearsals?.some(({ admission }) => admission === undefined || admission.kind === 'Unknown') ?? true;
+  const [message] = messages;
+  if (message === undefined) return isOpen ? before : undefined;
+  return before !== undefined && messages.includes(before.message)
+    ? before
+    : { message, since: formatTimestamp(nowMs) };
+}
+
+/** A real pod that was admitted after the refusal began shows that it is not meant for such pods. */
+export function overruleByRealPods(
+  { pods }: ClusterView,
+  rehearsal: Rehearsal,
+  refused: RefusedDryRun | undefined,
+): Rehearsal {
+  const { admission, restore } = rehearsal;
+  if (refused === undefined || refusalOf(rehearsal) !== refused.message) return rehearsal;
+  const isAdmitted = pods.some(
+    (pod) =>
+      (restore !== 'Webhook' || findRestore(pod) !== undefined) &&
+      (refused.message === NO_POLICIES || Date.parse(pod.metadata.creationTimestamp ?? '') > Date.parse(refused.since)),
+  );
+  if (!isAdmitted) return rehearsal;
+  const missesWebhook = admission !== undefined && 'missesWebhook' in admission && admission.missesWebhook === true;
+  return { ...rehearsal, admission: missesWebhook ? { kind: 'NotInjected' } : { kind: 'Admitted', pod: undefined } };
+}
+
+/** Without the pod's name. A webhook that is down refuses every pod, whenever it is. */
+function refusalOf({ admission, next }: Rehearsal): string | undefined {
+  if (admission?.kind !== 'PodRefused' && admission?.kind !== 'NotAllowed') return undefined;
+  const { message } = admission;
+  return /failed calling webhook|exceeded quota/.test(message)
+    ? undefined
+    : cut(message.replaceAll(next.metadata.name, ''));
+}

@@ -1,0 +1,30 @@
+import type { PodEvent } from '../../api/protection.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { EVENTS } from '../../kube/reporting/events.ts';
+import { isApiError } from '../../kube/api-error.ts';
+
+/** What the controller of an evicted pod said when a policy or a webhook denied it the successor. */
+export async function readRefusedCreation(
+  client: Pick<KubeClient, 'list'>,
+  namespace: string,
+  { pod, at }: PodEvent,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    const { items } = await client.list(EVENTS, { namespace, fieldSelector: 'reason=FailedCreate' }, undefined, signal);
+    // A Deployment's pod is named after its ReplicaSet, and the next one may belong to another.
+    const isOwner = ({ kind, name }: { readonly kind: string; readonly name: string }) =>
+      kind === 'ReplicaSet' ? withoutSuffix(name) === withoutSuffix(withoutSuffix(pod)) : name === withoutSuffix(pod);
+    return items.findLast(
+      ({ involvedObject, lastTimestamp, message }) =>
+        isOwner(involvedObject) && Date.parse(lastTimestamp) >= Date.parse(at) && /denied/.test(message),
+    )?.message;
+  } catch (error) {
+    if (isApiError(error, 'Forbidden')) return undefined;
+    throw error;
+  }
+}
+
+function withoutSuffix(name: string): string {
+  return name.replace(/-[^-]*$/, '');
+}

@@ -1,0 +1,84 @@
+import { isApiError } from '../../kube/api-error.ts';
+import { type Claim, CLAIMS } from '../../kube/core-objects.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { KubeObject, ObjectName, ResourceType } from '../../kube/object.ts';
+import { getIfPossible } from '../api-calls.ts';
+import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
+import { type Pod, PODS } from '../pods/pod.ts';
+import { findMissingReference } from './references.ts';
+
+/** What decides whether the successor of a pod gets a node, and starts there. What may not be read is absent. */
+export interface Site {
+  /** Those of the cluster's pods. */
+  readonly nodes: readonly Node[];
+  /** Of the successor, by name. */
+  readonly claims: ReadonlyMap<string, Claim | 'Missing'>;
+  readonly volumes: readonly PersistentVolume[];
+  /** The other pods of the cluster and of the node. */
+  readonly neighbours: readonly Pod[];
+  /** Pods that wait for any node. */
+  readonly unscheduled: readonly Pod[];
+  readonly missingReference: string | undefined;
+}
+
+export function claimNames({ spec }: Pod): string[] {
+  return spec.volumes?.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []) ?? [];
+}
+
+/** `pods` are those of the cluster. */
+export async function readSite(
+  client: Pick<KubeClient, 'get' | 'list'>,
+  { pod, next, pods }: { readonly pod: Pod; readonly next: Pod; readonly pods: readonly Pod[] },
+  signal: AbortSignal,
+): Promise<Site> {
+  const { namespace = '', uid } = pod.metadata;
+  const getAll = async <T extends KubeObject>(
+    type: ResourceType<T>,
+    names: readonly string[],
+    at: Partial<ObjectName> = {},
+  ) => {
+    const found = new Map<string, T | 'Missing'>();
+    for (const name of new Set(names)) {
+      const object = await getIfPossible(client, type, { ...at, name }, signal);
+      if (object !== undefined) found.set(name, object);
+    }
+    return found;
+  };
+  const podsOn = (node: string) =>
+    client.list(PODS, { fieldSelector: `spec.nodeName=${node}` }, undefined, signal).then(
+      ({ items }) => items,
+      (error: unknown) => {
+        if (isApiError(error, 'Forbidden')) return [];
+        throw error;
+      },
+    );
+  const nodes = existing(
+    await getAll(
+      NODES,
+      pods.flatMap(({ spec }) => spec.nodeName ?? []),
+    ),
+  );
+  const claims = await getAll(CLAIMS, claimNames(next), { namespace });
+  const volumes = existing(
+    await getAll(
+      VOLUMES,
+      existing(claims).flatMap(({ spec }) => spec.volumeName ?? []),
+    ),
+  );
+  const node = nodes.find(({ metadata }) => metadata.name === pod.spec.nodeName);
+  const all = [...pods, ...(node === undefined ? [] : await podsOn(node.metadata.name))];
+  const neighbours = new Map(all.map((each) => [each.metadata.uid, each]));
+  neighbours.delete(uid);
+  return {
+    nodes,
+    claims,
+    volumes,
+    neighbours: [...neighbours.values()],
+    unscheduled: node === undefined ? [] : await podsOn(''),
+    missingReference: await findMissingReference(client, next, signal),
+  };
+}
+
+function existing<T extends KubeObject>(found: ReadonlyMap<string, T | 'Missing'>): T[] {
+  return [...found.values()].filter((each): each is T => each !== 'Missing');
+}

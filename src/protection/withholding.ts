@@ -1,0 +1,111 @@
+import type { PodEvent, Withheld } from '../api/protection.ts';
+import { parseRestoreReport } from '../api/roster.ts';
+import type { Evidence } from './findings/evidence.ts';
+import { idOf, isWithheldFrom, podAfter } from './pods/cluster-view.ts';
+import { layoutOf } from './pods/identities.ts';
+import { cannotPullRestore, findRestore, hasPulled } from './pods/layout.ts';
+import { isReady, type Pod } from './pods/pod.ts';
+import { cut } from '../api/bounds.ts';
+import { whyNotRestartable } from './pods/restartable.ts';
+import { STARTING_MS } from './disruptions/rollout-state.ts';
+
+// A pod without `restore` is better than none, unless the spec says `Fail`, or its disk may need that container.
+
+/** A safekeeper that the operator has evicted, and that `restore` keeps from coming back. */
+export interface Stuck extends Pick<Withheld, 'reason' | 'message'> {
+  readonly safekeeper: number;
+  /** Undefined when the API server refuses it. */
+  readonly pod: Pod | undefined;
+}
+
+/** Which new pods get no `restore`. `generation` is that of the spec. */
+export function planWithholding(evidence: Evidence, generation: number | undefined): Withheld | undefined {
+  const { spec, status, rehearsals, operator, pods } = evidence;
+  const before = status.protection?.withheld;
+  if (spec.protection?.injectRestore !== true || spec.protection.failurePolicy === 'Fail') return undefined;
+  if (rehearsals === undefined || operator === undefined) return before;
+  const { image } = operator;
+  const failed = before?.image === image && before.generation === generation ? before : undefined;
+  const stuck = findStuck(evidence);
+  if (stuck !== undefined && !isWithheldFrom(failed, stuck.safekeeper)) {
+    const { reason, message, safekeeper } = stuck;
+    // The others must not lose a container that works for them.
+    const worksElsewhere = pods.some((pod) => isReady(pod) && hasPulled(pod, image));
+    const safekeepers = worksElsewhere ? [...(failed?.safekeepers ?? []), safekeeper] : undefined;
+    return { reason, message, image, generation, safekeepers };
+  }
+  if (failed !== undefined && failed.safekeepers === undefined) return failed;
+  return foresee(evidence, image, before?.image === undefined ? before : undefined) ?? failed;
+}
+
+/** What the dry runs show, before any pod has failed. */
+function foresee(
+  { rehearsals = [], pods }: Evidence,
+  image: string,
+  before: Withheld | undefined,
+): Withheld | undefined {
+  if (rehearsals.some(({ admission }) => admission?.kind === 'RestoreRefused')) return { reason: 'RestoreRefused' };
+  const lacksSecret = rehearsals.some(({ missingPullSecret }) => missingPullSecret !== undefined);
+  // The proof goes with the pods. While all are away or starting, their disks are most likely to need the container.
+  const isUntried = pods.every((pod) => findRestore(pod)?.image === image && !cannotPullRestore(pod));
+  if (lacksSecret && !pods.some((pod) => hasPulled(pod, image)))
+    return isUntried && before === undefined ? undefined : { reason: 'ImageNotPullable' };
+  const isOpen = rehearsals.some(({ admission }) => admission === undefined || admission.kind === 'Unknown');
+  return isOpen ? before : undefined;
+}
+
+/** The operator's last eviction, until its safekeeper is back. Only of that one the disk is known to have been intact. */
+export function openEviction({ status }: Pick<Evidence, 'status'>): PodEvent | undefined {
+  const last = status.protection?.history?.find(({ action, cause }) => action === 'Evicted' && cause !== 'External');
+  return last?.result === undefined ? last : undefined;
+}
+
+export function findStuck(evidence: Evidence): Stuck | undefined {
+  const { pods, nowMs, refusedCreation } = evidence;
+  const eviction = openEviction(evidence);
+  if (eviction?.safekeeper === undefined) return undefined;
+  const { safekeeper, podUid, at } = eviction;
+  const pod = podAfter(evidence, safekeeper, podUid);
+  if (!(nowMs - Date.parse(pod?.metadata.creationTimestamp ?? at) >= STARTING_MS)) return undefined;
+  if (pod === undefined) {
+    const isAway = pods.every((each) => idOf(evidence, each) !== safekeeper);
+    const isForeseen = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'PodRefused');
+    return refusedCreation !== undefined && isAway && isForeseen !== true
+      ? { safekeeper, pod, reason: 'RestoreRefused', message: cut(refusedCreation) }
+      : undefined;
+  }
+  const disk = judgeDisk(evidence, pod, Date.parse(at));
+  if (disk === 'MayDiffer' || whyNotRestartable(evidence, pod) !== undefined) return undefined;
+  if (cannotPullRestore(pod)) return { safekeeper, pod, reason: 'ImageNotPullable' };
+  // A container that has run may have failed because the disk is empty.
+  const message = disk === 'Same' ? describeFailure(evidence, pod) : undefined;
+  return message === undefined ? undefined : { safekeeper, pod, reason: 'RestoreDoesNotRun', message: cut(message) };
+}
+
+/** A new claim has a new volume, and a node that was away may have come back wiped. */
+function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 'Same' | 'MayDiffer' | 'Unknown' {
+  const site = sites?.get(pod.metadata.uid ?? '');
+  if (site === undefined) return 'MayDiffer';
+  const layout = layoutOf(pod, identities);
+  const claim = site.claims.get((layout.ok ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined) ?? '');
+  const node = site.nodes.find(({ metadata }) => metadata.name === pod.spec.nodeName);
+  const isLater = (time = '') => Date.parse(time) >= sinceMs;
+  if (isLater(node?.status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime)) return 'MayDiffer';
+  if (claim === undefined || claim === 'Missing') return 'Unknown';
+  return isLater(claim.metadata.creationTimestamp) ? 'MayDiffer' : 'Same';
+}
+
+/** Undefined for a container that is at work, or has reported: it lets an intact disk start, so it has reasons. */
+function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {
+  const status = pod.status?.initContainerStatuses?.find(({ name }) => name === findRestore(pod)?.name);
+  const { running, waiting, terminated } = status?.state ?? {};
+  const ended = terminated ?? status?.lastState?.terminated;
+  if (parseRestoreReport(ended?.message ?? '') !== undefined) return undefined;
+  if (ended !== undefined)
+    return ended.exitCode === 0 ? undefined : `it exited with code ${ended.exitCode} (${ended.reason ?? 'Error'})`;
+  // It serves no TLS.
+  const wouldRespond = spec.source.kind === 'pods' && spec.source.pods.scheme === 'HTTP';
+  const isSilent = wouldRespond && restoring?.has(pod.metadata.uid ?? '') !== true;
+  if (running !== undefined) return isSilent ? 'it neither ended nor responded' : undefined;
+  return /Error$/.test(waiting?.reason ?? '') ? (waiting?.message ?? waiting?.reason) : undefined;
+}
