@@ -107,5 +107,5 @@ function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | unde
   const wouldRespond = spec.source.kind === 'pods' && spec.source.pods.scheme === 'HTTP';
   const isSilent = wouldRespond && restoring?.has(pod.metadata.uid ?? '') !== true;
   if (running !== undefined) return isSilent ? 'it neither ended nor responded' : undefined;
-  return /Error$/.test(waiting?.reason ?? '') ? (waiting?.message ?? waiting?.reason) : undefined;
+  return waiting?.reason?.endsWith('Error') === true ? (waiting.message ?? waiting.reason) : undefined;
 }

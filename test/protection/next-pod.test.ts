@@ -107,7 +107,7 @@ describe('the restore container is taken back', () => {
   const evicted = (cause: string) => [{ at: at(0), action: 'Evicted', cause, podUid: 'uid-3', safekeeper: 3 }];
 
   /** The next two rounds after safekeeper 3 was evicted, and `restore` has been in this state for a minute. */
-  function after(state: object, { cause = 'AddRestore', others = { labels: VERIFIED } as object, ...rest } = {}) {
+  function after(state: object, { cause = 'AddRestore', others = { labels: VERIFIED }, ...rest } = {}) {
     const { status, ...starting } = restoring(state);
     const metadata = { uid: 'new', creationTimestamp: at(0) };
     const pods = [

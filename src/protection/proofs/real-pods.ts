@@ -35,7 +35,7 @@ export function overruleByRealPods(
       (refused.message === NO_POLICIES || Date.parse(pod.metadata.creationTimestamp ?? '') > Date.parse(refused.since)),
   );
   if (!isAdmitted) return rehearsal;
-  const missesWebhook = admission !== undefined && 'missesWebhook' in admission && admission.missesWebhook === true;
+  const missesWebhook = admission !== undefined && 'missesWebhook' in admission && admission.missesWebhook;
   return { ...rehearsal, admission: missesWebhook ? { kind: 'NotInjected' } : { kind: 'Admitted', pod: undefined } };
 }
 
