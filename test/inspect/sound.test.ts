@@ -50,6 +50,21 @@ test('reads every record that a safekeeper wrote', async () => {
   expect(timelines[0]?.wal?.checked?.recordCount).toBe(meta.records);
 });
 
+test('reads WAL of Postgres 18', async () => {
+  // Written by 18.6: inserts, a record of 1.2 MB and a switch. The count and the end are those of its pg_waldump.
+  await using data = await testDirectory();
+  const id = timelineId(TENANT, 'a'.repeat(32));
+  const directory = join(data.path, id.tenantId, id.timelineId);
+  await mkdir(directory, { recursive: true });
+  await layRecorded(directory, await readTarFixture('wal', 'postgres-18', 'files.tar.gz'));
+  const server = { pgVersion: 180006, systemId: 7723765885063083703n, walSegmentSize: 1024 * 1024 };
+  const controlFile = { ...controlFileOf(id, lsn(0x900000n), lsn(0xa2f4a0n)), server };
+  await writeFile(join(directory, CONTROL_FILE_NAME), encodeControlFile(controlFile));
+  const { timelines, findings } = await inspect(data.path);
+  expect(findings).toEqual([]);
+  expect(timelines[0]?.wal).toMatchObject({ endLsn: 0xb018c8n, checked: { recordCount: 1617 } });
+});
+
 test('reads WAL of Postgres with a switched segment and a record of 1.3 MB, also from the middle of a record', async () => {
   await using data = await testDirectory();
   const meta = readJsonFixture('wal', 'postgres-1m', 'meta.json') as Record<'start_lsn' | 'end_lsn', string>;

@@ -79,6 +79,7 @@ test.each<[string, Partial<Evidence>]>([
   ['NoPods', { pods: [] }],
   ['NoRestore', { surveys: surveys({ lacksGenerations: true }) }],
   ['TooMuchWal', { surveys: surveys({ longest: { segments: 900 } }) }],
+  ['PostgresVersionUnknown', { surveys: surveys({ unreadable: { name: 'a/b', pgVersion: 190001 } }) }],
   ['SafekeeperTooOld', { surveys: surveys({}, true) }],
   ['EqualIds,Undetermined', { status: {}, pods: threePods(running('--id=1')) }],
   ['TooFewSafekeepers', viewOf([pod(1)])],

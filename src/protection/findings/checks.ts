@@ -2,6 +2,7 @@ import { formatSelector } from '../../api/pod-selection.ts';
 import type { Finding } from '../../api/protection.ts';
 import { limits } from '../../base/limits.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { POSTGRES_VERSIONS } from '../../safekeeper/wal/wal-page.ts';
 import { idOf, isReplaced, memberSetsOf, neededIds, needsPermission } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreReport, showsCommand } from '../pods/layout.ts';
@@ -26,6 +27,7 @@ export function runChecks(all: Evidence): Finding[] {
     checkRollouts,
     checkSpread,
     checkVersions,
+    checkPostgres,
   ];
   return [checkPermission, checkBudgets, checkNextPods, ...(hasNoPods ? [checkSelector] : ofPods)].flatMap((check) =>
     check(evidence),
@@ -237,6 +239,13 @@ function findMajority(evidence: Evidence, placeOf: (pod: Pod) => string | undefi
       return { place, names: namePods(there) };
   }
   return undefined;
+}
+
+function checkPostgres({ surveys }: Evidence): Finding[] {
+  const [first] = [...surveys.values()].flatMap(({ timelines }) => timelines?.unreadable ?? []);
+  if (first === undefined) return [];
+  const message = `Timeline ${first.name} is of Postgres ${Math.floor(first.pgVersion / 10_000)}, and the restore container reads only the WAL of ${POSTGRES_VERSIONS}: a lost replica would stay sealed.`;
+  return [finding('PostgresVersionUnknown', message, 'Upgrade the operator to a release that knows this version.')];
 }
 
 function checkVersions(evidence: Evidence): Finding[] {

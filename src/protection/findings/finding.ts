@@ -21,6 +21,7 @@ export const FINDING_REASONS = [
   'NoPersistentVolume',
   'RestoreMisconfigured',
   'PeersUnreachable',
+  'PostgresVersionUnknown',
   'NoRestore',
   'TooFewSafekeepers',
   'NoPeerToken',

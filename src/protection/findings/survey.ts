@@ -1,6 +1,7 @@
 import { describeError } from '../../base/failure.ts';
 import { formatTenantTimelineId } from '../../domain/ids.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
+import { walPageMagic } from '../../safekeeper/wal/wal-page.ts';
 
 /** What a running safekeeper tells about its chances to be healed. */
 export interface Survey {
@@ -12,6 +13,8 @@ export interface Survey {
     readonly lacksGenerations: boolean;
     /** The timeline with the most segments that a copy needs. */
     readonly longest: { readonly name: string; readonly segments: number };
+    /** The first one that only `restore` can bring back, and whose WAL it cannot read. */
+    readonly unreadable?: { readonly name: string; readonly pgVersion: number } | undefined;
   };
   /** Why parts are missing. */
   readonly problem?: string;
@@ -24,15 +27,19 @@ export async function survey(client: SafekeeperClient, signal: AbortSignal): Pro
     found = { dataDirectory: await client.dataDirectory(signal) };
     found = { ...found, isOld: (await client.filesystemUsage(signal)) === undefined };
     const timelines = { count: 0, lacksGenerations: false, longest: { name: '', segments: 0 } };
+    let unreadable: NonNullable<Survey['timelines']>['unreadable'];
     for await (const batch of client.listActivity(signal)) {
       for (const timeline of batch) {
         timelines.count++;
         timelines.lacksGenerations ||= timeline.membership.generation === 0;
+        const { pgVersion, membership } = timeline;
+        if (pgVersion !== 0 && membership.generation === 0 && walPageMagic(pgVersion) === undefined)
+          unreadable ??= { name: formatTenantTimelineId(timeline), pgVersion };
         if (timeline.walSegments > timelines.longest.segments)
           timelines.longest = { name: formatTenantTimelineId(timeline), segments: timeline.walSegments };
       }
     }
-    return { ...found, timelines };
+    return { ...found, timelines: { ...timelines, unreadable } };
   } catch (error) {
     return { ...found, problem: describeError(error) };
   }

@@ -21,6 +21,8 @@ export interface TimelineActivity extends TenantTimelineId {
   readonly flushLsn: Lsn;
   readonly peerHorizonLsn: Lsn;
   readonly segmentBytes: number;
+  /** `server_version_num`; 0 when it is not known. */
+  readonly pgVersion: number;
   /** Bytes of WAL that a copy needs, because remote storage or the pageservers lack them. */
   readonly walBytes: number;
   /** The same in segments; where nothing was ever uploaded, all of the replica's. */
@@ -39,11 +41,13 @@ export function activityQuery(withTimes: boolean): string {
 const { tenantId, timelineId, lsn, term, u32 } = decoders;
 
 const segmentSize = record((field) => field('wal_seg_size', u32));
+const serverVersion = record((field) => field('pg_version', optional(u32, 0)));
 const votedTerm = record((field) => field('term', term));
 const controlFile = record((field) => ({
   term: field('acceptor_state', optional(votedTerm, INITIAL_TERM)),
   timelineStartLsn: field('timeline_start_lsn', optional(lsn, INVALID_LSN)),
   segmentBytes: field('server', optional(segmentSize, 0)),
+  pgVersion: field('server', optional(serverVersion, 0)),
   startLsn: field('local_start_lsn', optional(lsn, INVALID_LSN)),
   membership: field('mconf', optional(membership, NO_MEMBERSHIP)),
   peerHorizonLsn: field('peer_horizon_lsn', lsn),

@@ -19,10 +19,16 @@ export const MAY_REMOVE_BACKUP_BLOCKS = 0x0004;
 const LONG_SYSTEM_ID_OFFSET = 24;
 const LONG_SEGMENT_SIZE_OFFSET = 32;
 const LONG_HEADER_ALIGNMENT_BYTES = BigInt(limits.walSegmentSizeMin);
-const MAGIC_BY_MAJOR_VERSION: Readonly<Record<number, number>> = { 14: 0xd10d, 15: 0xd110, 16: 0xd113, 17: 0xd116 };
+const MAGIC_BY_MAJOR_VERSION: Readonly<Record<number, number>> = {
+  14: 0xd10d,
+  15: 0xd110,
+  16: 0xd113,
+  17: 0xd116,
+  18: 0xd118,
+};
 
 const MAJOR_VERSIONS = Object.keys(MAGIC_BY_MAJOR_VERSION).map(Number);
-/** The versions of Postgres whose WAL can be read, for messages: `14 to 17`. */
+/** The versions of Postgres whose WAL can be read, for messages: `14 to 18`. */
 export const POSTGRES_VERSIONS = `${Math.min(...MAJOR_VERSIONS)} to ${Math.max(...MAJOR_VERSIONS)}`;
 
 /** `pgVersion` is a `server_version_num` (150020). Returns undefined for an unknown major version. */

@@ -112,7 +112,7 @@ describe('creation', () => {
     [`Timeline ${NAME} is not initialized, wal_seg_size is zero`, { walSegmentSize: 0 }],
     [`Timeline ${NAME}: wal_seg_size must be a power of two from 1 MiB to 1 GiB`, { walSegmentSize: 1_000_000 }],
     [`Timeline ${NAME} is not initialized, pg_version is unknown`, { pgVersion: 0 }],
-    [`Timeline ${NAME}: pg_version 130000 is not of Postgres 14 to 17`, { pgVersion: 130000 }],
+    [`Timeline ${NAME}: pg_version 130000 is not of Postgres 14 to 18`, { pgVersion: 130000 }],
     ['commit_lsn 0/1 is smaller than start_lsn 0/466DF60', { commitLsn: parseLsn('0/1')! }],
     [
       `Calling SafeKeeper::new with empty tenant_id (${TENANT}) or timeline_id (${'0'.repeat(32)})`,
