@@ -66,6 +66,10 @@ const reportSchema = z.object({
   quarantine: z.object({ entries: count(), bytes: count() }).optional(),
   /** `timelines` has the ids of the first ones. `isManaged`: the container reads a roster, so the operator may restart it. */
   sealed: z.object({ count: count(), timelines: z.array(z.string()), isManaged: z.boolean() }).optional(),
+  /** Why it has left `count` timelines incomplete, or has ended with an error. `timelines` has the ids of the first ones. */
+  failure: z
+    .object({ reason: z.string(), message: message(), count: count(), timelines: z.array(z.string()) })
+    .optional(),
   /** What it has tried beside its work. Absent when it knew no peer. */
   proof: z
     .object({

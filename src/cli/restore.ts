@@ -113,6 +113,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       ownAddress: ownUrl === undefined ? undefined : { url: ownUrl, ...(await openIncoming(ownTls, log)).server },
       onPartial: flags.onPartial,
       onSealed: (ids) => report.setSealed(ids, placement.options.readTold !== undefined),
+      onFailure: report.setFailure,
       startCommand: startCommand(dataDirectory, process.env),
       storageController:
         controllerHttp === undefined
@@ -163,9 +164,13 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
     const steps = { connect, restore: restoreAs, onProblem: report.addProblem };
     return await followRoster({ ...common, ...pod, ...disk, ...steps, timeoutMs: flags.timeout }, stop);
   };
+  const reportError = (error: unknown): never => {
+    report.setFailure({ reason: reasonOf(error), message: describeError(error), count: 0, timelines: [] });
+    throw error;
+  };
   let exitCode: number = EXIT.usage;
   try {
-    exitCode = await tell(view, flags, isDebug, work, stop);
+    exitCode = await tell(view, flags, isDebug, () => work().catch(reportError), stop);
   } finally {
     await textfile?.finish(exitCode);
     await report.write(dataDirectory, tally.restoredInAllRuns, transfers.totals('Pull').bytes);
@@ -193,9 +198,8 @@ async function tell(
     if (view.isTerminal || isDebug) process.stderr.write(`${finalText(refusal, isDebug)}\n`);
     const exitCode = exitCodeOfError(refusal);
     if (!view.isTerminal) {
-      const reason = error instanceof Failure ? error.reason : 'Failed';
       const result = exitCode === EXIT.refused ? 'Refused' : 'Nothing';
-      printJson({ result, reason, message: describeError(error) });
+      printJson({ result, reason: reasonOf(error), message: describeError(error) });
     }
     return exitCode;
   }
@@ -210,6 +214,10 @@ async function tell(
   if (view.isTerminal) print(process.stdout, `${summaryLines(summary).join('\n')}\n`);
   else print(process.stdout, `${summaryJson(summary)}\n`);
   return exitCodeOf(summary, flags.onPartial);
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof Failure ? error.reason : 'Failed';
 }
 
 function printJson(fields: Readonly<Record<string, unknown>>): void {

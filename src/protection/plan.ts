@@ -1,6 +1,7 @@
 import type { Finding, ProtectionStatus } from '../api/protection.ts';
 import { planAdoption } from './disruptions/adoption-plan.ts';
 import { type BudgetPlan, planBudget } from './disruptions/budget-plan.ts';
+import { exceptFutile, failureOf, type NextImage } from './disruptions/futile-repairs.ts';
 import { type Marks, marksFor } from './disruptions/marks.ts';
 import { isUnderWay, podToRepair } from './disruptions/may-go.ts';
 import { exceptOnProbation } from './disruptions/probation.ts';
@@ -14,6 +15,7 @@ import { runChecks } from './findings/checks.ts';
 import { isAccepted } from './findings/finding.ts';
 import type { Observed } from './observe.ts';
 import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
+import { findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
 import { whyNotRestartable } from './pods/restartable.ts';
 import { rehearsalOf } from './proofs/rehearsals.ts';
@@ -57,7 +59,8 @@ export function plan(seen: Observed): Plan {
   const observed = { ...seen, rolloutStates: guardedStates(seen) };
   const { pods, owners, mayChange, mayRestart, wantedRepairs, rolloutStates, nowMs } = observed;
   const mayBegin = (pod: Pod) => mayRestart && whyNoRepair(observed, pod) === undefined && isRehearsed(observed, pod);
-  const repairs = planRepair(observed, exceptOnProbation(observed, wantedRepairs, nowMs), mayBegin, nowMs);
+  const wanted = exceptFutile(observed, wantedRepairs, nextImageIn(observed));
+  const repairs = planRepair(observed, exceptOnProbation(observed, wanted, nowMs), mayBegin, nowMs);
   return {
     findings,
     withheld,
@@ -158,9 +161,17 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
     observed.pods.flatMap((pod) => {
       const id = idOf(observed, pod);
       const backoff = backoffs.find(({ safekeeper }) => safekeeper === id);
-      return id === undefined ? [] : [[id, { obstacle: whyNoRepair(observed, pod), backoff }] as const];
+      const failure = failureOf(pod, nextImageIn(observed));
+      return id === undefined ? [] : [[id, { obstacle: whyNoRepair(observed, pod), backoff, failure }] as const];
     }),
   );
+}
+
+function nextImageIn(observed: Observed): NextImage {
+  return (pod) => {
+    const rehearsal = rehearsalOf(observed, pod);
+    return rehearsal === undefined ? undefined : (findRestore(rehearsal.next)?.image ?? observed.operator?.image);
+  };
 }
 
 /** What lasts until a person acts. */

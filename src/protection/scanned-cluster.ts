@@ -1,5 +1,6 @@
 import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
 import type { Identity, ProtectionStatus, RepairBackoff } from '../api/protection.ts';
+import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { WantedRepairs } from './disruptions/repair-plan.ts';
 
@@ -8,6 +9,8 @@ export interface RepairOutlook {
   /** Why the operator will not restart it, so that a person has to. */
   readonly obstacle: string | undefined;
   readonly backoff: RepairBackoff | undefined;
+  /** What its `restore` container has last failed at. */
+  readonly failure?: RestoreFailure | undefined;
 }
 
 /** All that protection needs of the cluster controller, beside the status. */

@@ -2,8 +2,9 @@ import { mapBounded } from '../base/concurrency.ts';
 import type { Logger } from '../base/log.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
+import { isLasting, type RestoreFailure } from '../domain/start/restore-failure.ts';
 import { type Circumstances, type Debt, isWorthWaiting, mustSeal, type OwnState } from '../domain/start/start-rule.ts';
-import type { TimelineOutcome } from './outcome.ts';
+import type { Stop, TimelineOutcome } from './outcome.ts';
 import type { Told } from './restore-options.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
@@ -61,6 +62,16 @@ export class Debts {
   /** How many a start waits for where nothing would lift their seals. */
   countAwaited(holderCount: number, { timelines }: Told): number {
     return [...this.open].filter(([key, debt]) => isWorthWaiting(debt, holderCount, timelines.has(key))).length;
+  }
+
+  /** Why some are left: by a lasting reason if there is one, otherwise by the first. */
+  failure(stopped: Stop | undefined): RestoreFailure | undefined {
+    const all = [...this.open.values()];
+    const causes = all.flatMap(({ refusal, why }) => (refusal === undefined ? [] : { reason: refusal, message: why }));
+    const cause = stopped ?? causes.find(isLasting) ?? causes[0];
+    if (cause === undefined) return undefined;
+    const affected = all.filter(({ refusal }) => stopped !== undefined || refusal === cause.reason);
+    return { ...cause, count: affected.length, timelines: affected.map(({ id }) => id.timelineId) };
   }
 
   /** The last step before every start. Returns the timelines that are sealed now. */

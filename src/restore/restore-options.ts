@@ -6,6 +6,7 @@ import type { FileSystem } from '../disk/file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import type { Seed } from '../domain/rescue/seed.ts';
+import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { OnPartial } from '../domain/start/start-rule.ts';
 import type { HttpClient } from '../http/client.ts';
 import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
@@ -62,6 +63,8 @@ export interface RestoreOptions {
   readonly readTold?: () => Promise<Told>;
   /** Gets all timelines that are sealed when the safekeeper starts. */
   readonly onSealed?: (ids: readonly TenantTimelineId[]) => void;
+  /** Gets the outcome of each run: undefined if nothing is left. */
+  readonly onFailure?: (failure: RestoreFailure | undefined) => void;
   /** Command by which a user starts the safekeeper without waiting any longer. */
   readonly startCommand?: string;
   /** Restricts the restore to the timelines that it names ("No resurrection" in docs/internals/safety.md). */

@@ -110,6 +110,7 @@ export class Run {
     scan.cancel(new Failure('Stopped', 'everything has ended'));
     await scanning;
     for (const task of this.open) await task[Symbol.asyncDispose]();
+    this.options.onFailure?.(debts.failure(stopped));
     return {
       safekeeperId: map.safekeeperId,
       ...tally.counts,

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { isHealthy } from './checks/truth.ts';
 import { scenario } from './play.ts';
+import { OF_UNKNOWN_VERSION } from './product/restore.ts';
 import type { World } from './world.ts';
 
 // The referee fails each of these when a commit is lost, or a replica starts that could vote without its history.
@@ -174,5 +175,23 @@ test('repairs that succeed do not delay the next one', async () => {
       referee.noteDisturbance();
       await heals(world, 240);
     }
+  });
+});
+
+test('a restart that cannot help is not repeated, and the status says why restore has failed', async () => {
+  await scenario({ ...TYPICAL, timelines: 2 }, async (world) => {
+    const [newer, third] = [world.neon.timelines[0]!, world.neon.safekeeper(3)];
+    OF_UNKNOWN_VERSION.add(newer);
+    let starts = 0;
+    world.neon.on('restored', () => void starts++);
+    world.restart(third, new Map());
+    await world.pass(900);
+    expect([starts, [...third.seals], third.disk.size]).toEqual([1, [newer], 1]);
+    expect(world.resources.describe(newer)).toMatch(/PostgresVersionUnknown: .*pg_version 990000/);
+    expect(world.resources.status.message).toMatch(/^Needs you/);
+
+    OF_UNKNOWN_VERSION.delete(newer);
+    world.restart(third, third.disk);
+    await heals(world);
   });
 });

@@ -1,7 +1,9 @@
 import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { repairTarget } from '../../domain/replicas/repair.ts';
+import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
 import { brakeOf, type ReconcileContext } from './steps.ts';
 
@@ -20,13 +22,15 @@ export function withRepair(
   const { cluster, record, clock } = context;
   if ('reason' in outcome && outcome.reason === 'Rescuing') return outcome;
   const id = outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined;
+  const hopeless = id === undefined ? undefined : afterLastingFailure(context, id, outcome);
+  if (hopeless !== undefined) return hopeless;
   const isAutomatic =
     mayRestart && cluster.spec.protection?.injectRestore === true && cluster.spec.recovery.mode === 'Automatic';
   if (id === undefined || !isAutomatic || (outcome.kind !== 'Blocked' && outcome.kind !== 'Wait')) return outcome;
   const isSealed = outcome.reason === 'ReplicaSealed';
   // Only a person knows why a seal is not the operator's, or when to release the brake.
   if (isSealed ? outcome.kind === 'Blocked' : brakeOf(context) !== undefined) return outcome;
-  const { obstacle, backoff } = cluster.repairOutlooks.of(id);
+  const { obstacle, backoff, failure } = cluster.repairOutlooks.of(id);
   const isRepeat =
     backoff !== undefined &&
     (isSameTrouble(backoff, { timelines: [record.name.key], cause: outcome.reason }) ||
@@ -52,7 +56,9 @@ export function withRepair(
     last?.until === undefined || Date.parse(last.until) <= clock.wallTimeMs()
       ? 'as soon as the other timelines allow it'
       : `again at ${last.until}, or run "kubectl safekeepers repair ${id}"`;
-  const message = `${trouble} The operator restarts its pod ${when}.`;
+  const cause =
+    last?.result === 'Failed' && failure !== undefined && covers(failure, [record.name.key]) ? quote(failure) : '';
+  const message = `${trouble}${cause} The operator restarts its pod ${when}.`;
   // From the third failure in a row on, waiting is unlikely to help.
   if (last?.result === 'Failed' && last.restarts >= FAILURES_MAX) {
     const failed = `${message} ${last.restarts} restarts have not repaired it: see the log of its restore container.`;
@@ -63,4 +69,23 @@ export function withRepair(
   return outcome.kind === 'Wait'
     ? { ...outcome, stalled: undefined, message }
     : { ...outcome, isRepairing: true, message };
+}
+
+/** Undefined unless the pod's `restore` container has failed at this timeline, and would again. */
+function afterLastingFailure(
+  { cluster, record }: ReconcileContext,
+  id: SafekeeperId,
+  outcome: Outcome,
+): Outcome | undefined {
+  const { failure } = cluster.repairOutlooks.of(id);
+  if (failure === undefined || !isLasting(failure) || !covers(failure, [record.name.key])) return undefined;
+  const message =
+    `The replica of safekeeper ${id} cannot be restored.${quote(failure)} A restart alone does not help. ` +
+    `Remove the cause, and run "kubectl safekeepers repair ${id}".`;
+  if (outcome.kind === 'Wait') return { ...outcome, stalled: outcome.stalled ?? outcome.reason, message };
+  return outcome.kind === 'Blocked' ? { ...outcome, message } : undefined;
+}
+
+function quote({ reason, message }: RestoreFailure): string {
+  return ` Its restore container reports ${reason}: ${message.replace(/\.$/, '')}.`;
 }

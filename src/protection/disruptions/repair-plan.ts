@@ -17,7 +17,7 @@ const PAUSE_MAX_MS = 24 * 60 * 60_000;
 const CRASHES_MIN = 2;
 /** A rescue that replays remote WAL restarts one safekeeper this often. */
 const RESCUE_RESTARTS = 4;
-const RESCUING = 'Rescuing';
+export const RESCUING = 'Rescuing';
 export const CRASHING = 'Crashing';
 /** With these no file is known to be bad, so a restart is a guess. One that has not helped is not repeated. */
 const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuck']);

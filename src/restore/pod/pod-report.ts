@@ -3,6 +3,7 @@ import { CONTAINER_REVISION, type RestoreReport } from '../../api/roster.ts';
 import type { Logger } from '../../base/log.ts';
 import { nodeFileSystem } from '../../disk/node-file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import { isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { measureQuarantine } from '../quarantine.ts';
 import { readSafekeeperId } from '../../transfer/timelines/safekeeper-identity.ts';
 import { type ProofOptions, RefillProof } from './pod-proof.ts';
@@ -10,12 +11,15 @@ import { type ProofOptions, RefillProof } from './pod-proof.ts';
 /** The kubelet cuts a termination message at 4 KiB, or earlier in pods with many containers. */
 const PROBLEM_LENGTH_MAX = 500;
 const SEALS_NAMED_MAX = 16;
+const FAILURE_LENGTH_MAX = 300;
+const FAILURES_NAMED_MAX = 8;
 
 /** What the container tells the operator. Mistakes show here while the disk is intact, and do not stop its safekeeper. */
 export class PodReport {
   private readonly log: Logger;
   private problem: string | undefined;
   private sealed: RestoreReport['sealed'];
+  private failure: RestoreReport['failure'];
   private proof: RestoreReport['proof'];
 
   constructor(log: Logger) {
@@ -38,6 +42,19 @@ export class PodReport {
     this.sealed = ids.length === 0 ? undefined : { count: ids.length, timelines, isManaged };
   }
 
+  readonly setFailure = (failure: RestoreFailure | undefined): void => {
+    // A disk in use is checked once more without its peers, which cannot tell what the first run has found.
+    if (failure !== undefined && this.failure !== undefined && isLasting(this.failure) && !isLasting(failure)) return;
+    this.failure =
+      failure === undefined
+        ? undefined
+        : {
+            ...failure,
+            message: failure.message.slice(0, FAILURE_LENGTH_MAX),
+            timelines: failure.timelines.slice(0, FAILURES_NAMED_MAX),
+          };
+  };
+
   async checkId(dataDirectory: string, given: SafekeeperId | undefined): Promise<void> {
     const stored = await readSafekeeperId(nodeFileSystem, dataDirectory, undefined).catch(() => given);
     if (given !== undefined && stored !== given)
@@ -54,6 +71,7 @@ export class PodReport {
       bytes,
       quarantine,
       sealed: this.sealed,
+      failure: this.failure,
       proof: this.proof,
       problem: this.problem,
     };

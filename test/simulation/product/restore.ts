@@ -14,6 +14,7 @@ import type { StoppedSafekeeper } from '../../../src/restore/stopped-safekeeper.
 import { Tally } from '../../../src/restore/tally.ts';
 import { parseTimelineStatus } from '../../../src/safekeeper/http-api/api.ts';
 import { StorageControllerClient } from '../../../src/safekeeper/storage-controller.ts';
+import { requirePageMagic } from '../../../src/safekeeper/wal/wal-end.ts';
 import type { TimelineMap } from '../../../src/transfer/timelines/timeline-map.ts';
 import { TransferRegistry } from '../../../src/transfer/transfer-progress.ts';
 import type { Server } from '../machine/network.ts';
@@ -30,6 +31,9 @@ export interface RestoreFlags {
   /** `--roster`, in a protected pod. */
   readonly pod?: Pick<FollowRosterOptions, 'readAnnotation' | 'address'>;
 }
+
+/** Timelines of a Postgres version that safekeepers know, and `restore` does not. */
+export const OF_UNKNOWN_VERSION = new WeakSet<Timeline>();
 
 const CRASH_LOOP_MS = 10_000;
 const SETTINGS = {
@@ -164,6 +168,7 @@ export class Restore {
         };
         this.report = { ...this.report, sealed };
       },
+      onFailure: (failure) => (this.report = { ...this.report, failure: failure as RestoreReport['failure'] }),
       files: undefined as never,
       transfers: new TransferRegistry(clock),
       random: () => `${random.between(0, 2 ** 31)}`,
@@ -259,6 +264,7 @@ export class Restore {
   private readonly pull: StoppedSafekeeper['pull'] = async (_map, { host }, promise, _rule, _options, signal) => {
     const { neon, safekeeper: recipient } = this;
     const [timeline, donor] = [neon.timeline(promise.id.timelineId)!, neon.safekeeperAt(host)!];
+    if (OF_UNKNOWN_VERSION.has(timeline)) requirePageMagic(990_000);
     const source = donor.replica(timeline);
     const broken = new Failure('SnapshotBroken', `the snapshot from ${host} is incomplete`);
     if (source === undefined || source.damage !== undefined) throw broken;

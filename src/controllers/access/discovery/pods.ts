@@ -61,7 +61,7 @@ export async function listPods(
         node: pod.spec?.nodeName,
         restarts: restartsOf(pod),
         isTerminating: isTerminating(pod),
-        trouble: podTrouble(pod),
+        trouble: restoreTrouble(pod) ?? podTrouble(pod),
         waitingId: waitingIdOf(pod),
         sealed: sealedBy(pod),
       });
@@ -72,6 +72,16 @@ export async function listPods(
 function waitingIdOf({ metadata, status }: Pod): number | undefined {
   const isRunning = status?.initContainerStatuses?.at(-1)?.state?.running !== undefined;
   return isRunning ? parseRoster(metadata.annotations?.[podMarks.roster] ?? '')?.id : undefined;
+}
+
+/** Why the `restore` container keeps the safekeeper from starting, in its own words. */
+function restoreTrouble({ status }: Pod): string | undefined {
+  for (const { name, state, lastState } of status?.initContainerStatuses ?? []) {
+    const { exitCode = 0, message = '' } = state?.terminated ?? lastState?.terminated ?? {};
+    const failure = exitCode === 0 ? undefined : parseRestoreReport(message)?.failure;
+    if (failure !== undefined) return `the container ${name} has failed: ${failure.message.replace(/\.$/, '')}`;
+  }
+  return undefined;
 }
 
 function sealedBy({ status }: Pod): RestoreReport['sealed'] {

@@ -1,0 +1,24 @@
+import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
+import { type ClusterView, idOf } from '../pods/cluster-view.ts';
+import { findRestore, restoreReport } from '../pods/layout.ts';
+import type { Pod } from '../pods/pod.ts';
+import { RESCUING, type WantedRepairs } from './repair-plan.ts';
+
+/** The image of `restore` in the pod's successor; undefined while that is not known. */
+export type NextImage = (pod: Pod) => string | undefined;
+
+/** What the pod's `restore` container has failed at. It says nothing of a successor with another image. */
+export function failureOf(pod: Pod, nextImage: NextImage): RestoreFailure | undefined {
+  const image = findRestore(pod)?.image;
+  return (nextImage(pod) ?? image) === image ? restoreReport(pod)?.failure : undefined;
+}
+
+/** Leaves out the restarts that would only meet the same failure again. A rescue brings a seed instead of a copy. */
+export function exceptFutile(view: ClusterView, wanted: WantedRepairs, nextImage: NextImage): WantedRepairs {
+  const isFutile = (id: number, names: readonly string[]) =>
+    view.pods.some((pod) => {
+      const failure = idOf(view, pod) === id ? failureOf(pod, nextImage) : undefined;
+      return failure !== undefined && isLasting(failure) && covers(failure, names);
+    });
+  return new Map([...wanted].filter(([id, { timelines, cause }]) => cause === RESCUING || !isFutile(id, timelines)));
+}
