@@ -42,6 +42,7 @@ undeploy:
 	kubectl delete -k deploy/operator --ignore-not-found --timeout=5m
 	kubectl delete rolebinding,clusterrolebinding -A -l app.kubernetes.io/name=safekeeper-operator
 	-kubectl delete -f deploy/protection/rollout-guard.yaml --ignore-not-found
+	-kubectl delete clusterrolebinding,rolebinding,clusterrole,role,validatingadmissionpolicybinding,validatingadmissionpolicy -A -l safekeeper.dev/volumes
 	kubectl delete pdb -A -l app.kubernetes.io/managed-by=safekeeper-operator
 
 ## test: the whole test suite (FILE=test/domain for a part of it)

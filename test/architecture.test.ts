@@ -101,7 +101,8 @@ const ROOMS: Record<string, Record<string, string[]>> = {
     proofs: ['pods', 'webhook'],
     disruptions: ['pods', 'proofs'],
     findings: ['pods', 'webhook', 'proofs', 'disruptions'],
-    check: ['pods', 'webhook', 'proofs', 'disruptions', 'findings'],
+    nodes: ['pods', 'proofs', 'disruptions', 'findings'],
+    check: ['pods', 'webhook', 'proofs', 'disruptions', 'findings', 'nodes'],
   },
   status: {
     objects: [],

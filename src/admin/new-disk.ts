@@ -1,60 +1,159 @@
-import { isApiError } from '../kube/api-error.ts';
-import { getOrNothing } from '../status/objects/objects.ts';
-import { refused } from '../base/failure.ts';
-import { type Claim, CLAIMS } from '../kube/core-objects.ts';
-import type { SafekeeperPod } from './safekeeper-pod.ts';
-import { poll, type Session } from './session.ts';
+import { annotations, CLUSTER_RESOURCE } from '../api/names.ts';
+import type { NewDisk } from '../api/outages.ts';
+import { parseClusterSpec } from '../api/parse.ts';
+import type { SafekeeperCluster } from '../api/resources.ts';
+import { formatTimestamp } from '../base/clock.ts';
+import { Failure, refused } from '../base/failure.ts';
+import { claimNameOf, type DiskFacts, podsOf, readDisk, readSurroundings } from '../protection/nodes/facts.ts';
+import { type DiskStep, notSilent, planNewDisk } from '../protection/nodes/new-disk-plan.ts';
+import { isWrite, takeStep } from '../protection/nodes/new-disk-steps.ts';
+import { homeOf } from '../protection/nodes/placement.ts';
+import { doubtAboutSuccessor } from '../protection/nodes/successor-problem.ts';
+import { findRestore } from '../protection/pods/layout.ts';
+import { isUp, nodeOfVolume } from '../protection/pods/nodes.ts';
+import { readView } from '../protection/pods/read-view.ts';
+import { findCluster } from './find.ts';
+import { requireOperator } from './require-operator.ts';
+import { confirm, type Session } from './session.ts';
 
-/** By these Kubernetes ties a claim to its volume and node. */
-const BINDING_ANNOTATION = /^(pv|volume)\.kubernetes\.io\/|^volume\.beta\.kubernetes\.io\/storage-provisioner$/;
-const DELETION_TIMEOUT_MS = 2 * 60_000;
-
-/** The claim with the safekeeper's data. Throws a Failure `Refused` unless it has one of its own. */
-export async function readClaim(
-  { client, namespace, signal }: Session,
-  { pod, layout, others }: SafekeeperPod,
-): Promise<Claim> {
-  const name = layout.volume?.persistentVolumeClaim?.claimName;
-  if (name === undefined) throw refused(`the data of pod ${pod.metadata.name} is not on a PersistentVolumeClaim`);
-  const sharing = others.find(
-    ({ spec }) => spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name) === true,
-  );
-  if (sharing !== undefined) throw refused(`pod ${sharing.metadata.name} uses claim ${name}, too`);
-  return await client.get(CLAIMS, { namespace, name }, signal);
+export interface NewDiskOptions {
+  readonly cluster?: string;
+  readonly yes?: boolean;
 }
 
-/** A claim goes only when its pod has gone. A StatefulSet may then be first to create the new one. */
-export async function replaceClaim(session: Session, claim: Claim, deletePod: () => Promise<void>): Promise<void> {
-  const { client, namespace, console, signal } = session;
-  const { name, uid = '' } = claim.metadata;
-  const empty = emptyLike(claim, namespace);
-  await client.delete(CLAIMS, claim.metadata, { preconditions: { uid } }, signal);
-  try {
-    await deletePod();
-    await poll(session, DELETION_TIMEOUT_MS, `claim ${name} is still in use`, async () => {
-      const now = await getOrNothing(client, CLAIMS, { namespace, name }, signal);
-      return now?.metadata.uid === uid ? undefined : true;
-    });
-    await client.create(CLAIMS, empty, signal);
-  } catch (error) {
-    if (isApiError(error, 'AlreadyExists')) return;
-    console.warn(`When the pod and its old PVC are gone, create this one: ${JSON.stringify(empty)}`);
-    throw error;
+/** For the operator's first probe of a safekeeper that has just gone. */
+const SILENCE_TIMEOUT_MS = 30_000;
+const STEPS_TIMEOUT_MS = 2 * 60_000;
+const POLL_MS = 1_000;
+/** The old pod, and successors that have missed the webhook. */
+const POD_DELETIONS_MAX = 5;
+
+/** `repair --new-disk`: the operator's own steps, with the user's permissions. Run again, it finishes what it has begun. */
+export async function giveNewDisk(session: Session, id: number, flags: NewDiskOptions): Promise<void> {
+  const { client, console, signal } = session;
+  const first = await decide(session, id, flags);
+  for (const line of [...(await requireOperator(session)), ...warningsOf(first.facts, first.disk)]) console.warn(line);
+  if (flags.yes !== true) await confirm(console, 'the id of the safekeeper to repair', String(id));
+  // A person may take long to respond.
+  const { disk, facts } = flags.yes === true ? first : await decide(session, id, flags);
+  if (disk.claimUid !== first.disk.claimUid)
+    throw refused(`claim ${disk.claim} was replaced meanwhile, nothing was deleted`);
+  if (flags.yes !== true) await requireOperator(session);
+  const store = (value: string | null) =>
+    client.mergePatch(
+      CLUSTER_RESOURCE,
+      facts.view,
+      { metadata: { annotations: { [annotations.newDisk]: value } } },
+      signal,
+    );
+  await store(JSON.stringify(disk));
+  const last = await carryOut(session, disk, { cluster: facts.view.name });
+  if (last.kind === 'Refuse') {
+    await store(null);
+    throw refused(`${last.why}. Claim ${disk.claim} was not deleted`);
+  }
+  if (last.kind === 'Done' || (last.kind === 'Await' && last.what === 'Successor')) return;
+  const problem =
+    last.kind === 'Hold' ? last.why : `claim ${disk.claim} is not replaced after ${STEPS_TIMEOUT_MS / 1_000} s`;
+  throw new Failure('DeadlineExceeded', `${problem}: run the command again to go on`);
+}
+
+async function decide(
+  session: Session,
+  id: number,
+  flags: NewDiskOptions,
+): Promise<{ facts: DiskFacts; disk: NewDisk }> {
+  const { clock, signal } = session;
+  for (const endMs = clock.monotonicMs() + SILENCE_TIMEOUT_MS; ; await clock.sleep(POLL_MS, signal)) {
+    const facts = await readFacts(session, await findCluster(session, flags.cluster), id, undefined);
+    if (facts.decided !== undefined)
+      return { facts, disk: { ...facts.decided, decidedAt: formatTimestamp(facts.nowMs), isOver: undefined } };
+    const step = planNewDisk(facts);
+    if (step.kind === 'Decide') return { facts, disk: step.disk };
+    const why = step.kind === 'Refuse' ? step.why : step.kind;
+    if (why !== notSilent(id)) throw refused(why);
+    await requireOperator(session);
+    if (clock.monotonicMs() >= endMs) throw refused(`${why}. If it is older than this command, upgrade it`);
   }
 }
 
-function emptyLike({ metadata, spec }: Claim, namespace: string): Claim {
-  const { name, labels = {}, ownerReferences = [] } = metadata;
-  const annotations = Object.fromEntries(
-    Object.entries(metadata.annotations ?? {}).filter(([key]) => !BINDING_ANNOTATION.test(key)),
-  );
-  const { volumeName: _volume, dataSource: _source, dataSourceRef: _reference, ...request } = spec;
-  // An owner that is the old pod would take the new claim along.
-  const owners = ownerReferences.filter(({ kind }) => kind !== 'Pod');
+/** Returns the step at which it has stopped. */
+async function carryOut(session: Session, disk: NewDisk, flags: NewDiskOptions): Promise<DiskStep> {
+  const { client, namespace, console, clock, signal } = session;
+  let deletions = 0;
+  for (const endMs = clock.monotonicMs() + STEPS_TIMEOUT_MS; ; ) {
+    const step = planNewDisk(
+      await readFacts(session, await findCluster(session, flags.cluster), disk.safekeeper, disk),
+    );
+    const isWaiting = step.kind === 'Hold' || (step.kind === 'Await' && step.what === 'Release');
+    if (!(isWrite(step) || isWaiting) || clock.monotonicMs() >= endMs) return step;
+    if (step.kind === 'DeletePod' && deletions >= POD_DELETIONS_MAX)
+      return { kind: 'Hold', why: `pod ${step.pod.metadata.name} is created without the operator's webhook` };
+    const done = isWrite(step) ? await takeStep(client, namespace, step, signal) : undefined;
+    if (done === undefined) await clock.sleep(POLL_MS, signal);
+    else console.print(done);
+    if (done !== undefined && step.kind === 'DeletePod') deletions++;
+  }
+}
+
+/** Without `disk`, an earlier decision counts only while its claim has no successor, because only it has that one's form. */
+async function readFacts(
+  session: Session,
+  cluster: SafekeeperCluster,
+  id: number,
+  disk: NewDisk | undefined,
+): Promise<DiskFacts> {
+  const { client, namespace, clock, signal } = session;
+  const spec = parseClusterSpec(cluster);
+  if (!spec.ok) throw refused(spec.error.message);
+  if (spec.value.source.kind !== 'pods')
+    throw refused(`cluster ${cluster.metadata.name} has no spec.discovery, so its pods are not known`);
+  const view = await readView(client, cluster, spec.value, signal);
+  const [pod] = podsOf(view, id);
+  const earlier = [view.orderedDisk, view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
+  const name = disk?.claim ?? (pod === undefined ? earlier?.claim : claimNameOf(view, pod));
+  const surroundings = await readSurroundings(client, view, id, signal);
+  const { claim, volume } = await readDisk(client, namespace, name, signal);
+  const doubt = doubtAboutSuccessor(view.status);
+  const { next } = surroundings;
+  const lacksRestore =
+    next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true;
+  const successorProblem = lacksRestore
+    ? `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`
+    : doubt?.message.concat(' ', doubt.fix);
   return {
-    apiVersion: 'v1',
-    kind: CLAIMS.kind,
-    metadata: { name, namespace, labels, annotations, ownerReferences: owners },
-    spec: request,
+    ...surroundings,
+    view,
+    id,
+    claim,
+    volume,
+    outage: view.status.protection?.outages?.find(({ safekeeper }) => safekeeper === id),
+    decided: disk ?? (claim === undefined && earlier?.claim === name ? earlier : undefined),
+    successorProblem,
+    nowMs: clock.wallTimeMs(),
   };
+}
+
+function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
+  const { claim, volume, nodes } = facts;
+  if (claim === undefined) return [`PVC ${disk.claim} was deleted before, and will be created again, empty.`];
+  const home = homeOf(facts);
+  const isDown = home !== undefined && !isUp(nodes.find(({ metadata }) => metadata.name === home));
+  const canMove = isDown && volume !== undefined && nodeOfVolume(volume, nodes) === undefined;
+  const avoided = [...disk.avoidNodes, ...disk.avoidZones];
+  return [
+    `PVC ${disk.claim} will be replaced by an empty one. The safekeeper gives up all replicas on it, and its quarantine.`,
+    ...(volume === undefined
+      ? []
+      : [`Volume ${volume.metadata.name} is retained: delete it when you no longer need it.`]),
+    ...(canMove
+      ? [
+          `That volume is not bound to node ${home}. If the node is off, the taint node.kubernetes.io/out-of-service moves the pod with its data.`,
+        ]
+      : []),
+    `Its pod will be deleted${isDown ? `, without a word from node ${home}` : ''}. The successor copies from the others, and commits pause for a moment.`,
+    avoided.length === 0
+      ? 'Kubernetes chooses its node, and a local volume ties it to that one.'
+      : `It is kept off ${avoided.join(', ')}, where other safekeepers run.`,
+  ];
 }

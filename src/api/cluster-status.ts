@@ -17,6 +17,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList, listMap } from './lists.ts';
+import { newDiskSchema, placeSchema } from './outages.ts';
 import { protectionStatusSchema, refusedDryRunSchema } from './protection.ts';
 
 export type SafekeeperClusterStatus = z.output<typeof clusterStatusSchema>;
@@ -102,6 +103,16 @@ const leaseSchema = z.object({
 /** The Lease that shows whether an operator is running. */
 export type OperatorLease = z.output<typeof leaseSchema>;
 
+const internalSchema = z
+  .object({
+    refusedDryRun: refusedDryRunSchema.optional(),
+    places: listMap(placeSchema, 'safekeeper', bounds.safekeeperCountMax)
+      .describe('Where the safekeepers last ran.')
+      .optional(),
+    newDisk: newDiskSchema.describe("The operator's last decision to replace a volume.").optional(),
+  })
+  .describe("The operator's own bookkeeping, which may change in any release.");
+
 export const clusterStatusSchema = z
   .object({
     observedGeneration: observedGeneration(),
@@ -138,10 +149,7 @@ export const clusterStatusSchema = z
       )
       .optional(),
     protection: protectionStatusSchema.optional(),
-    internal: z
-      .object({ refusedDryRun: refusedDryRunSchema.optional() })
-      .describe("The operator's own bookkeeping, which may change in any release.")
-      .optional(),
+    internal: internalSchema.optional(),
     conditions: conditionsSchema.optional(),
   })
   .describe('What the operator observed. Only the operator writes it.');

@@ -48,6 +48,8 @@ export const annotations = {
   rescue: 'safekeeper.dev/rescue',
   /** On a timeline: any new value starts a reconcile at once. */
   reconcileAt: 'safekeeper.dev/reconcile-at',
+  /** On a cluster: what `repair --new-disk` has decided, for the webhook and for a second run. */
+  newDisk: 'safekeeper.dev/new-disk',
   /** On either kind: RFC 3339 time until which the operator changes nothing. */
   pausedUntil: 'safekeeper.dev/paused-until',
 } as const;

@@ -3,6 +3,7 @@ import { bounds } from './bounds.ts';
 import {
   choice,
   count,
+  duration,
   flag,
   message,
   OBJECT_NAME_FORM,
@@ -14,6 +15,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList, listMap, listSet } from './lists.ts';
+import { outageSchema, RETAINED_VOLUMES_MAX, retainedVolumeSchema } from './outages.ts';
 import { seedSchema } from './rescue.ts';
 
 export type ProtectionSettings = z.output<typeof protectionSchema>;
@@ -100,6 +102,11 @@ export const protectionSchema = z
     guardRollouts: flag()
       .describe('Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.')
       .prefault(false),
+    replaceVolumesAfter: duration('10s', '168h')
+      .describe(
+        'How long a safekeeper on a node that is down must be silent before the operator replaces its local volume. When absent, it never does.',
+      )
+      .optional(),
     acceptedFindings: listSet(choice(ACCEPTABLE_FINDINGS), ACCEPTABLE_FINDINGS.length)
       .describe('Findings that neither make the condition Protected False nor raise an alert. When absent, all do.')
       .optional(),
@@ -160,7 +167,7 @@ const podEventSchema = z.object({
   at: timestamp().describe('When it happened.'),
   action: choice(['Evicted', 'Deleted', 'Refilled']).describe('What happened to the pod, or to its disk.'),
   cause: cause().describe(
-    "Rollout, AddRestore, ProveRestore, RemoveRestore, Crashing, a bad replica's reason, Start, or External if others removed the pod.",
+    "Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, a bad replica's reason, Start, or External if others removed the pod.",
   ),
   pod: patterned(OBJECT_NAME_FORM).describe('Name of the pod.'),
   podUid: patterned(OBJECT_NAME_FORM).describe('Its UID.').optional(),
@@ -237,6 +244,12 @@ export const protectionStatusSchema = z
         heldBy: message().describe('Why it has to wait.'),
       })
       .describe('The pod that the operator waits to replace. Absent without one.')
+      .optional(),
+    outages: listMap(outageSchema, 'safekeeper', bounds.safekeeperCountMax)
+      .describe('Safekeepers that do not serve, and whose node is down, cordoned or unknown. Absent without any.')
+      .optional(),
+    retainedVolumes: atomicList(retainedVolumeSchema, RETAINED_VOLUMES_MAX)
+      .describe('Volumes that the operator has replaced, newest first, until you delete them. Absent without any.')
       .optional(),
     history: atomicList(podEventSchema, POD_EVENTS_MAX)
       .describe('The last evictions, restarts and refills, newest first. Absent before the first.')

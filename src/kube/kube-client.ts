@@ -43,6 +43,8 @@ export type ApplyBody = Pick<KubeObject, 'metadata'> & Readonly<Record<string, u
 export interface DeleteOptions {
   /** Refuses the deletion when the object has changed. */
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
+  /** With 0 a pod is removed without its kubelet's confirmation. */
+  readonly gracePeriodSeconds?: number;
   readonly propagationPolicy?: 'Background' | 'Foreground' | 'Orphan';
 }
 

@@ -1,16 +1,17 @@
 import type { ContainerStatus, Pod } from './core-objects.ts';
 
 export const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull'];
-const NEW_DISK_HINT = '; if the node of its volume is gone for good, run `kubectl safekeepers repair ID --new-disk`';
 
 /**
  * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
  * the cause: the kubelet's own messages alternate between an attempt and the pause after it.
  */
-export function podTrouble({ status }: Pod): string | undefined {
+export function podTrouble({ metadata, status }: Pod): string | undefined {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
   if (scheduled?.status === 'False') {
-    const hint = /volume.* node affinity/i.test(scheduled.message ?? '') ? NEW_DISK_HINT : '';
+    const command = `kubectl safekeepers repair ${metadata.name} --new-disk -n ${metadata.namespace}`;
+    const isPinned = /volume.* node affinity/i.test(scheduled.message ?? '');
+    const hint = isPinned ? `; if the node of its volume is gone for good, run \`${command}\`` : '';
     return `the pod cannot be scheduled: ${scheduled.message ?? scheduled.reason}${hint}`;
   }
   const stopped = status?.containerStatuses?.find(({ state }) => state?.running === undefined);

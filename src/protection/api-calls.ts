@@ -39,12 +39,20 @@ export async function getIfPossible<T extends KubeObject>(
 }
 
 /** Whether an administrator has allowed the operator to change the pods of a namespace. */
-export async function mayChangePods(client: Pick<KubeClient, 'create'>, namespace: string, signal: AbortSignal) {
+export function mayChangePods(client: Pick<KubeClient, 'create'>, namespace: string, signal: AbortSignal) {
+  return isAllowed(client, { namespace, verb: 'patch', resource: 'pods' }, signal);
+}
+
+export async function isAllowed(
+  client: Pick<KubeClient, 'create'>,
+  resourceAttributes: { readonly namespace?: string; readonly verb: string; readonly resource: string },
+  signal: AbortSignal,
+): Promise<boolean> {
   const review = {
     apiVersion: 'authorization.k8s.io/v1',
     kind: ACCESS_REVIEWS.kind,
     metadata: { name: '' },
-    spec: { resourceAttributes: { namespace, verb: 'patch', resource: 'pods' } },
+    spec: { resourceAttributes },
   };
   // An API without authorization has no reviews.
   return (await unlessMissing(client.create<AccessReview>(ACCESS_REVIEWS, review, signal)))?.status?.allowed ?? true;

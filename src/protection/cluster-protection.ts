@@ -1,23 +1,34 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
-import type { ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
+import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
+import type { ProtectionStatus } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import { type Applied, Applier, type ApplierOptions } from './apply.ts';
+import { DeadNodes, type DeadNodesOptions } from './nodes/dead-nodes.ts';
 import { NOTHING_YET, Observer, type ObserverOptions } from './observe.ts';
 import { plan } from './plan.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import type { Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 
-export type ClusterProtectionOptions = ObserverOptions & ApplierOptions & ReporterOptions;
+export type ClusterProtectionOptions = ObserverOptions & ApplierOptions & ReporterOptions & DeadNodesOptions;
 
 /** Protection's part of the cluster's status. */
 export interface Outcome {
   readonly protection: ProtectionStatus;
+  readonly internal: ReturnType<typeof ownInternal>;
   readonly budget: string | undefined;
-  readonly refusedDryRun: RefusedDryRun | undefined;
   /** Whether pods wait for the operator when they start or roll. */
   readonly isActive: boolean;
+}
+
+/** Protection's fields of `status.internal`. */
+export function ownInternal({
+  refusedDryRun,
+  places,
+  newDisk,
+}: SafekeeperClusterStatus['internal'] = {}): NonNullable<SafekeeperClusterStatus['internal']> {
+  return { refusedDryRun, places, newDisk };
 }
 
 /** Protects the pods of one cluster. All that must outlive a restart is in the status and on the pods. */
@@ -26,6 +37,7 @@ export class ClusterProtection {
   private readonly observer: Observer;
   private readonly applier: Applier;
   private readonly reporter: Reporter;
+  private readonly deadNodes: DeadNodes;
   private registration: Applied['registration'];
 
   constructor(options: ClusterProtectionOptions) {
@@ -33,6 +45,7 @@ export class ClusterProtection {
     this.observer = new Observer(options);
     this.applier = new Applier(options);
     this.reporter = new Reporter(options);
+    this.deadNodes = new DeadNodes(options);
   }
 
   /** `object` has the newest status, written or not. `cluster` is undefined while it cannot be scanned. */
@@ -48,20 +61,24 @@ export class ClusterProtection {
       const { protection = NOTHING_YET, maintenance, internal } = object.status ?? {};
       return {
         protection: { ...protection, findings: round.findings },
+        internal: ownInternal(internal),
         budget: maintenance?.budget,
-        refusedDryRun: internal?.refusedDryRun,
         isActive: false,
       };
     }
     const planned = plan(observed);
     const applied = await this.applier.apply(round, observed, planned, cluster);
-    const protection = this.reporter.report(round, observed, planned, applied);
+    const nodes = await this.deadNodes.reconcile(round, { ...observed, registration: applied.registration }, cluster);
+    const protection = {
+      ...this.reporter.report(round, observed, planned, { ...applied, restart: applied.restart ?? nodes.removal }),
+      ...nodes.protection,
+    };
     cluster?.expectRepairs(planned.outlooks);
     this.follow(applied);
     return {
       protection,
+      internal: { ...nodes.internal, refusedDryRun: observed.refusedDryRun },
       budget: applied.budget,
-      refusedDryRun: observed.refusedDryRun,
       isActive: observed.rehearsals !== undefined,
     };
   }

@@ -18,6 +18,7 @@ import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
 import { findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
 import { whyNotRestartable } from './pods/restartable.ts';
+import { awaitsSuccessor } from './pods/steering.ts';
 import { rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
 import type { WebhookEntry } from './webhook/registration.ts';
@@ -91,10 +92,13 @@ function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
 }
 
 /** The permission to change pods is the administrator's consent to injection. */
-function planWebhook({ spec: { source, protection }, mayChange }: Observed): Plan['webhook'] {
+function planWebhook(observed: Observed): Plan['webhook'] {
+  const { spec, mayChange, nowMs } = observed;
+  const { source, protection } = spec;
   if (mayChange === undefined) return 'Keep';
   if (!mayChange || source.kind !== 'pods' || protection?.injectRestore !== true) return 'Remove';
-  return { selector: source.pods.selector, failurePolicy: protection.failurePolicy };
+  const failurePolicy = awaitsSuccessor(observed, nowMs) ? 'Fail' : protection.failurePolicy;
+  return { selector: source.pods.selector, failurePolicy };
 }
 
 /** A repair is recorded in one reconcile, and carried out in a later one, when the budget is closed. */

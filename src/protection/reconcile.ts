@@ -1,4 +1,5 @@
 import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
+import { withOutages } from '../api/outage-messages.ts';
 import { parseClusterSpec } from '../api/parse.ts';
 import { podMarks, PROTECTED } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
@@ -8,7 +9,7 @@ import type { ReconcileResult } from '../kube/queue/controller.ts';
 import { claimConditions, findCondition } from '../kube/reporting/conditions.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import type { Store } from '../kube/watching/store.ts';
-import { ClusterProtection, type ClusterProtectionOptions, type Outcome } from './cluster-protection.ts';
+import { ClusterProtection, type ClusterProtectionOptions, type Outcome, ownInternal } from './cluster-protection.ts';
 import { releasePods } from './disruptions/marks.ts';
 import { protectedCondition } from './findings/finding.ts';
 import { PODS } from './pods/pod.ts';
@@ -63,8 +64,9 @@ export class ProtectionReconciler {
     return {
       ...status,
       maintenance: status.maintenance === undefined ? undefined : { ...status.maintenance, budget },
+      message: withOutages(status.message, object.metadata.namespace, outcome?.protection ?? protection),
       protection: outcome?.protection ?? protection,
-      internal: internalOf(status, outcome ?? object.status?.internal),
+      internal: internalOf(status, outcome ?? object.status),
       conditions: [...(status.conditions ?? []), ...own],
     };
   };
@@ -82,7 +84,7 @@ export class ProtectionReconciler {
     const status = {
       ...entry.status,
       protection: entry.outcome?.protection ?? object.status?.protection,
-      internal: internalOf(entry.status, entry.outcome ?? object.status?.internal),
+      internal: internalOf(entry.status, entry.outcome ?? object.status),
     };
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
     const before = entry.outcome;
@@ -134,9 +136,10 @@ export class ProtectionReconciler {
 
 function internalOf(
   { internal }: SafekeeperClusterStatus,
-  { refusedDryRun }: SafekeeperClusterStatus['internal'] = {},
+  decided: Pick<SafekeeperClusterStatus, 'internal'> | undefined,
 ): SafekeeperClusterStatus['internal'] {
-  return refusedDryRun === undefined ? internal : { ...internal, refusedDryRun };
+  const own = ownInternal(decided?.internal);
+  return semanticEqual(own, {}) ? internal : { ...internal, ...own };
 }
 
 function inputsOf({ state, observedGeneration, maintenance, safekeepers }: SafekeeperClusterStatus): unknown {
@@ -147,7 +150,7 @@ function inputsOf({ state, observedGeneration, maintenance, safekeepers }: Safek
 export function hasProtectionChanged(before: SafekeeperClusterStatus, after: SafekeeperClusterStatus): boolean {
   const partsOf = ({ protection, internal, conditions }: SafekeeperClusterStatus) => [
     protection,
-    internal?.refusedDryRun,
+    ownInternal(internal),
     findCondition(conditions, PROTECTED),
   ];
   return !semanticEqual(partsOf(before), partsOf(after));

@@ -1,6 +1,7 @@
 import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
 import type { Identity, ProtectionStatus, RepairBackoff } from '../api/protection.ts';
 import type { RestoreFailure } from '../domain/start/restore-failure.ts';
+import type { TenantTimelineId } from '../domain/ids.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { WantedRepairs } from './disruptions/repair-plan.ts';
 
@@ -31,4 +32,13 @@ export interface ScannedCluster {
   /** Whether the last scan got a response from the `restore` container of this pod. */
   readonly isRestoring: (pod: string, id: number | undefined) => boolean;
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
+  readonly clientAt: (url: string) => SafekeeperClient;
+  /** Up to `count` of the safekeeper's timelines, counted round and round from `from`, each with another member that has it. */
+  readonly sharedWith: (
+    id: number,
+    from: number,
+    count: number,
+  ) => ReadonlyArray<{ readonly name: TenantTimelineId; readonly witness: number }>;
+  /** A pause, the storm brake, a rescue or a migration. */
+  readonly whyNoNewDisk: (id: number) => string | undefined;
 }

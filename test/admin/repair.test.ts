@@ -11,15 +11,6 @@ import { startHttpStub } from '../support/http-stub.ts';
 import { FakeConsole } from '../support/cli/api-objects.ts';
 
 const THIRD = safekeeperId(3);
-const CLAIM = {
-  metadata: {
-    name: 'data-3',
-    namespace: 'neon',
-    uid: 'old',
-    annotations: { 'volume.kubernetes.io/selected-node': 'gone' },
-  },
-  spec: { storageClassName: 'local', volumeName: 'pv-3', dataSource: { name: 'snapshot' } },
-};
 
 function podOf(id: number, isReady: boolean) {
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'sk', controller: true }];
@@ -73,10 +64,6 @@ async function cluster(...states: string[]) {
       return send({ metadata });
     }
     if (last === 'log') return void response.end('a hole\n');
-    if (last === 'data-3')
-      return writes.length < 2
-        ? send(CLAIM)
-        : send({ kind: 'Status', reason: 'NotFound', code: 404, message: 'not found', details: { name: last } }, 404);
     if (last !== 'sk-3') return send({ metadata: {}, items: lists[last] ?? [] });
     const ended = { name: /inspect-\w+/.exec(JSON.stringify(writes))?.[0], state: { terminated: { exitCode: 1 } } };
     return send({ ...podOf(3, false), status: { ephemeralContainerStatuses: [ended] } });
@@ -105,25 +92,12 @@ describe('repair', () => {
     expect(session.writes).toMatchObject([['DELETE sk-3', { preconditions: { uid: 'uid-3' } }]]);
   });
 
-  test('--new-disk replaces the claim by one that is tied to no volume, node or snapshot', async () => {
-    await using session = await cluster('Present', 'Present', 'Unreachable');
-    await repair(session, THIRD, { newDisk: true });
-    expect(session.writes).toMatchObject([
-      ['DELETE data-3', { preconditions: { uid: 'old' } }],
-      ['DELETE sk-3', {}],
-      ['POST persistentvolumeclaims', { metadata: { name: 'data-3' }, spec: { storageClassName: 'local' } }],
-    ]);
-    expect(JSON.stringify(session.writes)).not.toMatch(/pv-3|gone|snapshot/);
-  });
-
   test.each([
-    ['Present Unreachable Damaged', false, 'safekeeper 2 has no ready pod'],
-    ['Present Hollow Unreachable', true, 'no replica to spare'],
-    ['Present Hollow Present', false, 'no replica to spare'],
-    ['Present Present Damaged', true, 'its disk is there'],
-  ])('changes nothing with the replicas %s (new disk: %s)', async (states, newDisk, message) => {
+    ['Present Unreachable Damaged', 'safekeeper 2 has no ready pod'],
+    ['Present Hollow Present', 'no replica to spare'],
+  ])('changes nothing with the replicas %s', async (states, message) => {
     await using session = await cluster(...states.split(' '));
-    await expect(repair(session, THIRD, { newDisk, yes: true })).rejects.toThrow(message);
+    await expect(repair(session, THIRD, { yes: true })).rejects.toThrow(message);
     expect(session.writes).toEqual([]);
   });
 });

@@ -9,6 +9,7 @@ const RUNBOOKS = [
   'guides/operations',
   'runbooks/troubleshooting',
   'guides/replacing',
+  'guides/dead-nodes',
   'runbooks/lost-timelines',
 ].map((name) => `docs/${name}.md`);
 const TIMELINE = TIMELINES[2]!;

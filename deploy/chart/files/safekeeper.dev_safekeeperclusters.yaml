@@ -486,6 +486,19 @@ spec:
                       default: false
                       description: Whether new pods get an init container that refills an empty disk before the safekeeper starts.
                       type: boolean
+                    replaceVolumesAfter:
+                      description: How long a safekeeper on a node that is down must be silent before the operator replaces its local volume.
+                        When absent, it never does.
+                      maxLength: 128
+                      pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a duration like 30s, 5m or 1h30m, from 10s to 168h
+                          rule: "self.matches(\"^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$\") &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) >= duration('10s') &&
+                            duration(self.replace('min', 'm').replace('d', 's')) + (timestamp((self.contains('d') ?
+                            int(self.split('d')[0]) : 0) * 86399) - timestamp(0)) <= duration('168h')"
                     restartPods:
                       description: Whether the operator restarts pods that lack that container, one at a time. When absent, only new pods get
                         it.
@@ -920,6 +933,123 @@ spec:
                 internal:
                   description: The operator's own bookkeeping, which may change in any release.
                   properties:
+                    newDisk:
+                      description: The operator's last decision to replace a volume.
+                      properties:
+                        avoidNodes:
+                          description: Nodes that the successor is kept off.
+                          items:
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          maxItems: 128
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        avoidZones:
+                          description: Zones that it is kept out of.
+                          items:
+                            maxLength: 63
+                            type: string
+                          maxItems: 128
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        claim:
+                          description: Name of the claim.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                        claimUid:
+                          description: UID of the claim that is deleted.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                        decidedAt:
+                          description: When it was decided.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        emptyClaim:
+                          description: The claim that takes its place, as JSON.
+                          maxLength: 16384
+                          type: string
+                        isOver:
+                          description: Set when no step is left.
+                          type: boolean
+                        podUid:
+                          description: UID of the pod that is deleted.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                        safekeeper:
+                          description: The safekeeper.
+                          format: int64
+                          maximum: 9007199254740991
+                          minimum: 0
+                          type: integer
+                        volume:
+                          description: Its volume, if it has one.
+                          properties:
+                            node:
+                              description: The node that has its data.
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                              type: string
+                            safekeeper:
+                              description: The safekeeper that had it.
+                              format: int64
+                              maximum: 9007199254740991
+                              minimum: 0
+                              type: integer
+                            volume:
+                              description: Name of the PersistentVolume.
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                              type: string
+                          required:
+                            - volume
+                            - safekeeper
+                          type: object
+                      required:
+                        - safekeeper
+                        - decidedAt
+                        - claim
+                        - claimUid
+                        - emptyClaim
+                        - avoidNodes
+                        - avoidZones
+                      type: object
+                    places:
+                      description: Where the safekeepers last ran.
+                      items:
+                        properties:
+                          node:
+                            description: Its node.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          podUid:
+                            description: UID of the pod.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          safekeeper:
+                            description: The safekeeper.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          url:
+                            description: Its HTTP API, by IP address if that is known.
+                            maxLength: 512
+                            type: string
+                        required:
+                          - safekeeper
+                        type: object
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - safekeeper
+                      x-kubernetes-list-type: map
                     refusedDryRun:
                       description: Set while dry runs of pods are refused. A real pod that is admitted later overrules that.
                       properties:
@@ -1170,8 +1300,8 @@ spec:
                             maxLength: 64
                             type: string
                           cause:
-                            description: Rollout, AddRestore, ProveRestore, RemoveRestore, Crashing, a bad replica's reason, Start, or External if
-                              others removed the pod.
+                            description: Rollout, AddRestore, ProveRestore, RemoveRestore, NewDisk, Crashing, a bad replica's reason, Start, or
+                              External if others removed the pod.
                             maxLength: 64
                             type: string
                           pod:
@@ -1380,6 +1510,63 @@ spec:
                     observedEmpty:
                       description: Whether the operator saw the cluster before it had its first timeline.
                       type: boolean
+                    outages:
+                      description: Safekeepers that do not serve, and whose node is down, cordoned or unknown. Absent without any.
+                      items:
+                        properties:
+                          heldBy:
+                            description: Why the operator does not replace it, other than that time.
+                            maxLength: 2048
+                            type: string
+                          newDiskAt:
+                            description: When the operator replaces its volume, or has begun to. Absent without replaceVolumesAfter.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                          node:
+                            description: The node on which it last ran, if that is known.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          safekeeper:
+                            description: The safekeeper that does not serve.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          signOfLife:
+                            description: Set while something shows that the safekeeper still runs there.
+                            maxLength: 2048
+                            type: string
+                          silentSince:
+                            description: Since when neither its last address nor its peers have shown a sign of life.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                          since:
+                            description: Since when the node is in that state, or when the operator noticed it.
+                            format: date-time
+                            maxLength: 64
+                            type: string
+                          state:
+                            description: State of that node.
+                            enum:
+                              - NotReady
+                              - OutOfService
+                              - Deleted
+                              - Cordoned
+                              - Unknown
+                            type: string
+                        required:
+                          - safekeeper
+                          - state
+                          - since
+                        type: object
+                      maxItems: 128
+                      type: array
+                      x-kubernetes-list-map-keys:
+                        - safekeeper
+                      x-kubernetes-list-type: map
                     quarantines:
                       description: Replicas that were set aside and still take space, as of the start of each pod. Absent without any.
                       items:
@@ -1491,6 +1678,33 @@ spec:
                           - bytes
                         type: object
                       maxItems: 10
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    retainedVolumes:
+                      description: Volumes that the operator has replaced, newest first, until you delete them. Absent without any.
+                      items:
+                        properties:
+                          node:
+                            description: The node that has its data.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          safekeeper:
+                            description: The safekeeper that had it.
+                            format: int64
+                            maximum: 9007199254740991
+                            minimum: 0
+                            type: integer
+                          volume:
+                            description: Name of the PersistentVolume.
+                            maxLength: 253
+                            pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                        required:
+                          - volume
+                          - safekeeper
+                        type: object
+                      maxItems: 20
                       type: array
                       x-kubernetes-list-type: atomic
                     timelines:

@@ -32,7 +32,7 @@ export function repairCommand(program: string): Command {
     });
   return withExamples(addResultOption(command), [
     [`${program} repair 3`, 'check that the others suffice, and ask'],
-    [`${program} repair 3 --new-disk`, 'for a pod that is Pending because its node is gone'],
+    [`${program} repair 3 --new-disk`, 'when its node is gone for good'],
   ]);
 }
 

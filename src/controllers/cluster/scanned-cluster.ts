@@ -5,10 +5,12 @@ import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maint
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
 import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
+import { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { ClusterEntry } from '../state/registry.ts';
 import { toldTimelines } from '../state/told-timelines.ts';
 import { isUpIn } from './census.ts';
+import { sharedWith, whyNoNewDisk } from './lost-member.ts';
 import { censusOf, maintenanceOf, repairsOf } from './maintenance.ts';
 
 /** What the protection controller may know of a cluster. */
@@ -38,6 +40,9 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     timelines: () => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines)),
     isRestoring: (pod, id) => isRestoring(cluster, pod, id),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
+    clientAt: (url) => new SafekeeperClient({ http: cluster.connection.safekeepers, url }),
+    sharedWith: (id, from, count) => sharedWith(cluster, toSafekeeperId(id), from, count),
+    whyNoNewDisk: (id) => whyNoNewDisk(cluster, toSafekeeperId(id)),
   };
 }
 

@@ -43,7 +43,10 @@ function judgeFaults(cluster: ClusterRuntime, { counts, troubles, detached }: Ce
   if (cluster.fault !== undefined) return internalError(cluster.fault);
   const conflict = views.find(({ state }) => state.kind === 'IdConflict');
   if (conflict?.state.kind === 'IdConflict') {
-    return needsYou('SafekeeperIdConflict', `${conflict.state.problem}. ${describeIdRemedy(cluster.spec)}.`);
+    return needsYou(
+      'SafekeeperIdConflict',
+      `${conflict.state.problem}. ${describeIdRemedy(cluster.spec, conflict.state.problem)}.`,
+    );
   }
   const refused = views.find(({ state }) => state.kind === 'Refused');
   if (refused?.state.kind === 'Refused') {

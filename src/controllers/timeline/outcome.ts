@@ -115,7 +115,7 @@ function configurationProblem(
     }
     if (view === undefined) continue;
     if (view.state.kind === 'IdConflict') {
-      const message = `${view.state.problem}, so safekeeper ${id} is not used. ${describeIdRemedy(spec)}.`;
+      const message = `${view.state.problem}, so safekeeper ${id} is not used. ${describeIdRemedy(spec, view.state.problem)}.`;
       return { kind: 'Problem', reason: 'SafekeeperIdConflict', message };
     }
     if (view.state.kind === 'Refused') {

@@ -25,6 +25,7 @@ import { examine } from './examine.ts';
 import { AUTO_RESCUE_NOTE, describeUnnamed, proposePageservers } from './find-pageservers.ts';
 import { groupSafekeepers, proposeSpec, selectorFor, TOKEN_TO_CREATE, walPortOf } from './find-safekeepers.ts';
 import { type Installation, permissionsFor } from './installation.ts';
+import { notesOnVolumes, permissionsForVolumes } from './local-volumes.ts';
 import { tailor } from './tailor.ts';
 
 /** The result for a SafekeeperCluster, or for safekeepers that have none. */
@@ -103,6 +104,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
       ...(view.spec.pageservers === undefined
         ? [describeUnnamed(view.name, namespace, proposePageservers(scope.pods))]
         : []),
+      ...(await notesOnVolumes(client, view, signal)),
       ...accepted.map(({ reason, message }) => `Accepted ${reason}: ${message}`),
       ...(nextRestart === undefined
         ? []
@@ -110,6 +112,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ],
     manifests: [
       ...(findings.some(needsPermissions) ? permissionsFor(installation, namespace) : []),
+      ...(findings.length > 0 ? permissionsForVolumes(installation, namespace, view.spec.protection) : []),
       ...(findings.some(({ reason }) => reason === 'NetworkPolicyMissing')
         ? await networkPoliciesFor(scope, view)
         : []),
@@ -209,6 +212,11 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
           `NetworkPolicy ${metadata.name} lets the operator and the restore container reach the safekeepers.`,
       ),
     ],
-    manifests: [...permissionsFor(installation, namespace), ...policies, cluster],
+    manifests: [
+      ...permissionsFor(installation, namespace),
+      ...permissionsForVolumes(installation, namespace, protection),
+      ...policies,
+      cluster,
+    ],
   };
 }

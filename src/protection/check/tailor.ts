@@ -10,10 +10,13 @@ import { injectionFor, NEON_USER, withInjection } from '../pods/restore-containe
 import { dryRun } from '../proofs/dry-run.ts';
 import { findMissingPullSecret, neededPullSecrets } from '../proofs/image.ts';
 import { planRehearsals } from '../proofs/rehearsals.ts';
+import { hasLocalVolumes, REPLACEMENT_NOTE, USUAL_DELAY } from './local-volumes.ts';
 
 /** Settings that this installation needs beyond the usual ones, and what no setting mends. */
 export interface Tailoring {
-  readonly settings?: Partial<Pick<ProtectionSettings, 'runAsUser' | 'imagePullSecrets' | 'acceptedFindings'>>;
+  readonly settings?: Partial<
+    Pick<ProtectionSettings, 'runAsUser' | 'imagePullSecrets' | 'acceptedFindings' | 'replaceVolumesAfter'>
+  >;
   /** Why, for people. */
   readonly note?: string;
   readonly finding?: Finding;
@@ -21,7 +24,9 @@ export interface Tailoring {
 
 /** Finds out, before any pod is restarted, what would keep its successor from starting. It stores nothing. */
 export async function tailor(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring[]> {
-  return await Promise.all([forPolicies, forRegistry, forNodes, forIds].map((step) => step(client, evidence, signal)));
+  return await Promise.all(
+    [forPolicies, forRegistry, forNodes, forVolumes, forIds].map((step) => step(client, evidence, signal)),
+  );
 }
 
 async function forPolicies(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
@@ -69,6 +74,13 @@ async function forNodes(client: KubeClient, _evidence: Evidence, signal: AbortSi
   if (acceptedFindings.length === 0) return {};
   const note = `This Kubernetes has fewer than three ${isFew(nodes.length) ? 'nodes' : 'zones'}, so the loss of one may break the quorum. The spec accepts that.`;
   return { settings: { acceptedFindings }, note };
+}
+
+async function forVolumes(client: KubeClient, evidence: Evidence, signal: AbortSignal): Promise<Tailoring> {
+  // Both need admission policies.
+  const isUseful =
+    evidence.spec.protection?.guardRollouts === true && (await hasLocalVolumes(client, evidence, signal));
+  return isUseful ? { settings: USUAL_DELAY, note: REPLACEMENT_NOTE } : {};
 }
 
 async function forIds(_client: KubeClient, { identities }: Evidence): Promise<Tailoring> {

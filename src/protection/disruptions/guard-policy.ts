@@ -85,7 +85,7 @@ function onPods(operation: string, objectSelector: object): object {
   return { matchPolicy: 'Equivalent', namespaceSelector: {}, objectSelector, resourceRules: [rule] };
 }
 
-function denying(metadata: Pick<ObjectMeta, 'name' | 'labels'>, spec: object): Manifest[] {
+export function denying(metadata: Pick<ObjectMeta, 'name' | 'labels'>, spec: object): Manifest[] {
   const apiVersion = `${BINDINGS.group}/v1`;
   return [
     { apiVersion, kind: 'ValidatingAdmissionPolicy', metadata, spec },

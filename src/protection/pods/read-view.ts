@@ -1,5 +1,7 @@
 import { bounds } from '../../api/bounds.ts';
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import { annotations } from '../../api/names.ts';
+import { parseNewDisk } from '../../api/outages.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { Failure } from '../../base/failure.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
@@ -10,7 +12,7 @@ import { hasEnded, type Pod, PODS } from './pod.ts';
 /** The cluster with its current pods, which one that lists its safekeepers does not have. Never from a cache. */
 export async function readView(
   client: Pick<KubeClient, 'list'>,
-  { metadata: { name, namespace }, status = {} }: SafekeeperCluster,
+  { metadata: { name, namespace, annotations: marks }, status = {} }: SafekeeperCluster,
   spec: ClusterSpec,
   signal: AbortSignal,
 ): Promise<ClusterView> {
@@ -22,5 +24,6 @@ export async function readView(
   }
   if (pods.length > bounds.safekeeperCountMax)
     throw new Failure('InvalidSpec', `the selector matches more than ${bounds.safekeeperCountMax} pods`);
-  return { name, namespace, spec, status, identities: status.protection?.identities ?? [], pods };
+  const orderedDisk = parseNewDisk(marks?.[annotations.newDisk]);
+  return { name, namespace, spec, status, identities: status.protection?.identities ?? [], pods, orderedDisk };
 }

@@ -5,6 +5,7 @@ import { findRestore, readsRoster } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import { injectionFor, injectionPatch } from '../pods/restore-container.ts';
 import { rosterFor } from '../pods/roster.ts';
+import { disksFor, steeringPatch } from '../pods/steering.ts';
 
 export interface PodMutation {
   /** JSON Patch. */
@@ -22,7 +23,7 @@ export const ECHO = 'safekeeper-operator has received this dry run';
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /** What happens to a pod that is being created. No pod is refused. */
-export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false): PodMutation {
+export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false, nowMs = Date.now()): PodMutation {
   const { source, protection } = view.spec;
   const { labels = {}, annotations } = pod.metadata;
   if (source.kind !== 'pods' || protection?.injectRestore !== true || !matchesSelector(source.pods.selector, labels))
@@ -30,6 +31,8 @@ export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = fal
   const order = isDryRun ? annotations?.[podMarks.dryRun] : undefined;
   if (order === 'Skip') return UNCHANGED;
   if (order === 'Echo') return { patch: [], refusal: ECHO };
+  const newDisks = isDryRun ? [] : disksFor(view, pod, nowMs);
+  const steering = steeringPatch(pod, newDisks);
   const value = { ...annotations, [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) };
   const marks = [
     { op: 'add', path: '/metadata/annotations', value },
@@ -37,9 +40,11 @@ export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = fal
     ...(podMarks.verified in labels
       ? [{ op: 'remove', path: `/metadata/labels/${podMarks.verified.replace('/', '~1')}` }]
       : []),
+    ...steering,
   ];
-  if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : UNCHANGED;
-  const withheld = order === 'Inject' ? undefined : view.status.protection?.withheld;
+  if (findRestore(pod) !== undefined) return readsRoster(pod) ? { patch: marks } : { patch: steering };
+  // On an empty volume no safekeeper is better than one without the container.
+  const withheld = order === 'Inject' || newDisks.length > 0 ? undefined : view.status.protection?.withheld;
   if (withheld !== undefined && isWithheldFrom(withheld, idOf(view, pod)))
     return {
       patch: [],

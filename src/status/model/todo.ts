@@ -1,4 +1,5 @@
 import { labels } from '../../api/names.ts';
+import { describeOutages } from '../../api/outage-messages.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { countOf, shellWord } from '../../base/text.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
@@ -18,11 +19,13 @@ const GROUPS_MAX = 3;
 /** What should I do? The most urgent step is first, and none of the commands gives up data. */
 export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const { cluster, groups } = facts;
-  const away = unreachableIds(cluster);
+  const outages = outageSteps(cluster, context);
+  const away = unreachableIds(cluster).filter((id) => !outages.has(id));
   const rescue = rescueSteps(facts, context);
   const decisions = [...clusterSteps(facts, context), ...timelineSteps(facts, context)];
   const notes = [
     ...rescue,
+    ...outages.values(),
     ...(away.length === 0
       ? []
       : [
@@ -45,6 +48,16 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   return notes.length === 0
     ? answer('green', 'Nothing')
     : { style: 'yellow', verdict: countOf(notes.length, 'step'), notes };
+}
+
+/** By safekeeper. */
+function outageSteps(cluster: SafekeeperCluster, context: ViewContext): Map<number, Note> {
+  return new Map(
+    describeOutages(cluster.status?.protection).map(({ safekeeper, text, command }) => [
+      safekeeper,
+      { text, ...(command === undefined ? {} : { command: commandFor(cluster, command, context) }) },
+    ]),
+  );
 }
 
 /** One step for all timelines whose quorum is lost, whatever else is wrong. The command asks before it gives anything up. */

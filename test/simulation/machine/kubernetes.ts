@@ -36,6 +36,8 @@ export class Kubernetes {
   /** Those of the product to its custom resources. */
   refusesWrites = false;
   silencedAtMs = -Infinity;
+  /** Nodes whose kubelet does not reach it. */
+  readonly silentNodes = new Set<string>();
   readonly observers = new Set<(change: Change) => void>();
   readonly time: Time;
   private readonly collections = new Map<string, Map<string, Stored>>();

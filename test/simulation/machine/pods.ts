@@ -1,3 +1,4 @@
+import { nodeNamed } from '../../support/protection/nodes.ts';
 import type { Kubernetes, Stored } from './kubernetes.ts';
 
 export const POD_LABELS = { app: 'safekeeper' };
@@ -20,7 +21,7 @@ export class Pods {
     kubernetes.time.every(PROBE_INTERVAL_MS, () => this.probe());
   }
 
-  /** Returns its URL. */
+  /** Returns its URL. A pod that a scheduler has bound is started as it is. */
   create(
     ordinal: number,
     probe: () => boolean,
@@ -29,19 +30,25 @@ export class Pods {
   ): string {
     const name = nameOf(ordinal);
     this.probes.set(name, probe);
-    const pod = admit({
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: { name, labels: POD_LABELS },
-      spec: { nodeName: `node-${ordinal}`, containers: [{ name: 'safekeeper' }] },
-    });
+    const nodeName = `node-${ordinal}`;
+    const bound = this.kubernetes.get('pods', name);
+    if (!bound && !this.kubernetes.get('nodes', nodeName)) this.kubernetes.put('nodes', { ...nodeNamed(nodeName) });
+    const pod =
+      bound ??
+      admit({
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name, labels: POD_LABELS },
+        spec: { nodeName, containers: [{ name: 'safekeeper' }] },
+      });
     const status = { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false, this.kubernetes) };
     this.kubernetes.put('pods', { ...pod, status: { ...status, ...initStatus(pod, { running: {} }) } });
     return `http://${podIP}:7676`;
   }
 
   delete(ordinal: number): void {
-    this.kubernetes.delete('pods', nameOf(ordinal));
+    const { status } = (this.kubernetes.get('pods', nameOf(ordinal)) ?? {}) as { status?: { phase?: string } };
+    if (status?.phase !== 'Pending') this.kubernetes.delete('pods', nameOf(ordinal));
   }
 
   endInitContainer(ordinal: number, message: string): void {
@@ -56,6 +63,8 @@ export class Pods {
 
   private probe(): void {
     for (const pod of this.kubernetes.list('pods')) {
+      const { nodeName } = pod.spec as { nodeName?: string };
+      if (nodeName === undefined || this.kubernetes.silentNodes.has(nodeName)) continue;
       const responds = this.probes.get(pod.metadata.name)?.();
       if (responds === undefined || responds === isReady(pod)) continue;
       this.kubernetes.patch('pods', pod.metadata.name, { status: readiness(responds, this.kubernetes) });

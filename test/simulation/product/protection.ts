@@ -1,5 +1,7 @@
 import jsonPatch, { type Operation } from 'fast-json-patch';
 import { clusterSpecSchema } from '../../../src/api/cluster-spec.ts';
+import { annotations } from '../../../src/api/names.ts';
+import { parseNewDisk } from '../../../src/api/outages.ts';
 import { podMarks } from '../../../src/api/protection.ts';
 import { findRestore } from '../../../src/protection/pods/layout.ts';
 import { isReady, type Pod } from '../../../src/protection/pods/pod.ts';
@@ -106,8 +108,12 @@ export class Protection {
       status: resources.status,
       identities: resources.status.protection?.identities ?? [],
       pods: kubernetes.list('pods') as unknown as Pod[],
+      orderedDisk: parseNewDisk(kubernetes.list('safekeeperclusters')[0]?.metadata.annotations?.[annotations.newDisk]),
     };
-    return jsonPatch.applyPatch(pod, admit(view, pod, 'operator', isDryRun).patch as Operation[]).newDocument;
+    return jsonPatch.applyPatch(
+      pod,
+      admit(view, pod, 'operator', isDryRun, this.world.time.wallMs).patch as Operation[],
+    ).newDocument;
   }
 
   /** As the eviction API decides. A local volume stays behind. */

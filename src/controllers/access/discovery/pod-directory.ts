@@ -2,6 +2,7 @@ import { mapBounded } from '../../../base/concurrency.ts';
 import { describeError } from '../../../base/failure.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { BEING_RESTORED } from '../../../safekeeper/http-api/api.ts';
+import { FORMER_PROCESS } from '../connection/remedies.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /** Where a safekeeper was last found. */
@@ -100,7 +101,7 @@ export class PodDirectory {
           id,
           former === undefined
             ? `${url} and ${second?.pod.url} both respond with id ${id}`
-            : `${url} responds with id ${id}, which may still be in use at ${former}`,
+            : `${url} responds with id ${id}, ${FORMER_PROCESS} ${former}`,
         );
         extraCount += second === undefined ? 0 : more.length + 1;
         if (home === undefined) disputed.set(id, url);

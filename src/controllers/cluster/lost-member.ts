@@ -1,0 +1,35 @@
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { ScannedCluster } from '../../protection/scanned-cluster.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { isUpIn } from './census.ts';
+
+// What the timelines say about a safekeeper whose node is down.
+
+export function sharedWith(
+  { timelines, presence }: ClusterRuntime,
+  id: SafekeeperId,
+  from: number,
+  count: number,
+): ReturnType<ScannedCluster['sharedWith']> {
+  const isUp = isUpIn(presence);
+  const all = [...timelines.values()].flatMap(({ name, verdict }) => {
+    const witness = verdict?.witnesses.find((other) => other !== id && isUp(other));
+    const isMember = verdict?.isObsolete === false && verdict.sets.some((members) => members.includes(id));
+    return witness === undefined || !isMember ? [] : { name, witness: Number(witness) };
+  });
+  const start = from % Math.max(1, all.length);
+  return [...all.slice(start), ...all.slice(0, start)].slice(0, count);
+}
+
+export function whyNoNewDisk(cluster: ClusterRuntime, id: SafekeeperId): string | undefined {
+  if (cluster.paused !== undefined) return 'the cluster is paused';
+  if (cluster.brake !== undefined) return 'the storm brake is on';
+  if (cluster.migrations?.isBusy === true) return 'timelines are being migrated';
+  for (const record of cluster.timelines.values()) {
+    const { verdict, name } = record;
+    if (verdict?.rescue !== undefined) return 'a rescue is under way';
+    const isPaused = verdict?.conditions.some(({ type, status }) => type === 'Paused' && status === 'True') === true;
+    if (isPaused && record.involves(id)) return `timeline ${name.key} is paused`;
+  }
+  return undefined;
+}

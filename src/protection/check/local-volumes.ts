@@ -1,0 +1,56 @@
+import { isApiError } from '../../kube/api-error.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { setting } from '../findings/finding.ts';
+import { claimNameOf, readDisk } from '../nodes/facts.ts';
+import { volumePermissions } from '../nodes/permissions.ts';
+import type { ClusterView } from '../pods/cluster-view.ts';
+import { nodeOfVolume } from '../pods/nodes.ts';
+import type { Installation } from './installation.ts';
+
+/** Longer than a reboot of most machines. */
+export const USUAL_DELAY = { replaceVolumesAfter: '10m' };
+
+export const REPLACEMENT_NOTE =
+  `The volumes are bound to their nodes. When a node has been down for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
+  'everything, the operator deletes its PVC, retains the volume, and refills a new one. To leave that to a person, remove replaceVolumesAfter.';
+
+/** False where that cannot be read. */
+export async function hasLocalVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<boolean> {
+  try {
+    for (const pod of view.pods) {
+      const { volume } = await readDisk(client, view.namespace, claimNameOf(view, pod), signal);
+      if (nodeOfVolume(volume, []) !== undefined) return true;
+    }
+  } catch (error) {
+    if (!isApiError(error, 'Forbidden')) throw error;
+  }
+  return false;
+}
+
+/** For a cluster that exists. */
+export async function notesOnVolumes(client: KubeClient, view: ClusterView, signal: AbortSignal): Promise<string[]> {
+  const lacksSetting =
+    view.spec.protection?.replaceVolumesAfter === undefined && (await hasLocalVolumes(client, view, signal));
+  return [
+    ...(lacksSetting
+      ? [
+          `The volumes are bound to their nodes, so a dead node needs a person. To leave that to the operator, run ${setting(view, USUAL_DELAY)}, and apply this command's output again.`,
+        ]
+      : []),
+    ...(view.status.protection?.retainedVolumes ?? []).map(
+      ({ volume, safekeeper }) =>
+        `Volume ${volume} has outdated WAL of safekeeper ${safekeeper}. When you no longer need it, run \`kubectl delete pv ${volume}\`, and wipe its disk.`,
+    ),
+  ];
+}
+
+/** Only with the setting, and only where a policy can confine them. */
+export function permissionsForVolumes(
+  { name, account, guard }: Installation,
+  namespace: string,
+  protection: { readonly replaceVolumesAfter?: string | undefined } | undefined,
+): object[] {
+  return protection?.replaceVolumesAfter === undefined || guard === 'Unsupported'
+    ? []
+    : volumePermissions(name, account, namespace);
+}

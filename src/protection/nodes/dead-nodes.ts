@@ -1,0 +1,296 @@
+import { cut } from '../../api/bounds.ts';
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import { CLUSTER_RESOURCE } from '../../api/names.ts';
+import { type NewDisk, type Outage, RETAINED_VOLUMES_MAX, type RetainedVolume } from '../../api/outages.ts';
+import type { PodEvent, ProtectionStatus } from '../../api/protection.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { hasSameSettings } from '../../api/up-to-date.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import type { Logger } from '../../base/log.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
+import { parseDuration } from '../../base/units.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { keyOf } from '../../kube/object.ts';
+import type { EventNote, EventRecorder } from '../../kube/reporting/events.ts';
+import { isAllowed, unlessMissing } from '../api-calls.ts';
+import { podEvent } from '../disruptions/history.ts';
+import type { Evidence } from '../findings/evidence.ts';
+import { applyManifests, finding } from '../findings/finding.ts';
+import { type ClusterView, neededIds } from '../pods/cluster-view.ts';
+import { VOLUMES } from '../pods/nodes.ts';
+import { readView } from '../pods/read-view.ts';
+import { disksUnderWay } from '../pods/steering.ts';
+import { Recent, recheckMs, SLOW_RECHECK_MS } from '../recent.ts';
+import { attempt, type Round } from '../round.ts';
+import type { ScannedCluster } from '../scanned-cluster.ts';
+import { claimNameOf, type DiskFacts, podsOf, readDisk, readSurroundings, type Surroundings } from './facts.ts';
+import { type DiskStep, type DiskWrite, notSilent, planNewDisk } from './new-disk-plan.ts';
+import { isWrite, takeStep } from './new-disk-steps.ts';
+import { Outages, type OutagesOptions } from './outages.ts';
+import { whyNotRefilled } from './successor-problem.ts';
+
+export interface DeadNodesOptions extends OutagesOptions {
+  readonly client: KubeClient;
+  readonly isLeading: () => boolean;
+  readonly events: Pick<EventRecorder, 'record'>;
+  readonly log: Logger;
+}
+
+/** Their part of the status. */
+export interface NodesOutcome {
+  readonly protection: Pick<ProtectionStatus, 'outages' | 'retainedVolumes'>;
+  readonly internal: Pick<NonNullable<SafekeeperClusterStatus['internal']>, 'places' | 'newDisk'>;
+  /** The pod that it has just taken away. */
+  readonly removal?: PodEvent | undefined;
+}
+
+/** One reconcile's work on one safekeeper. */
+interface Turn {
+  readonly round: Round;
+  readonly evidence: Evidence;
+  readonly cluster: ScannedCluster;
+  readonly id: number;
+  readonly outage: Outage | undefined;
+  readonly decided: NewDisk | undefined;
+}
+
+const SURROUNDINGS_RECHECK_MS = 20_000;
+/** A decision whose claim still stands after this time is given up. */
+const START_TIMEOUT_MS = 5 * 60_000;
+
+/** Names the nodes that are down, and with `replaceVolumesAfter` gives their safekeepers new volumes: one step a reconcile. */
+export class DeadNodes {
+  private readonly options: DeadNodesOptions;
+  private readonly outages: Outages;
+  private readonly recent;
+  /** Monotonic. The other safekeepers' timelines have to be read after this, before the claim goes. */
+  private decidedAtMs: number;
+
+  constructor(options: DeadNodesOptions) {
+    const { clock } = options;
+    this.options = options;
+    this.outages = new Outages(options);
+    this.decidedAtMs = clock.monotonicMs();
+    this.recent = {
+      permission: new Recent<boolean>(clock),
+      surroundings: new Recent<Surroundings>(clock),
+      retained: new Recent<RetainedVolume[]>(clock),
+    };
+  }
+
+  async reconcile(round: Round, evidence: Evidence, cluster: ScannedCluster | undefined): Promise<NodesOutcome> {
+    const before = outcomeIn(evidence.status);
+    const mayReplace = await this.readPermission(round, evidence);
+    if (cluster === undefined) return before;
+    const seen = await attempt(round, 'read the nodes', () => this.outages.update(evidence, cluster, round.signal));
+    if (seen === undefined) return before;
+    this.reportOutages(round, before, seen.outages);
+    const stored = before.internal.newDisk;
+    const decided = disksUnderWay(evidence, evidence.nowMs).find((each) => each === stored);
+    const [outage] = seen.outages.filter(
+      ({ safekeeper, state }) =>
+        (decided?.safekeeper ?? safekeeper) === safekeeper &&
+        state !== 'Cordoned' &&
+        neededIds(evidence).includes(safekeeper),
+    );
+    const id = decided?.safekeeper ?? outage?.safekeeper;
+    const turn = id === undefined ? undefined : { round, evidence, cluster, id, outage, decided };
+    const isOn = turn !== undefined && (mayReplace || decided !== undefined);
+    const done = isOn
+      ? await attempt(round, `replace the volume of safekeeper ${id}`, () => this.advance(turn))
+      : undefined;
+    const newDisk = done === undefined ? (decided ?? over(stored)) : recordAfter(done, stored);
+    const outages = seen.outages.map((each) =>
+      each === outage && done !== undefined ? withOutlook(each, done) : each,
+    );
+    const retained = await this.readRetained(round, before.protection.retainedVolumes ?? [], done?.facts);
+    return {
+      protection: { outages: unlessEmpty(outages), retainedVolumes: unlessEmpty(retained) },
+      internal: { places: unlessEmpty(seen.places), newDisk },
+      removal: done?.removal,
+    };
+  }
+
+  private async readPermission(round: Round, view: ClusterView): Promise<boolean> {
+    if (view.spec.protection?.replaceVolumesAfter === undefined) return false;
+    const { client } = this.options;
+    const { namespace } = view;
+    const ask = async () =>
+      (await isAllowed(client, { namespace, verb: 'delete', resource: 'persistentvolumeclaims' }, round.signal)) &&
+      (await isAllowed(client, { verb: 'patch', resource: 'persistentvolumes' }, round.signal));
+    const allowed = await attempt(round, 'check permissions', () =>
+      this.recent.permission.get(undefined, recheckMs(true), ask),
+    );
+    if (allowed === false)
+      round.findings.push(
+        finding(
+          'PermissionMissing',
+          'The operator may not replace volumes, as replaceVolumesAfter asks.',
+          applyManifests(view),
+        ),
+      );
+    return allowed === true;
+  }
+
+  private async advance(turn: Turn): Promise<Advance> {
+    const { client, clock, requestReconcile, isLeading } = this.options;
+    const { round, evidence, id } = turn;
+    const facts = await this.readFacts(turn, evidence);
+    const step = planNewDisk(facts);
+    if (step.kind === 'Decide') this.decidedAtMs = clock.monotonicMs();
+    if (!isWrite(step) || turn.cluster.isPaused) return { facts, step };
+    const confirmed = await this.confirm(turn, step);
+    if (confirmed === undefined || !isLeading()) return { facts, step };
+    const done = await takeStep(client, evidence.namespace, confirmed, round.signal);
+    if (done === undefined) return { facts, step };
+    requestReconcile();
+    const result = { facts, step: { kind: 'Await', what: 'Release' } } as const;
+    if (confirmed.kind === 'DeletePod') {
+      const action = confirmed.how === 'Evict' ? 'Evicted' : 'Deleted';
+      return { ...result, removal: podEvent(evidence, confirmed.pod, action, 'NewDisk', clock.wallTimeMs()) };
+    }
+    this.tell(round, {
+      type: 'Normal',
+      reason: 'ReplacingVolume',
+      message: `For a new disk of safekeeper ${id}: ${done}.`,
+    });
+    return result;
+  }
+
+  /** Decides once more, on the newest facts. By the stored decision two operators agree on one, and the webhook knows it. */
+  private async confirm(turn: Turn, step: DiskWrite): Promise<DiskWrite | undefined> {
+    const { client } = this.options;
+    const { round, evidence, cluster, decided } = turn;
+    const takesAway = step.kind === 'DeleteClaim' || isForced(step);
+    if (takesAway && !(await this.isStillDispensable(turn))) return undefined;
+    const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, round.object.metadata, round.signal);
+    if (!hasSameSettings(round.object, stored) || !semanticEqual(stored.status?.internal?.newDisk, decided))
+      return undefined;
+    this.recent.surroundings.forget();
+    const { pods } = await readView(client, round.object, evidence.spec, round.signal);
+    const current = { ...evidence, pods, status: { ...evidence.status, ...cluster.maintenance() } };
+    const again = planNewDisk(await this.readFacts(turn, current));
+    return isWrite(again) && again.kind === step.kind && (takesAway || !isForced(again)) ? again : undefined;
+  }
+
+  private async isStillDispensable({ round: { signal }, evidence, cluster, id }: Turn): Promise<boolean> {
+    const others = neededIds(evidence).filter((other) => other !== id);
+    if (others.map((other) => cluster.readSince(other, this.decidedAtMs)).includes(false)) return false;
+    if (!(await this.outages.confirmSilence(id, evidence, cluster, signal))) return false;
+    const responses = await Promise.allSettled(
+      others.map(async (other) => await cluster.clientOf(other)?.nodeStatus(signal)),
+    );
+    return responses.every(({ status }) => status === 'fulfilled');
+  }
+
+  private async readFacts(
+    { round, evidence, cluster, id, outage, decided }: Turn,
+    view: ClusterView,
+  ): Promise<DiskFacts> {
+    const { client, clock } = this.options;
+    const pods = podsOf(view, id);
+    const input = [id, outage?.state, pods.map(({ metadata }) => metadata.uid), decided?.decidedAt];
+    const surroundings = await this.recent.surroundings.get(input, SURROUNDINGS_RECHECK_MS, () =>
+      readSurroundings(client, view, id, round.signal),
+    );
+    const disk = await readDisk(client, view.namespace, decided?.claim ?? claimNameOf(view, pods[0]), round.signal);
+    const delay = view.spec.protection?.replaceVolumesAfter;
+    const heldBy = delay === undefined ? 'replaceVolumesAfter is not set' : cluster.whyNoNewDisk(id);
+    return {
+      ...surroundings,
+      ...disk,
+      view,
+      id,
+      outage,
+      decided,
+      successorProblem: whyNotRefilled(evidence, id),
+      operator: { delayMs: delay === undefined ? 0 : parseDuration(delay), heldBy },
+      nowMs: clock.wallTimeMs(),
+    };
+  }
+
+  /** A volume is listed from the end of its claim until somebody deletes it. */
+  private async readRetained({ signal }: Round, before: readonly RetainedVolume[], facts: DiskFacts | undefined) {
+    const added = facts === undefined || isIntact(facts) ? undefined : facts.decided?.volume;
+    const all = [added ?? [], before.filter(({ volume }) => volume !== added?.volume)]
+      .flat()
+      .slice(0, RETAINED_VOLUMES_MAX);
+    const get = ({ volume: name }: RetainedVolume) => unlessMissing(this.options.client.get(VOLUMES, { name }, signal));
+    const read = async () => {
+      const found = await Promise.all(all.map(get));
+      return all.filter((_, index) => found[index] !== undefined);
+    };
+    return await this.recent.retained.get(all, SLOW_RECHECK_MS, read).catch(() => all);
+  }
+
+  private reportOutages(round: Round, { protection }: NodesOutcome, outages: readonly Outage[]): void {
+    for (const { safekeeper, node, state } of outages) {
+      const isKnown =
+        protection.outages?.some((each) => each.safekeeper === safekeeper && each.state === state) === true;
+      if (isKnown || state === 'Unknown' || state === 'Cordoned') continue;
+      this.tell(round, {
+        type: 'Warning',
+        reason: 'NodeDown',
+        message: `Node ${node} of safekeeper ${safekeeper} is down (${state}).`,
+      });
+    }
+  }
+
+  private tell({ object }: Round, note: EventNote): void {
+    this.options.log.info(
+      { cluster: keyOf(object), reason: note.reason, detail: note.message },
+      'Node or volume changed',
+    );
+    this.options.events.record(object, { ...note, isKept: true });
+  }
+}
+
+interface Advance {
+  readonly facts: DiskFacts;
+  readonly step: DiskStep;
+  readonly removal?: PodEvent;
+}
+
+/** As the status has it. */
+function outcomeIn({ protection, internal }: SafekeeperClusterStatus): NodesOutcome {
+  return {
+    protection: { outages: protection?.outages, retainedVolumes: protection?.retainedVolumes },
+    internal: { places: internal?.places, newDisk: internal?.newDisk },
+  };
+}
+
+/** A decision that is over stays, for the time of the next one. One that was withdrawn has changed nothing. */
+function recordAfter({ facts, step }: Advance, stored: NewDisk | undefined) {
+  const { decided, nowMs } = facts;
+  if (step.kind === 'Decide') return step.disk;
+  if (decided === undefined) return over(stored);
+  if (step.kind === 'Refuse') return undefined;
+  const isOverdue = isWrite(step) && isIntact(facts) && nowMs - Date.parse(decided.decidedAt) > START_TIMEOUT_MS;
+  return step.kind === 'Done' || isOverdue ? over(decided) : decided;
+}
+
+function isIntact({ claim, decided }: DiskFacts): boolean {
+  return claim?.metadata.uid === decided?.claimUid && claim?.metadata.deletionTimestamp === undefined;
+}
+
+function over(disk: NewDisk | undefined): NewDisk | undefined {
+  return disk === undefined ? undefined : { ...disk, isOver: true };
+}
+
+function withOutlook(outage: Outage, { facts: { decided, operator }, step }: Advance): Outage {
+  const dueMs = Date.parse(outage.silentSince ?? '') + (operator?.delayMs ?? 0);
+  const why = step.kind === 'Refuse' || step.kind === 'Hold' ? step.why : undefined;
+  return {
+    ...outage,
+    newDiskAt: decided?.decidedAt ?? (Number.isNaN(dueMs) ? undefined : formatTimestamp(dueMs)),
+    heldBy: why === undefined || why === notSilent(outage.safekeeper) ? undefined : cut(why),
+  };
+}
+
+function isForced(step: DiskWrite): boolean {
+  return step.kind === 'DeletePod' && step.how === 'Force';
+}
+
+function unlessEmpty<Item>(items: Item[]): Item[] | undefined {
+  return items.length === 0 ? undefined : items;
+}

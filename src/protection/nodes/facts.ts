@@ -1,0 +1,113 @@
+import type { V1StorageClass } from '@kubernetes/client-node';
+import type { NewDisk, Outage } from '../../api/outages.ts';
+import { mapBounded } from '../../base/concurrency.ts';
+import { type Claim, CLAIMS } from '../../kube/core-objects.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { BuiltIn, ResourceType } from '../../kube/object.ts';
+import { listAll, unlessMissing } from '../api-calls.ts';
+import { type ClusterView, idOf } from '../pods/cluster-view.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
+import { type Pod, PODS } from '../pods/pod.ts';
+import { whyNotOn } from '../pods/scheduling.ts';
+import { successorOf } from '../pods/successor.ts';
+import { readOwners } from '../pods/workloads.ts';
+import { isApiError } from '../../kube/api-error.ts';
+
+export type StorageClass = BuiltIn<V1StorageClass>;
+
+const STORAGE_CLASSES: ResourceType<StorageClass> = {
+  group: 'storage.k8s.io',
+  version: 'v1',
+  plural: 'storageclasses',
+  kind: 'StorageClass',
+  namespaced: false,
+};
+/** In a large Kubernetes only so many nodes are considered for the successor, because the pods of each are read. */
+const CANDIDATES_MAX = 50;
+const READ_CONCURRENCY = 8;
+
+/** What Kubernetes has outside the cluster's namespace. */
+export interface Surroundings {
+  readonly nodes: readonly Node[];
+  readonly volumes: readonly PersistentVolume[];
+  readonly classes: readonly StorageClass[];
+  /** The pod that the workload would create now, if the safekeeper has one. */
+  readonly next: Pod | undefined;
+  /** Nodes that it may fit, and the pods on them. */
+  readonly candidates: readonly Node[];
+  readonly neighbours: readonly Pod[];
+}
+
+/** All that the replacement of one safekeeper's volume is decided on. */
+export interface DiskFacts extends Surroundings {
+  /** Its pods were read before the claim. */
+  readonly view: ClusterView;
+  readonly id: number;
+  readonly claim: Claim | undefined;
+  readonly volume: PersistentVolume | undefined;
+  readonly outage: Outage | undefined;
+  /** What has been decided and stored. */
+  readonly decided: NewDisk | undefined;
+  /** Why the next pod would not be admitted with `restore`, as far as the one who asks can tell. */
+  readonly successorProblem: string | undefined;
+  /** Absent when a person asks, who does not wait for a node, and may accept a majority on one. */
+  readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
+  readonly nowMs: number;
+}
+
+type Reader = Pick<KubeClient, 'get' | 'list'>;
+
+/** A Deployment creates the next pod while the last one is still there. The scheduled one comes first. */
+export function podsOf(view: ClusterView, id: number): Pod[] {
+  const isWaiting = ({ spec }: Pod) => Number(spec.nodeName === undefined);
+  return view.pods.filter((pod) => idOf(view, pod) === id).toSorted((a, b) => isWaiting(a) - isWaiting(b));
+}
+
+export function claimNameOf({ identities }: ClusterView, pod: Pod | undefined): string | undefined {
+  const layout = pod === undefined ? undefined : layoutOf(pod, identities);
+  return layout?.ok === true ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined;
+}
+
+export async function readDisk(
+  client: Reader,
+  namespace: string,
+  name: string | undefined,
+  signal: AbortSignal,
+): Promise<Pick<DiskFacts, 'claim' | 'volume'>> {
+  const claim = name === undefined ? undefined : await unlessMissing(client.get(CLAIMS, { namespace, name }, signal));
+  const { volumeName = '' } = claim?.spec ?? {};
+  const volume = volumeName === '' ? undefined : await unlessMissing(client.get(VOLUMES, { name: volumeName }, signal));
+  return { claim, volume };
+}
+
+export async function readSurroundings(
+  client: Reader,
+  view: ClusterView,
+  id: number,
+  signal: AbortSignal,
+): Promise<Surroundings> {
+  const pods = podsOf(view, id).slice(0, 1);
+  const [nodes, volumes, classes, owners] = await Promise.all([
+    listAll(client, NODES, undefined, signal),
+    listAll(client, VOLUMES, undefined, signal),
+    listAll(client, STORAGE_CLASSES, undefined, signal),
+    readOwners(client, view.namespace, pods, signal),
+  ]);
+  const [next] = pods.map((pod) => successorOf(pod, owners.get(pod)?.workload));
+  const candidates = nodes
+    .filter((node) => next !== undefined && whyNotOn(next, node, { nodes: [node], pods: [] }) === undefined)
+    .slice(0, CANDIDATES_MAX);
+  const neighbours = await mapBounded(candidates, READ_CONCURRENCY, (node) => podsOn(client, node, signal));
+  return { nodes, volumes, classes, next, candidates, neighbours: neighbours.flat() };
+}
+
+/** With the permissions of one namespace, what the others use is unknown. */
+async function podsOn(client: Reader, { metadata }: Node, signal: AbortSignal): Promise<readonly Pod[]> {
+  try {
+    return (await client.list(PODS, { fieldSelector: `spec.nodeName=${metadata.name}` }, undefined, signal)).items;
+  } catch (error) {
+    if (isApiError(error, 'Forbidden')) return [];
+    throw error;
+  }
+}

@@ -1,0 +1,223 @@
+import { EMPTY_CLAIM_LENGTH_MAX, type NewDisk } from '../../api/outages.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import type { Claim } from '../../kube/core-objects.ts';
+import { isUnderWay, objectionTo } from '../disruptions/may-go.ts';
+import { entryOf, idOf, isReplaced, isVerified, neededIds } from '../pods/cluster-view.ts';
+import { isUp, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
+import { hasTemplate, isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
+import { isFitSuccessor, usesClaim } from '../pods/steering.ts';
+import { type DiskFacts, podsOf } from './facts.ts';
+import { homeOf, placeSuccessor } from './placement.ts';
+
+// "A node that is gone" in docs/internals/safety.md. Each step follows from the stored decision and from the objects as they are,
+// so whoever comes after a crash goes on.
+
+export type DiskStep =
+  /** Nothing has been deleted, and nothing may be. A stored decision is void. */
+  | { readonly kind: 'Refuse'; readonly why: string }
+  | { readonly kind: 'Delay' }
+  | { readonly kind: 'Decide'; readonly disk: NewDisk }
+  | DiskWrite
+  /** The claim's deletion cannot be undone, but the pod has to stay. */
+  | { readonly kind: 'Hold'; readonly why: string }
+  | { readonly kind: 'Await'; readonly what: 'Release' | 'Successor' }
+  | { readonly kind: 'Done' };
+
+export type DiskWrite =
+  | { readonly kind: 'Retain'; readonly volume: PersistentVolume }
+  | { readonly kind: 'DeleteClaim'; readonly claim: Claim }
+  /** `Force`: no kubelet will confirm its end. `Evict`: it may serve, so the budget has a say. */
+  | { readonly kind: 'DeletePod'; readonly pod: Pod; readonly how: 'Delete' | 'Force' | 'Evict' }
+  | { readonly kind: 'CreateClaim'; readonly disk: NewDisk };
+
+/** Between two replacements by the operator, so that a fault which kills node after node does not take disk after disk. */
+const REPLACEMENT_INTERVAL_MS = 60 * 60_000;
+/** Nodes that go down within this time of each other have a common cause, which usually ends. */
+const AT_ONCE_MS = 15 * 60_000;
+/** By these Kubernetes ties a claim to its volume and node. The last would bring them back. */
+const BINDING_ANNOTATION =
+  /^(pv|volume)\.kubernetes\.io\/|^volume\.beta\.kubernetes\.io\/storage-provisioner$|\/last-applied-configuration$/;
+
+/** The next step towards an empty volume for the safekeeper. A pure function, for the operator and for `repair --new-disk`. */
+export function planNewDisk(facts: DiskFacts): DiskStep {
+  const { decided, claim, volume } = facts;
+  if (decided === undefined) return decide(facts);
+  if (claim === undefined || claim.metadata.uid !== decided.claimUid) return finish(facts, decided);
+  const isIntact = claim.metadata.deletionTimestamp === undefined;
+  // A safekeeper that has returned too late would lose its disk at any next restart. Better now, with the budget's consent.
+  const alive = isIntact || !isHomeUp(facts) ? whyAlive(facts) : undefined;
+  const why = alive ?? whyNeeded(facts) ?? (isIntact ? whyNotNow(facts, claim) : undefined);
+  if (why !== undefined) return { kind: isIntact ? 'Refuse' : 'Hold', why };
+  const retain = volume !== undefined && volume.spec?.persistentVolumeReclaimPolicy !== 'Retain';
+  if (retain) return { kind: 'Retain', volume };
+  // A pod without a node does not hold the claim, and would take the new one as it is.
+  const [holder, unfit] = [usersOf(facts, decided).find(isScheduled), unfitPod(facts, decided)];
+  if (unfit !== undefined) return deletePod(facts, unfit);
+  if (isIntact) return { kind: 'DeleteClaim', claim };
+  return holder === undefined ? { kind: 'Await', what: 'Release' } : deletePod(facts, holder);
+}
+
+function decide(facts: DiskFacts): DiskStep {
+  const { view, id, claim, operator, outage, nowMs } = facts;
+  const [pod] = podsOf(view, id);
+  if (pod === undefined) return refuse(`no pod is known to be safekeeper ${id}`);
+  if (claim === undefined) return refuse(`the data of pod ${pod.metadata.name} is on no PersistentVolumeClaim`);
+  const why = whyNotOurs(facts, pod, claim) ?? whyAlive(facts) ?? whyNeeded(facts) ?? whyNotAlone(facts);
+  if (why !== undefined) return refuse(why);
+  const placement = placeSuccessor(facts, claim);
+  if (!placement.ok) return refuse(placement.error);
+  const emptyClaim = JSON.stringify(emptyLike(claim));
+  if (emptyClaim.length > EMPTY_CLAIM_LENGTH_MAX) return refuse(`claim ${claim.metadata.name} is too large to record`);
+  if (operator !== undefined && !(nowMs - Date.parse(outage?.silentSince ?? '') >= operator.delayMs))
+    return { kind: 'Delay' };
+  const { name, uid: claimUid = '' } = claim.metadata;
+  const disk = { safekeeper: id, podUid: pod.metadata.uid, claim: name, claimUid, emptyClaim, ...placement.value };
+  const volume =
+    facts.volume === undefined
+      ? undefined
+      : { volume: facts.volume.metadata.name, safekeeper: id, node: homeOf(facts) };
+  return { kind: 'Decide', disk: { ...disk, volume, decidedAt: formatTimestamp(nowMs) } };
+}
+
+/** The old claim is gone. */
+function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
+  const users = usersOf(facts, decided);
+  // Somebody has removed the claim's finalizer, so the old pod may have outlived it.
+  const old = users.find((pod) => pod.metadata.uid === decided.podUid && isScheduled(pod));
+  const pod = old ?? unfitPod(facts, decided);
+  const why = old === undefined ? facts.successorProblem : (whyAlive(facts) ?? whyNeeded(facts));
+  if (pod !== undefined) return why === undefined ? deletePod(facts, pod) : { kind: 'Hold', why };
+  if (facts.claim === undefined) return { kind: 'CreateClaim', disk: decided };
+  return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
+}
+
+function whyNotOurs({ view, id }: DiskFacts, pod: Pod, { metadata: { name } }: Claim): string | undefined {
+  if (isReplaced(view, id)) return `safekeeper ${id} is replaced by another one`;
+  if (workloadOf(pod) === undefined) return `nothing would create pod ${pod.metadata.name} again`;
+  const sharing = view.pods.find((other) => idOf(view, other) !== id && usesClaim(other, name));
+  return sharing === undefined ? undefined : `pod ${sharing.metadata.name} uses claim ${name}, too`;
+}
+
+/** Whether the disk is dispensable, and can be refilled. Asked again before each deletion. */
+function whyNeeded(facts: DiskFacts): string | undefined {
+  const { view, id, successorProblem } = facts;
+  const [pod] = podsOf(view, id);
+  const isProven = (other: number) => view.pods.some((each) => idOf(view, each) === other && isVerified(view, each));
+  const unproven = neededIds(view).find((other) => other !== id && !isProven(other));
+  return (
+    (pod === undefined ? whyTimelinesNeed(facts) : objectionTo(view, pod, true)) ??
+    (unproven === undefined ? undefined : `safekeeper ${unproven} has not shown all its replicas`) ??
+    (view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy') ??
+    successorProblem
+  );
+}
+
+function whyTimelinesNeed({ view: { status }, id }: DiskFacts): string | undefined {
+  const isSpare = status.maintenance?.allowed === true || status.maintenance?.needed?.includes(id) === false;
+  return isSpare && status.timelines?.unavailable === undefined ? undefined : 'timelines cannot do without it';
+}
+
+/** Only a kubelet can confirm the end of a process. The state of a Node, and its deletion, are signs. */
+function whyAlive(facts: DiskFacts): string | undefined {
+  const { view, id, outage } = facts;
+  const pods = podsOf(view, id);
+  if (outage?.signOfLife !== undefined)
+    return `safekeeper ${id} still runs on node ${outage.node ?? '(unknown)'}: ${outage.signOfLife}`;
+  const responds = view.status.safekeepers?.some((each) => each.id === id && each.reachable) === true;
+  if (responds || (isHomeUp(facts) && pods.some((pod) => isReady(pod) || entryOf(view, pod)?.reachable === true)))
+    return `safekeeper ${id} runs, so its disk is there`;
+  const hasKubelet = isHomeUp(facts) && (outage === undefined || outage.state === 'Cordoned');
+  return hasKubelet || outage?.silentSince !== undefined ? undefined : notSilent(id);
+}
+
+function isHomeUp(facts: DiskFacts): boolean {
+  return isUp(facts.nodes.find(({ metadata }) => metadata.name === homeOf(facts)));
+}
+
+export function notSilent(id: number): string {
+  return `the operator has not found safekeeper ${id} silent yet`;
+}
+
+/** What a decision rests on until the claim is deleted. */
+function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
+  // Between two pods there is none to place.
+  const placement = facts.next === undefined ? undefined : placeSuccessor(facts, claim);
+  return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error : undefined);
+}
+
+/** What the operator leaves to a person. */
+function whyNotAlone(facts: DiskFacts): string | undefined {
+  const { view, id, operator, volume, nodes, outage } = facts;
+  if (operator === undefined) return undefined;
+  const home = nodeOfVolume(volume, nodes);
+  if (home === undefined) return 'it is not bound to a node, so it can move with its pod';
+  if (isUp(nodes.find(({ metadata }) => metadata.name === home))) return `its node ${home} is up`;
+  if (!podsOf(view, id).every(hasTemplate)) return 'its pod has no StatefulSet or Deployment';
+  if (view.spec.recovery.mode !== 'Automatic') return 'spec.recovery.mode is not Automatic';
+  if (isUnderWay(view.status.protection?.repair) && view.status.protection?.repair?.safekeeper !== id)
+    return 'the repair of another safekeeper is under way';
+  if (view.status.replacements?.some(({ copied, timelines }) => copied < timelines) === true)
+    return 'timelines are moving to another safekeeper';
+  return operator.heldBy ?? whyTooSoon(facts) ?? whyWidespread(facts, home, Date.parse(outage?.since ?? ''));
+}
+
+function whyTooSoon({ view, claim, decided, nowMs }: DiskFacts): string | undefined {
+  if (decided !== undefined) return undefined;
+  // A command that has stopped halfway is finished.
+  const order = view.orderedDisk?.claimUid === claim?.metadata.uid ? undefined : view.orderedDisk;
+  const last = [view.status.internal?.newDisk, order].find(
+    (each) => Math.abs(nowMs - Date.parse(each?.decidedAt ?? '')) < REPLACEMENT_INTERVAL_MS,
+  );
+  return last === undefined ? undefined : `it replaces one volume an hour, and the last one was at ${last.decidedAt}`;
+}
+
+function whyWidespread({ nodes }: DiskFacts, home: string, sinceMs: number): string | undefined {
+  const others = nodes.filter(({ metadata }) => metadata.name !== home);
+  const down = others.filter((node) => !isUp(node));
+  const total = others.length + 1;
+  if (2 * (down.length + 1) >= total) return `${down.length + 1} of ${total} nodes are down`;
+  const zone = zoneOf(nodes.find(({ metadata }) => metadata.name === home));
+  const inZone = others.filter((node) => zone !== undefined && zoneOf(node) === zone);
+  if (inZone.length > 0 && !inZone.some(isUp)) return `all nodes of zone ${zone} are down`;
+  const atOnce = down.filter((node) => !(Math.abs(stateOf(node).sinceMs - sinceMs) > AT_ONCE_MS)).length + 1;
+  return atOnce > Math.max(1, total / 10) ? `${atOnce} of ${total} nodes went down at once` : undefined;
+}
+
+function usersOf({ view }: DiskFacts, { claim }: NewDisk): Pod[] {
+  return view.pods.filter((pod) => usesClaim(pod, claim));
+}
+
+function unfitPod(facts: DiskFacts, decided: NewDisk): Pod | undefined {
+  return usersOf(facts, decided).find(
+    (pod) => !isScheduled(pod) && !isTerminating(pod) && !isFitSuccessor(pod, decided),
+  );
+}
+
+function isScheduled({ spec }: Pod): boolean {
+  return spec.nodeName !== undefined;
+}
+
+function deletePod(facts: DiskFacts, pod: Pod): DiskStep {
+  const { nodes } = facts;
+  const isForced = isScheduled(pod) && !isUp(nodes.find(({ metadata }) => metadata.name === pod.spec.nodeName));
+  const isAsked = isTerminating(pod) && (!isForced || pod.metadata.deletionGracePeriodSeconds === 0);
+  const how = isScheduled(pod) && whyAlive(facts) !== undefined ? 'Evict' : 'Delete';
+  return isAsked ? { kind: 'Await', what: 'Release' } : { kind: 'DeletePod', pod, how: isForced ? 'Force' : how };
+}
+
+function refuse(why: string): DiskStep {
+  return { kind: 'Refuse', why };
+}
+
+function emptyLike({ metadata, spec }: Claim): Pick<Claim, 'metadata' | 'spec'> {
+  const { name, labels = {}, ownerReferences = [] } = metadata;
+  const annotations = Object.fromEntries(
+    Object.entries(metadata.annotations ?? {}).filter(([key]) => !BINDING_ANNOTATION.test(key)),
+  );
+  const { volumeName: _volume, dataSource: _source, dataSourceRef: _reference, ...request } = spec;
+  // An owner that is the old pod would take the new claim along. To block an owner's deletion takes a permission for it.
+  const owners = ownerReferences
+    .filter(({ kind }) => kind !== 'Pod')
+    .map((owner) => ({ ...owner, blockOwnerDeletion: false }));
+  return { metadata: { name, labels, annotations, ownerReferences: owners }, spec: request };
+}

@@ -1,0 +1,58 @@
+import { assertNever } from '../../base/assert.ts';
+import { parseJson } from '../../base/json.ts';
+import { KubeApiError } from '../../kube/api-error.ts';
+import { type Claim, CLAIMS } from '../../kube/core-objects.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { VOLUMES } from '../pods/nodes.ts';
+import { PODS } from '../pods/pod.ts';
+import type { DiskStep, DiskWrite } from './new-disk-plan.ts';
+
+export function isWrite(step: DiskStep): step is DiskWrite {
+  return ['Retain', 'DeleteClaim', 'DeletePod', 'CreateClaim'].includes(step.kind);
+}
+
+/** Changes only the very object that was planned for. Returns what it has done, or undefined if that has changed or must wait. */
+export async function takeStep(
+  client: Pick<KubeClient, 'create' | 'delete' | 'evict' | 'mergePatch'>,
+  namespace: string,
+  step: DiskWrite,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    switch (step.kind) {
+      case 'Retain': {
+        const { name, resourceVersion } = step.volume.metadata;
+        const patch = { metadata: { resourceVersion }, spec: { persistentVolumeReclaimPolicy: 'Retain' } };
+        await client.mergePatch(VOLUMES, { name }, patch, signal);
+        return `persistentvolume/${name} retained`;
+      }
+      case 'DeleteClaim': {
+        const { name, uid = '', resourceVersion = '' } = step.claim.metadata;
+        // Not one that was bound meanwhile, to a volume that is not retained.
+        await client.delete(CLAIMS, { namespace, name }, { preconditions: { uid, resourceVersion } }, signal);
+        return `persistentvolumeclaim/${name} deleted`;
+      }
+      case 'DeletePod': {
+        const { name, uid = '', resourceVersion = '' } = step.pod.metadata;
+        // Not one that was scheduled meanwhile, or whose kubelet has reported again.
+        const options = {
+          preconditions: { uid, resourceVersion },
+          ...(step.how === 'Force' ? { gracePeriodSeconds: 0 } : {}),
+        };
+        await client[step.how === 'Evict' ? 'evict' : 'delete'](PODS, { namespace, name }, options, signal);
+        return `pod/${name} ${{ Delete: 'deleted', Force: 'force deleted', Evict: 'evicted' }[step.how]}`;
+      }
+      case 'CreateClaim': {
+        const { metadata, spec } = parseJson(step.disk.emptyClaim) as Claim;
+        const own = { ...metadata, namespace, name: step.disk.claim };
+        await client.create(CLAIMS, { apiVersion: 'v1', kind: CLAIMS.kind, metadata: own, spec }, signal);
+        return `persistentvolumeclaim/${own.name} created`;
+      }
+      default:
+        return assertNever(step);
+    }
+  } catch (error) {
+    if (error instanceof KubeApiError && [404, 409, 429].includes(error.code)) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,123 @@
+import type { NewDisk } from '../../api/outages.ts';
+import { matchesSelector } from '../../api/pod-selection.ts';
+import { err, ok, type Result } from '../../base/result.ts';
+import type { Claim } from '../../kube/core-objects.ts';
+import { isAccepted, setting } from '../findings/finding.ts';
+import { idOf, memberSetsOf, neededIds } from '../pods/cluster-view.ts';
+import { type Node, nodeOfVolume, type PersistentVolume, zoneOf } from '../pods/nodes.ts';
+import { amountOf, matchesNode, whyNotOn } from '../pods/scheduling.ts';
+import { type DiskFacts, podsOf } from './facts.ts';
+
+export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones'>;
+
+const ANYWHERE: Placement = { avoidNodes: [], avoidZones: [] };
+
+/** The node that has the safekeeper's data, or else the last one that ran it. */
+export function homeOf({ view, id, volume, nodes }: DiskFacts): string | undefined {
+  const place = view.status.internal?.places?.find(({ safekeeper }) => safekeeper === id);
+  return nodeOfVolume(volume, nodes) ?? podsOf(view, id)[0]?.spec.nodeName ?? place?.node;
+}
+
+/** Where the successor must not go, or why it has nowhere to go. */
+export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement, string> {
+  const { view, operator } = facts;
+  const fitting = fittingNodes(facts, claim);
+  if (fitting.length === 0) return err('no ready node fits its pod and has a volume for it');
+  const placement = crowdedPlaces(facts);
+  const isFree = (node: Node) =>
+    !placement.avoidNodes.includes(node.metadata.name) && !placement.avoidZones.includes(zoneOf(node) ?? '');
+  const isFirstToBind = bindsAtOnce(facts, claim);
+  const canSteer = view.spec.protection?.injectRestore === true && !isFirstToBind;
+  if (canSteer && fitting.some(isFree)) return ok(placement);
+  const reachable = isFirstToBind ? facts.nodes.filter((node) => hasVolume(facts, claim, node)) : fitting;
+  const wrong = reachable.find((node) => !isFree(node) || !fitting.includes(node));
+  if (wrong === undefined) return ok(ANYWHERE);
+  const isNodeShared = placement.avoidNodes.includes(wrong.metadata.name) || isFree(wrong);
+  const hasOtherNode = canSteer && fitting.some(({ metadata }) => !placement.avoidNodes.includes(metadata.name));
+  const reason = isNodeShared && !hasOtherNode ? 'MajorityOnOneNode' : 'MajorityInOneZone';
+  if (operator === undefined && isAccepted(view.spec, { reason })) return ok(ANYWHERE);
+  const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), reason];
+  const accept = operator === undefined ? `, or accept that with ${setting(view, { acceptedFindings })}` : '';
+  if (isFirstToBind)
+    return err(
+      `its new volume may be on node ${wrong.metadata.name}. Use a StorageClass with WaitForFirstConsumer${accept}`,
+    );
+  const shared = `its successor could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
+  return err(`${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}${accept}`);
+}
+
+function fittingNodes(facts: DiskFacts, claim: Claim): Node[] {
+  const { view, id, next, nodes, candidates, neighbours } = facts;
+  const own = podsOf(view, id).map(({ metadata }) => metadata.uid);
+  const all = new Map([...neighbours, ...view.pods].map((pod) => [pod.metadata.uid, pod]));
+  const around = { nodes, pods: [...all.values()].filter(({ metadata }) => !own.includes(metadata.uid)) };
+  return candidates.filter(
+    (node) => next !== undefined && whyNotOn(next, node, around) === undefined && hasVolume(facts, claim, node),
+  );
+}
+
+/** Its own node and zone are left out: there nothing gets worse, and a pod that keeps the old claim has to get there. */
+function crowdedPlaces(facts: DiskFacts): Placement {
+  const { view, id, nodes } = facts;
+  const home = homeOf(facts);
+  const zoneOfNode = (name: string | undefined) => zoneOf(nodes.find(({ metadata }) => metadata.name === name));
+  const others = view.pods.flatMap((pod) => {
+    const [other, node] = [idOf(view, pod), pod.spec.nodeName];
+    return other === undefined || other === id || node === undefined || !neededIds(view).includes(other)
+      ? []
+      : { id: other, node, zone: zoneOfNode(node) };
+  });
+  const sets = memberSetsOf(view).filter((members) => members.includes(id));
+  // Where the members are not known, any two safekeepers may be two of a timeline's three.
+  const tipsOver = (zone: string) => {
+    const there = others.filter((each) => each.zone === zone).map((each) => each.id);
+    const countIn = (members: readonly number[]) => members.filter((each) => there.includes(each)).length;
+    return sets.length === 0
+      ? there.length === 1
+      : sets.some((members) => countIn(members) === Math.floor(members.length / 2));
+  };
+  const zones = isAccepted(view.spec, { reason: 'MajorityInOneZone' }) ? [] : others.flatMap(({ zone }) => zone ?? []);
+  return {
+    avoidNodes: [...new Set(others.map(({ node }) => node))].filter((node) => node !== home).sort(),
+    avoidZones: [...new Set(zones)].filter((zone) => zone !== zoneOfNode(home) && tipsOver(zone)).sort(),
+  };
+}
+
+function classOf({ classes }: DiskFacts, { spec }: Claim) {
+  return classes.find(({ metadata }) => metadata.name === spec.storageClassName);
+}
+
+/** Then the volume chooses the node, and not the pod. */
+function bindsAtOnce(facts: DiskFacts, claim: Claim): boolean {
+  const isLocal = nodeOfVolume(facts.volume, facts.nodes) !== undefined;
+  return isLocal && classOf(facts, claim)?.volumeBindingMode !== 'WaitForFirstConsumer';
+}
+
+/** Whether a provisioner has enough free space is not known. */
+function hasVolume(facts: DiskFacts, claim: Claim, node: Node): boolean {
+  const { provisioner = 'kubernetes.io/no-provisioner', allowedTopologies = [] } = classOf(facts, claim) ?? {};
+  const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) => ({
+    matchExpressions: matchLabelExpressions.map((each) => ({ ...each, operator: 'In' })),
+  }));
+  const isProvisioned =
+    provisioner !== 'kubernetes.io/no-provisioner' &&
+    (nodeSelectorTerms.length === 0 || matchesNode({ nodeSelectorTerms }, node));
+  return (
+    isProvisioned ||
+    facts.volumes.some((each) => isAvailableFor(each, claim) && matchesNode(each.spec?.nodeAffinity?.required, node))
+  );
+}
+
+function isAvailableFor({ metadata, spec = {} }: PersistentVolume, claim: Claim): boolean {
+  const { storageClassName = '', resources, accessModes = [], selector = {} } = claim.spec;
+  const { claimRef } = spec;
+  const isReserved = claimRef?.name === claim.metadata.name && claimRef.namespace === claim.metadata.namespace;
+  return (
+    (claimRef === undefined || (isReserved && claimRef.uid === undefined)) &&
+    metadata.deletionTimestamp === undefined &&
+    (spec.storageClassName ?? '') === storageClassName &&
+    amountOf(spec.capacity?.['storage'] ?? '') >= amountOf(resources?.requests?.['storage'] ?? '0') &&
+    accessModes.every((mode) => spec.accessModes?.includes(mode) === true) &&
+    matchesSelector(selector, metadata.labels ?? {})
+  );
+}

@@ -1,0 +1,70 @@
+import type { Clock } from '../../base/clock.ts';
+import { startDeadline } from '../../base/deadline.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
+import type { ScannedCluster } from '../scanned-cluster.ts';
+
+/** `Unclear`: a peer could not be asked. */
+export type Heard = { readonly kind: 'Silent' | 'Unclear' } | { readonly kind: 'Alive'; readonly sign: string };
+
+/** Timelines that one probe reads. The probes take turns through all of them. */
+export const SAMPLE_SIZE = 16;
+/** Between the two reads of a timeline. */
+const LISTEN_MS = 2_000;
+const READ_TIMEOUT_MS = 5_000;
+
+/**
+ * Looks for a sign that a safekeeper still runs. The operator may be the one who is cut off, so it also asks the peers: they
+ * hear of it through the storage broker, and peer_horizon_lsn advances only when every member acknowledges WAL.
+ */
+export async function listenFor(
+  { id, url, turn }: { readonly id: number; readonly url: string | undefined; readonly turn: number },
+  cluster: Pick<ScannedCluster, 'clientAt' | 'clientOf' | 'sharedWith'>,
+  clock: Pick<Clock, 'sleep'>,
+  signal: AbortSignal,
+): Promise<Heard> {
+  const sample = cluster.sharedWith(id, turn * SAMPLE_SIZE, SAMPLE_SIZE);
+  const read = async () => {
+    using deadline = startDeadline(READ_TIMEOUT_MS, 'reading the peers', signal);
+    const answers = sample.map(({ name, witness }) =>
+      cluster
+        .clientOf(witness)
+        ?.timelineStatus(name, deadline.signal)
+        .catch(() => undefined),
+    );
+    return (await Promise.all(answers.map(async (each) => await each))).map((each) =>
+      each?.kind === 'Status' ? each.status : undefined,
+    );
+  };
+  const before = await read();
+  const [response] = await Promise.all([
+    url === undefined ? undefined : responseOf(cluster.clientAt(url), id, signal),
+    clock.sleep(LISTEN_MS, signal),
+  ]);
+  if (response !== undefined) return { kind: 'Alive', sign: response };
+  const after = await read();
+  signal.throwIfAborted();
+  if (
+    after.some(
+      (status, index) => status !== undefined && status.peerHorizonLsn > (before[index] ?? status).peerHorizonLsn,
+    )
+  )
+    return { kind: 'Alive', sign: 'it acknowledges WAL of a compute' };
+  if (after.some((status) => status?.peers.some((peer) => Number(peer.id) === id) === true))
+    return { kind: 'Alive', sign: 'its peers hear from it' };
+  return { kind: [...before, ...after].includes(undefined) ? 'Unclear' : 'Silent' };
+}
+
+/** Whatever responds may be that safekeeper, unless it names another id. A certificate for a name fails at an IP address. */
+async function responseOf(client: SafekeeperClient, id: number, signal: AbortSignal): Promise<string | undefined> {
+  using deadline = startDeadline(LISTEN_MS, 'reading its last address', signal);
+  try {
+    return Number((await client.nodeStatus(deadline.signal)).id) === id ? `it responds at ${client.url}` : undefined;
+  } catch (error) {
+    signal.throwIfAborted();
+    const isUnreachable = error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
+    return isUnreachable && !/certificate/i.test(describeError(error))
+      ? undefined
+      : `something responds at ${client.url}`;
+  }
+}

@@ -1,0 +1,37 @@
+import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
+import type { Finding } from '../../api/protection.ts';
+import type { Evidence } from '../findings/evidence.ts';
+import { rehearsalOf } from '../proofs/rehearsals.ts';
+import { podsOf } from './facts.ts';
+
+/** Findings with which the next pod may not start, or not refill its disk. */
+const OF_SUCCESSORS: ReadonlySet<string> = new Set([
+  'WebhookUnavailable',
+  'PodRefused',
+  'PodWouldNotStart',
+  'RestoreDoesNotRun',
+  'RestoreRefused',
+  'ImageNotPullable',
+  'NetworkPolicyMissing',
+  'RestoreMisconfigured',
+  'PeersUnreachable',
+]);
+
+/** What the operator has reported against any pod's successor. */
+export function doubtAboutSuccessor({ protection }: SafekeeperClusterStatus): Finding | undefined {
+  return protection?.findings.find(({ reason }) => OF_SUCCESSORS.has(reason));
+}
+
+/** The operator itself needs a dry run. Between two pods of a StatefulSet that of any workload has to do. */
+export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
+  const { status, rehearsals = [], registration } = evidence;
+  const reason = doubtAboutSuccessor(status)?.reason ?? status.protection?.withheld?.reason;
+  if (reason !== undefined) return `its successor would not be refilled (${reason})`;
+  const [pod] = podsOf(evidence, id);
+  const isProven = (pod === undefined ? rehearsals : [rehearsalOf(evidence, pod) ?? []].flat()).some(
+    ({ restore, admission }) =>
+      admission?.kind === 'Admitted' &&
+      (restore === 'Template' || (restore === 'Webhook' && registration?.isRegistered === true)),
+  );
+  return isProven ? undefined : 'no dry run has shown that its successor gets the restore container';
+}

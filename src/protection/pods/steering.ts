@@ -1,0 +1,74 @@
+import type { NewDisk } from '../../api/outages.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { findRestore } from './layout.ts';
+import { ZONE } from './nodes.ts';
+import type { Pod } from './pod.ts';
+
+// The first node of a pod with a new local volume is its last. A preferred anti-affinity would let it join another safekeeper.
+
+/** `repair` does not wait for the successor, so its decision ends by itself. */
+const ORDER_LIFETIME_MS = 10 * 60_000;
+
+/** The decisions of the operator and of a person that still have steps left, or may. */
+export function disksUnderWay({ status, orderedDisk: order }: ClusterView, nowMs: number): NewDisk[] {
+  const isRecent = Math.abs(nowMs - Date.parse(order?.decidedAt ?? '')) < ORDER_LIFETIME_MS;
+  const own = status.internal?.newDisk;
+  const isOverruled = own?.safekeeper === order?.safekeeper && (order?.decidedAt ?? '') >= (own?.decidedAt ?? '');
+  return [isRecent ? order : undefined, isOverruled || own?.isOver === true ? undefined : own].flatMap(
+    (each) => each ?? [],
+  );
+}
+
+export function usesClaim({ spec }: Pod, name: string): boolean {
+  return spec.volumes?.some((volume) => volume.persistentVolumeClaim?.claimName === name) === true;
+}
+
+/** Whether the pod may get the empty volume. */
+export function isFitSuccessor(pod: Pod, disk: NewDisk): boolean {
+  const isSteered = semanticEqual(steered(pod, disk).spec.affinity, pod.spec.affinity);
+  return pod.metadata.uid !== disk.podUid && findRestore(pod) !== undefined && isSteered;
+}
+
+/** Whether a pod that misses the webhook now would start on an empty volume. */
+export function awaitsSuccessor(view: ClusterView, nowMs: number): boolean {
+  return disksUnderWay(view, nowMs).some(
+    (disk) => !view.pods.some((pod) => usesClaim(pod, disk.claim) && isFitSuccessor(pod, disk)),
+  );
+}
+
+/** The decisions by which the pod may get an empty volume. */
+export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
+  return disksUnderWay(view, nowMs).filter(({ claim }) => usesClaim(pod, claim));
+}
+
+/** JSON Patch for a pod that is being created. */
+export function steeringPatch(pod: Pod, disks: readonly NewDisk[]): object[] {
+  const next = disks.reduce(steered, pod);
+  return next === pod ? [] : [{ op: 'add', path: '/spec/affinity', value: next.spec.affinity }];
+}
+
+/** Terms are alternatives, so each gets all requirements. One for a field takes a single value. */
+function steered(pod: Pod, { avoidNodes, avoidZones }: Pick<NewDisk, 'avoidNodes' | 'avoidZones'>): Pod {
+  if (avoidNodes.length + avoidZones.length === 0) return pod;
+  const { affinity } = pod.spec;
+  const terms = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [{}];
+  const nodeSelectorTerms = terms.map(({ matchFields = [], matchExpressions = [] }) => {
+    const fields = excluding(matchFields, 'metadata.name', avoidNodes);
+    const labels = excluding(matchExpressions, ZONE, avoidZones);
+    return {
+      ...(fields.length === 0 ? {} : { matchFields: fields }),
+      ...(labels.length === 0 ? {} : { matchExpressions: labels }),
+    };
+  });
+  const nodeAffinity = {
+    ...affinity?.nodeAffinity,
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms },
+  };
+  return { ...pod, spec: { ...pod.spec, affinity: { ...affinity, nodeAffinity } } };
+}
+
+function excluding<Requirement>(present: readonly Requirement[], key: string, values: readonly string[]) {
+  const wanted = values.map((value) => ({ key, operator: 'NotIn', values: [value] }));
+  return [...present, ...wanted.filter((each) => !present.some((other) => semanticEqual(other, each)))];
+}

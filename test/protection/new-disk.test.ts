@@ -1,0 +1,288 @@
+import jsonPatch, { type Operation } from 'fast-json-patch';
+import { describe, expect, test } from 'vitest';
+import { describeOutages } from '../../src/api/outage-messages.ts';
+import { type NewDisk, type Outage, parseNewDisk } from '../../src/api/outages.ts';
+import type { DiskFacts } from '../../src/protection/nodes/facts.ts';
+import { planNewDisk } from '../../src/protection/nodes/new-disk-plan.ts';
+import { NOTHING_YET } from '../../src/protection/observe.ts';
+import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';
+import { findRestore } from '../../src/protection/pods/layout.ts';
+import { type Node, ZONE } from '../../src/protection/pods/nodes.ts';
+import type { Pod } from '../../src/protection/pods/pod.ts';
+import { awaitsSuccessor, isFitSuccessor } from '../../src/protection/pods/steering.ts';
+import { admit } from '../../src/protection/webhook/admit.ts';
+import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
+import { pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
+
+const [DIED, NOW] = ['2030-01-01T12:00:00Z', '2030-01-01T12:11:00Z'];
+const nowMs = Date.parse(NOW);
+const DOWN = { downSince: DIED };
+const UNREADY = { conditions: [{ type: 'Ready', status: 'False' }] };
+const OUTAGE: Outage = { safekeeper: 3, node: 'node-3', state: 'NotReady', since: DIED, silentSince: DIED };
+const LOCAL = {
+  apiVersion: 'storage.k8s.io/v1',
+  kind: 'StorageClass',
+  metadata: { name: 'local' },
+  provisioner: 'local-path',
+  volumeBindingMode: 'WaitForFirstConsumer',
+};
+const STATIC = { ...LOCAL, provisioner: 'kubernetes.io/no-provisioner' };
+const CLAIM = {
+  apiVersion: 'v1',
+  kind: 'PersistentVolumeClaim',
+  metadata: {
+    name: 'data-sk-2',
+    uid: 'old',
+    annotations: { 'volume.kubernetes.io/selected-node': 'node-3', mine: 'yes' },
+  },
+  spec: {
+    storageClassName: 'local',
+    volumeName: 'old-volume',
+    dataSource: { kind: 'VolumeSnapshot', name: 'snapshot' },
+    resources: { requests: { storage: '5Gi' } },
+  },
+};
+const VOLUME = volumeOn('old-volume', 'node-3');
+const RETAINED = { ...VOLUME, spec: { ...VOLUME.spec, persistentVolumeReclaimPolicy: 'Retain' } };
+const ENDING = { ...CLAIM, metadata: { ...CLAIM.metadata, deletionTimestamp: NOW } };
+const FRESH = { ...CLAIM, metadata: { ...CLAIM.metadata, uid: 'new' } };
+const OLD_POD = pod(3, { status: UNREADY });
+const PENDING = pod(3, { metadata: { uid: 'next' }, spec: { nodeName: undefined }, status: UNREADY });
+
+interface Changes extends Partial<DiskFacts> {
+  readonly spec?: object;
+  readonly status?: ClusterView['status'];
+  /** Of safekeeper 3. */
+  readonly pods?: readonly Pod[];
+  /** Of the status of safekeepers 2 and 3. */
+  readonly second?: object;
+  readonly third?: object;
+}
+
+function nodesWith(...more: Node[]): Node[] {
+  const usual = [nodeNamed('node-1'), nodeNamed('node-2'), nodeNamed('node-3', DOWN), nodeNamed('spare')];
+  return [...new Map([...usual, ...more].map((node) => [node.metadata.name, node])).values()];
+}
+
+const inZones = (spare: string, ...more: Node[]) =>
+  nodesWith(
+    nodeNamed('node-1', { zone: 'a' }),
+    nodeNamed('node-2', { zone: 'b' }),
+    nodeNamed('node-3', { zone: 'c', ...DOWN }),
+    nodeNamed('spare', { zone: spare }),
+    ...more,
+  );
+
+/** The node of safekeeper 3 has been off for longer than the delay, and all else is well. */
+function factsWith({
+  spec,
+  status,
+  pods = [OLD_POD],
+  second,
+  third,
+  nodes = nodesWith(),
+  ...rest
+}: Changes = {}): DiskFacts {
+  const healthy = viewOf(threePods({ labels: VERIFIED }), spec);
+  const changes = [{}, second, { reachable: false, verified: false, ...third }];
+  const view = {
+    ...healthy,
+    pods: [...healthy.pods.slice(0, 2), ...pods],
+    status: {
+      safekeepers: healthy.status.safekeepers!.map((each, index) => ({ ...each, ...changes[index] })),
+      maintenance: { allowed: false, holding: 2, heldBy: [], needed: [1, 2] },
+      ...status,
+    },
+  };
+  const operator = { delayMs: 600_000, heldBy: undefined };
+  const around = { nodes, candidates: nodes, neighbours: [], volumes: [], classes: [LOCAL], next: PENDING };
+  const own = { id: 3, claim: CLAIM, volume: VOLUME, outage: OUTAGE, decided: undefined, successorProblem: undefined };
+  return { view, operator, nowMs, ...around, ...own, ...rest };
+}
+
+function decision(changes?: Changes): NewDisk {
+  const step = planNewDisk(factsWith(changes));
+  if (step.kind !== 'Decide') throw new Error(JSON.stringify(step));
+  return step.disk;
+}
+
+const PERSON = { operator: undefined };
+const refusal = (why: string) => ({ kind: 'Refuse', why: expect.stringContaining(why) });
+const accepting = (reason: string) => ({ protection: { injectRestore: true, acceptedFindings: [reason] } });
+
+describe('the decision', () => {
+  test('keeps the successor off the other safekeepers, with a claim that is tied to no volume, node or snapshot', () => {
+    const disk = decision();
+    expect(disk).toMatchObject({ podUid: 'uid-3', claimUid: 'old', avoidNodes: ['node-1', 'node-2'], avoidZones: [] });
+    expect(disk.emptyClaim).not.toMatch(/old-volume|node-3|snapshot/);
+    expect(JSON.parse(disk.emptyClaim)).toMatchObject({ metadata: { annotations: { mine: 'yes' } } });
+    expect(parseNewDisk(JSON.stringify(disk))).toEqual(disk);
+    expect(['{', '{}', '7'].map(parseNewDisk)).toEqual([undefined, undefined, undefined]);
+  });
+
+  test('the delay counts from the last sign of life, also for a deleted Node, and not for a person', () => {
+    const outage = { ...OUTAGE, state: 'Deleted', silentSince: '2030-01-01T12:02:00Z' } as const;
+    const nodes = nodesWith().filter(({ metadata }) => metadata.name !== 'node-3');
+    expect(planNewDisk(factsWith({ outage, nodes }))).toEqual({ kind: 'Delay' });
+    expect(planNewDisk(factsWith({ outage, nodes, ...PERSON })).kind).toBe('Decide');
+    expect(planNewDisk(factsWith({ outage, nodes, nowMs: nowMs + 60_000 })).kind).toBe('Decide');
+  });
+
+  const dangers: Array<[string, Changes]> = [
+    ['still runs on node node-3', { outage: { ...OUTAGE, silentSince: undefined, signOfLife: 'it responds' } }],
+    ['not found safekeeper 3 silent', { outage: { ...OUTAGE, silentSince: undefined } }],
+    ['not found safekeeper 3 silent', { outage: undefined }],
+    ['its disk is there', { third: { reachable: true } }],
+    ['safekeeper 2 has no ready pod', { second: { reachable: false } }],
+    ['safekeeper 2 has not shown all its replicas', { second: { verified: false } }],
+    ['no replica to spare', { status: { maintenance: { allowed: false, holding: 1, heldBy: [], needed: [1, 2, 3] } } }],
+    ['has not read the timelines', { status: { maintenance: undefined } }],
+    ['timelines are missing', { status: { missing: { count: 1, names: [] } } }],
+    ['no restore', { successorProblem: 'no restore' }],
+    ['no ready node fits', { classes: [STATIC] }],
+    ['Add a node', { nodes: nodesWith(nodeNamed('spare', { spec: { unschedulable: true } })) }],
+    ['Add a node', { classes: [STATIC], volumes: [volumeOn('beside', 'node-1')] }],
+    ['share a zone', { nodes: inZones('a') }],
+    ['Set spec.protection.injectRestore', { spec: { protection: {} } }],
+    ['WaitForFirstConsumer', { classes: [{ ...LOCAL, volumeBindingMode: 'Immediate' }] }],
+  ];
+  test.each(dangers)('nobody begins or goes on: %s', (why, changes) => {
+    for (const who of [{}, PERSON])
+      for (const when of [{}, { decided: decision(), volume: RETAINED }])
+        expect(planNewDisk(factsWith({ ...changes, ...who, ...when }))).toEqual(refusal(why));
+  });
+
+  test.each<[string, Changes]>([
+    ['on no PersistentVolumeClaim', { claim: undefined }],
+    ['nothing would create', { pods: [pod(3, { metadata: { ownerReferences: [] }, status: UNREADY })] }],
+    ['uses claim data-sk-0, too', { claim: { ...CLAIM, metadata: { name: 'data-sk-0' } } }],
+    ['replaced by another one', { spec: { replace: [{ safekeeper: 3, by: 4 }] } }],
+  ])('nobody begins: %s', (why, changes) => {
+    expect(planNewDisk(factsWith({ ...changes, ...PERSON }))).toEqual(refusal(why));
+  });
+
+  const many = (count: number, options = {}) =>
+    Array.from({ length: count }, (_, index) => nodeNamed(`${Object.keys(options).join('')}${index}`, options));
+  const lastHour = { ...decision(), decidedAt: '2030-01-01T11:30:00Z', isOver: true };
+  test.each<[string, Changes]>([
+    ['not bound to a node', { volume: volumeOn('old-volume', 'c', ZONE) }],
+    ['its node node-3 is up', { nodes: nodesWith(nodeNamed('node-3')), outage: undefined }],
+    ['3 of 6 nodes are down', { nodes: nodesWith(...many(2, { downSince: '2029-01-01T00:00:00Z' })) }],
+    ['3 of 12 nodes went down at once', { nodes: nodesWith(...many(2, DOWN), ...many(6)) }],
+    ['all nodes of zone c are down', { nodes: inZones('d', ...many(1, { zone: 'c', ...DOWN }), ...many(30)) }],
+    ['one volume an hour', { status: { internal: { newDisk: lastHour } } }],
+    ['not Automatic', { spec: { recovery: { mode: 'Propose' } } }],
+    ['paused', { operator: { delayMs: 0, heldBy: 'paused' } }],
+  ])('the operator leaves it to a person: %s', (why, changes) => {
+    expect(planNewDisk(factsWith(changes))).toEqual(refusal(why));
+    expect(planNewDisk(factsWith({ ...changes, ...PERSON })).kind).toBe('Decide');
+  });
+
+  test('a node that has long been down, or a few of very many, hold nothing back', () => {
+    expect(decision({ nodes: nodesWith(...many(1, { downSince: '2029-01-01T00:00:00Z' })) }).safekeeper).toBe(3);
+    expect(decision({ nodes: nodesWith(...many(2, DOWN), ...many(40)) }).safekeeper).toBe(3);
+  });
+
+  test('only a person may accept a majority on one node', () => {
+    const crowded = { nodes: nodesWith().slice(0, 3), spec: accepting('MajorityOnOneNode') };
+    expect(planNewDisk(factsWith(crowded))).toEqual(refusal('Add a node'));
+    expect(decision({ ...crowded, ...PERSON }).avoidNodes).toEqual([]);
+  });
+
+  test('zones are kept apart unless the spec accepts a majority in one', () => {
+    expect(decision({ nodes: inZones('c') }).avoidZones).toEqual(['a', 'b']);
+    expect(decision({ nodes: inZones('a'), spec: accepting('MajorityInOneZone') }).avoidZones).toEqual([]);
+  });
+
+  test('without a provisioner a free node needs an unclaimed volume that is large enough', () => {
+    const free = volumeOn('free', 'spare');
+    const withVolume = (spec: object) => ({
+      classes: [STATIC],
+      volumes: [{ ...free, spec: { ...free.spec, ...spec } }],
+    });
+    expect(decision(withVolume({})).safekeeper).toBe(3);
+    for (const spec of [
+      { claimRef: { name: 'other' } },
+      { capacity: { storage: '1Gi' } },
+      { storageClassName: 'other' },
+    ])
+      expect(planNewDisk(factsWith(withVolume(spec)))).toEqual(refusal('no ready node fits'));
+  });
+});
+
+describe('the steps', () => {
+  const decided = decision();
+  const viewWith = (changes: Changes = {}) =>
+    factsWith({ ...changes, status: { internal: { newDisk: decided }, ...changes.status } }).view;
+  const admitted = (view: ClusterView, sent = PENDING, atMs = nowMs) =>
+    jsonPatch.applyPatch(structuredClone(sent), admit(view, sent, 'operator', false, atMs).patch as Operation[])
+      .newDocument;
+  const fit = admitted(viewWith());
+  const scheduled = { ...fit, spec: { ...fit.spec, nodeName: 'spare' } };
+  const back = { nodes: nodesWith(nodeNamed('node-3')), outage: undefined };
+
+  test.each<[string, Changes, object]>([
+    ['the volume is retained first', { volume: VOLUME }, { kind: 'Retain' }],
+    ['also if somebody has deleted the claim', { volume: VOLUME, claim: ENDING }, { kind: 'Retain' }],
+    ['then the claim goes', {}, { kind: 'DeleteClaim' }],
+    ['a pending pod goes before it', { pods: [PENDING] }, { kind: 'DeletePod', pod: PENDING, how: 'Delete' }],
+    ['and need not be back', { pods: [], next: undefined }, { kind: 'DeleteClaim' }],
+    ['the old pod goes by force', { claim: ENDING }, { kind: 'DeletePod', pod: OLD_POD, how: 'Force' }],
+    ['not while another is down', { claim: ENDING, second: { reachable: false } }, { kind: 'Hold' }],
+    ['nor after a sign of life', { claim: ENDING, outage: { ...OUTAGE, signOfLife: 'it responds' } }, { kind: 'Hold' }],
+    ['a kubelet is asked', { claim: ENDING, ...back }, { kind: 'DeletePod', how: 'Delete' }],
+    ['and the budget, if it serves', { claim: ENDING, ...back, third: { reachable: true } }, { how: 'Evict' }],
+    ['the claim needs a moment', { claim: ENDING, pods: [] }, { kind: 'Await', what: 'Release' }],
+    ['a new one is created', { claim: undefined, pods: [fit] }, { kind: 'CreateClaim' }],
+    ['not for a pod without restore', { claim: undefined, pods: [PENDING] }, { kind: 'DeletePod', pod: PENDING }],
+    ['the new claim is never deleted', { claim: FRESH, pods: [fit] }, { kind: 'Await', what: 'Successor' }],
+    ['nor its pod', { claim: FRESH, pods: [scheduled] }, { kind: 'Done' }],
+  ])('%s', (_, changes, step) => {
+    expect(planNewDisk(factsWith({ decided, volume: RETAINED, ...changes }))).toMatchObject(step);
+  });
+
+  test("the webhook narrows each of the pod's own alternatives, and no other pod's", () => {
+    const nodeSelectorTerms = ['a', 'b'].map((pool) => ({
+      matchExpressions: [{ key: 'pool', operator: 'In', values: [pool] }],
+    }));
+    const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
+    const next = admitted(viewWith(), { ...PENDING, spec: { ...PENDING.spec, affinity } });
+    const matchFields = ['node-1', 'node-2'].map((node) => ({
+      key: 'metadata.name',
+      operator: 'NotIn',
+      values: [node],
+    }));
+    expect(next.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms).toEqual(
+      nodeSelectorTerms.map((term) => ({ ...term, matchFields })),
+    );
+    expect([isFitSuccessor(next, decided), admitted(viewWith(), pod(1)).spec.affinity]).toEqual([true, undefined]);
+  });
+
+  test('the successor gets restore although that is withheld, and must not miss the webhook', () => {
+    const protection = { ...NOTHING_YET, withheld: { reason: 'ImageNotPullable' } };
+    expect(findRestore(admitted(viewWith({ status: { protection } })))).toBeDefined();
+    expect([[OLD_POD], [], [fit]].map((pods) => awaitsSuccessor(viewWith({ pods }), nowMs))).toEqual([
+      true,
+      true,
+      false,
+    ]);
+  });
+
+  test("a person's later decision overrules the operator's, and ends by itself", () => {
+    const view = { ...viewWith(), orderedDisk: { ...decided, avoidNodes: ['node-1'] } };
+    expect(JSON.stringify(admitted(view).spec.affinity).match(/node-\d/g)).toEqual(['node-1']);
+    expect(admitted(view, PENDING, nowMs + 3_600_000).spec.affinity).toBeUndefined();
+  });
+});
+
+test.each<[Partial<Outage>, string | undefined, string]>([
+  [{}, 'repair 3 --new-disk', 'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z.'],
+  [{ state: 'Cordoned', silentSince: undefined }, 'repair 3 --new-disk', 'Uncordon the node'],
+  [{ silentSince: undefined }, undefined, 'Bring the node back.'],
+  [{ signOfLife: 'it responds' }, undefined, 'Reconnect that node, or switch it off.'],
+  [{ newDiskAt: NOW }, undefined, `beginning at ${NOW}`],
+  [{ newDiskAt: NOW, heldBy: 'the cluster is paused' }, undefined, 'not replaced: the cluster is paused'],
+])('the status of an outage with %j suggests %s', (changes, command, text) => {
+  const protection = { ...NOTHING_YET, identities: [...viewOf().identities], outages: [{ ...OUTAGE, ...changes }] };
+  expect(describeOutages(protection)).toEqual([{ safekeeper: 3, command, text: expect.stringContaining(text) }]);
+});
