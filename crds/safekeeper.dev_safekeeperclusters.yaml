@@ -444,10 +444,11 @@ spec:
                           - NoPeerToken
                           - TooMuchWal
                           - ForeignBudget
+                          - BudgetRefused
                           - GuardUnavailable
                           - SafekeeperTooOld
                         type: string
-                      maxItems: 9
+                      maxItems: 10
                       type: array
                       x-kubernetes-list-type: set
                     failurePolicy:

@@ -14,7 +14,7 @@ spec:
       port: 9443
       targetPort: webhook
 ---
-# The operator adds an entry for each cluster with spec.protection.injectRestore.
+# The operator adds an entry for each cluster with spec.protection.injectRestore, and one for evictions where it can have no budget.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:

@@ -46,6 +46,8 @@ export const podMarks = {
   guarded: 'safekeeper.dev/guarded',
   /** Annotation: the roster for `restore`. */
   roster: 'safekeeper.dev/roster',
+  /** Annotation, on the first pod by name: the UID of the pod that was last allowed to go, and when. */
+  turn: 'safekeeper.dev/turn',
   /** Annotation, only in dry runs: what the webhook shall do. */
   dryRun: 'safekeeper.dev/dry-run',
 } as const;
@@ -59,6 +61,7 @@ export const ACCEPTABLE_FINDINGS = [
   'NoPeerToken',
   'TooMuchWal',
   'ForeignBudget',
+  'BudgetRefused',
   'GuardUnavailable',
   'SafekeeperTooOld',
 ] as const;

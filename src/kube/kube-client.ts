@@ -35,6 +35,7 @@ export interface Selection {
 export interface ApplyOptions {
   readonly fieldManager: string;
   readonly force?: boolean;
+  readonly dryRun?: 'All' | undefined;
 }
 
 /** Body of server-side apply: only the fields that the manager wants to own. */
@@ -170,6 +171,13 @@ export class KubeClient implements AsyncDisposable {
     await this.call({ method: 'POST', path, body, contentType: 'application/json', isSentOnce: true }, signal);
   }
 
+  /** Passes an eviction with these annotations through admission. It evicts nothing. */
+  async tryEviction(type: ResourceType, at: ObjectName, annotations: object, signal: AbortSignal): Promise<void> {
+    const body = { kind: 'Eviction', apiVersion: 'policy/v1', metadata: { name: at.name, annotations } };
+    const path = resourcePath(type, at, 'eviction');
+    await this.call({ method: 'POST', path, query: { dryRun: 'All' }, body, contentType: 'application/json' }, signal);
+  }
+
   /**
    * Opens a watch with bookmarks after `resourceVersion`, which the server ends after `timeoutSeconds`. The body's
    * lines are WatchMessages. The caller must read or destroy it, and detect its silence.
@@ -217,6 +225,7 @@ export class KubeClient implements AsyncDisposable {
     const query = {
       fieldManager: options.fieldManager,
       force: options.force === true ? 'true' : undefined,
+      dryRun: options.dryRun,
       // Otherwise the API server reads the body twice, to warn about fields that an older CRD does not know.
       fieldValidation: 'Ignore',
     };

@@ -1,11 +1,10 @@
 import type { PodEvent } from '../api/protection.ts';
 import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/failure.ts';
-import { applyBudget, budgetName } from './disruptions/budget.ts';
+import { applyBudget, budgetName, refusalIn } from './disruptions/budget.ts';
 import { podEvent } from './disruptions/history.ts';
 import { mark, releasePods } from './disruptions/marks.ts';
-import type { Evidence } from './findings/evidence.ts';
-import type { Observed } from './observe.ts';
+import type { Observed, Registrations } from './observe.ts';
 import type { Plan } from './plan.ts';
 import { entryOf, isServing } from './pods/cluster-view.ts';
 import type { Pod } from './pods/pod.ts';
@@ -24,7 +23,9 @@ export interface Applied {
   /** Name of the cluster's own budget, if it has one now. */
   readonly budget: string | undefined;
   readonly hasWrittenBudget: boolean;
-  readonly registration: Evidence['registration'];
+  /** What a policy has said against the budget. */
+  readonly budgetRefusal: string | undefined;
+  readonly registrations: Registrations | 'Kept';
   readonly restart: PodEvent | undefined;
 }
 
@@ -51,13 +52,18 @@ export class Applier {
     // An open budget selects by a label. So it opens after pods have got that, and closes before one loses it.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
-    const hasWrittenBudget = await attempt(round, 'manage the PodDisruptionBudget', () =>
-      applyBudget(client, round.object, own, budget, round.signal),
+    const written = await attempt(round, 'manage the PodDisruptionBudget', () =>
+      applyBudget(client, round.object, own, budget, round.signal).catch((error: unknown) => ({
+        refusal: refusalIn(error),
+      })),
     );
+    const budgetRefusal = typeof written === 'object' ? written.refusal : undefined;
     if (!opens) await markPods();
-    const registration = await this.register(round, observed, plan);
+    const registrations = await this.register(round, observed, plan);
     const { restart } = plan;
-    const isDue = restart !== undefined && restart.heldBy === undefined && hasWrittenBudget !== undefined;
+    const isLocked = budgetRefusal !== undefined ? observed.evictionWebhook?.kind === 'Answers' : written !== undefined;
+    const isDue =
+      restart !== undefined && restart.heldBy === undefined && (isLocked || restart.cause === 'RemoveRestore');
     if (!isDue) this.readsSinceMs = undefined;
     const isReplaced =
       isDue &&
@@ -66,11 +72,12 @@ export class Applier {
       (await attempt(round, `replace pod ${restart.pod.metadata.name}`, () =>
         replacePod(this.options, round, observed, restart, cluster),
       )) === true;
-    const hasBudget = hasWrittenBudget === true ? plan.budget !== 'Remove' : own !== undefined;
+    const hasBudget = written === true ? plan.budget !== 'Remove' : own !== undefined;
     return {
       budget: hasBudget ? budgetName(observed.name) : undefined,
-      hasWrittenBudget: hasWrittenBudget !== false,
-      registration,
+      hasWrittenBudget: written !== false,
+      budgetRefusal,
+      registrations,
       restart: isReplaced
         ? podEvent(
             observed,
@@ -106,16 +113,19 @@ export class Applier {
     { signal }: Round,
     observed: Observed,
     { webhook: wanted }: Plan,
-  ): Promise<Applied['registration']> {
+  ): Promise<Applied['registrations']> {
     const { client, webhook } = this.options;
-    if (wanted === 'Keep') return observed.registration;
-    const entry = wanted === 'Remove' ? undefined : wanted;
+    if (wanted === 'Keep') return 'Kept';
+    const { inject, evict = false } = wanted;
     const problem =
       webhook === undefined
         ? 'the operator runs without --webhook'
         : await this.registration
-            .get(entry, recheckMs(entry !== undefined), () => register(client, webhook, observed, entry, signal))
+            .get(wanted, recheckMs(inject !== undefined || evict), () =>
+              register(client, webhook, observed, wanted, signal),
+            )
             .then(() => undefined, describeError);
-    return entry === undefined ? undefined : { isRegistered: problem === undefined, problem };
+    const registration = { isRegistered: problem === undefined, problem };
+    return { inject: inject === undefined ? undefined : registration, evict: evict ? registration : undefined };
   }
 }

@@ -5,7 +5,7 @@ import type { SafekeeperCluster } from '../api/resources.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import { type Applied, Applier, type ApplierOptions } from './apply.ts';
 import { DeadNodes, type DeadNodesOptions } from './nodes/dead-nodes.ts';
-import { NOTHING_YET, Observer, type ObserverOptions } from './observe.ts';
+import { NOTHING_YET, Observer, type ObserverOptions, type Registrations } from './observe.ts';
 import { plan } from './plan.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import type { Round } from './round.ts';
@@ -38,7 +38,7 @@ export class ClusterProtection {
   private readonly applier: Applier;
   private readonly reporter: Reporter;
   private readonly deadNodes: DeadNodes;
-  private registration: Applied['registration'];
+  private registrations: Registrations = {};
 
   constructor(options: ClusterProtectionOptions) {
     this.options = options;
@@ -56,7 +56,7 @@ export class ClusterProtection {
     signal: AbortSignal,
   ): Promise<Outcome> {
     const round: Round = { object, findings: [], signal };
-    const observed = await this.observer.observe(round, spec, cluster, this.registration);
+    const observed = await this.observer.observe(round, spec, cluster, this.registrations);
     if (observed === undefined) {
       const { protection = NOTHING_YET, maintenance, internal } = object.status ?? {};
       return {
@@ -68,13 +68,17 @@ export class ClusterProtection {
     }
     const planned = plan(observed);
     const applied = await this.applier.apply(round, observed, planned, cluster);
-    const nodes = await this.deadNodes.reconcile(round, { ...observed, registration: applied.registration }, cluster);
+    this.follow(applied);
+    const nodes = await this.deadNodes.reconcile(
+      round,
+      { ...observed, registration: this.registrations.inject },
+      cluster,
+    );
     const protection = {
       ...this.reporter.report(round, observed, planned, { ...applied, restart: applied.restart ?? nodes.removal }),
       ...nodes.protection,
     };
     cluster?.expectRepairs(planned.outlooks);
-    this.follow(applied);
     return {
       protection,
       internal: { ...nodes.internal, refusedDryRun: observed.refusedDryRun },
@@ -84,9 +88,10 @@ export class ClusterProtection {
   }
 
   /** The next plan builds on what this one has changed. */
-  private follow({ hasWrittenBudget, registration }: Applied): void {
-    if (hasWrittenBudget) this.observer.forgetBudgets();
-    if (!semanticEqual(registration, this.registration)) this.options.requestReconcile();
-    this.registration = registration;
+  private follow({ hasWrittenBudget, budgetRefusal, registrations }: Applied): void {
+    this.observer.followBudget(hasWrittenBudget, budgetRefusal);
+    if (registrations === 'Kept' || semanticEqual(registrations, this.registrations)) return;
+    this.registrations = registrations;
+    this.options.requestReconcile();
   }
 }

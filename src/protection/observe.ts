@@ -4,12 +4,20 @@ import type { Clock } from '../base/clock.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { listIfPossible, mayChangePods } from './api-calls.ts';
 import { needsProof } from './disruptions/adoption-plan.ts';
-import { DISRUPTION_BUDGETS, type PodDisruptionBudget, sortBudgets } from './disruptions/budget.ts';
+import { closedBudget } from './disruptions/budget-plan.ts';
+import {
+  type Budgets,
+  DISRUPTION_BUDGETS,
+  isObstructed,
+  type PodDisruptionBudget,
+  sortBudgets,
+  tryBudget,
+} from './disruptions/budget.ts';
 import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
 import { crashingIds, type WantedRepairs } from './disruptions/repair-plan.ts';
 import { rolloutStatesOf } from './disruptions/rollout-state.ts';
 import { openEviction } from './withholding.ts';
-import type { Evidence } from './findings/evidence.ts';
+import type { Evidence, Registration } from './findings/evidence.ts';
 import { Surveys } from './findings/surveys.ts';
 import { readZones, type Zones } from './findings/zones.ts';
 import { type ClusterView, idOf, isLabelled, needsPermission } from './pods/cluster-view.ts';
@@ -19,6 +27,7 @@ import { readView } from './pods/read-view.ts';
 import { successorOf } from './pods/successor.ts';
 import { type Owners, readOwners } from './pods/workloads.ts';
 import { followRefusal, overruleByRealPods } from './proofs/real-pods.ts';
+import { EvictionProbe, type EvictionWebhook } from './proofs/eviction-probe.ts';
 import { NETWORK_POLICIES, type NetworkPolicy } from './proofs/network-policies.ts';
 import { readRefusedCreation } from './proofs/refused-creation.ts';
 import { Rehearsals } from './proofs/rehearsals.ts';
@@ -26,7 +35,7 @@ import { readSite, type Site } from './proofs/site.ts';
 import { Recent, recheckMs, SLOW_RECHECK_MS } from './recent.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
-import type { WebhookEndpoint } from './webhook/registration.ts';
+import type { Route, WebhookEndpoint } from './webhook/registration.ts';
 
 export interface ObserverOptions {
   readonly client: KubeClient;
@@ -46,6 +55,11 @@ export interface Observed extends Evidence {
   readonly refusedDryRun?: RefusedDryRun | undefined;
 }
 
+/** What came of the last attempt to register each entry of the webhook that is wanted. */
+export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
+
+const BUDGET_TRIAL_MS = 60_000;
+
 export const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
 
 /** Reads a cluster's pods and what surrounds them. It changes nothing. What cannot be read becomes a finding, and is unknown. */
@@ -53,7 +67,9 @@ export class Observer {
   private readonly options: ObserverOptions;
   private readonly surveys: Surveys;
   private readonly rehearsals: Rehearsals;
+  private readonly evictions: EvictionProbe;
   private readonly recent;
+  private budgetRefusal: string | undefined;
   private restoring: ReadonlySet<string> = new Set();
 
   constructor(options: ObserverOptions) {
@@ -63,7 +79,9 @@ export class Observer {
     const lacksPolicies = async () =>
       (await readGuardPolicy(options.client, options.stop).catch(() => undefined)) === 'Unsupported';
     this.rehearsals = new Rehearsals({ ...options, lacksPolicies, onResult: requestReconcile });
+    this.evictions = new EvictionProbe({ ...options, onResult: requestReconcile });
     this.recent = {
+      closing: new Recent<string | undefined>(clock),
       permission: new Recent<boolean>(clock),
       guard: new Recent<GuardPolicyState>(clock),
       budgets: new Recent<readonly PodDisruptionBudget[]>(clock),
@@ -74,12 +92,12 @@ export class Observer {
     };
   }
 
-  /** Undefined without the pods. `registration` is what came of the last attempt to register the webhook. */
+  /** Undefined without the pods. */
   async observe(
     round: Round,
     spec: ClusterSpec,
     cluster: ScannedCluster | undefined,
-    registration: Evidence['registration'],
+    { inject: registration, evict }: Registrations,
   ): Promise<Observed | undefined> {
     const { webhook, clock } = this.options;
     const view = await attempt(round, 'read the pods', () => this.readPods(round, spec, cluster));
@@ -89,6 +107,7 @@ export class Observer {
       mayChange === true && (needsPermission(view) || view.pods.some((pod) => isLabelled(view, pod, 'guarded')));
     const owners = isManaged ? await this.readOwners(round, view) : undefined;
     const operator = registration?.isRegistered === true ? webhook?.operator : undefined;
+    const budgets = await this.readBudgets(round, view);
     const nowMs = clock.wallTimeMs();
     const observed: Observed = {
       ...view,
@@ -101,7 +120,8 @@ export class Observer {
       ...this.rehearse(view, owners, operator, nowMs),
       restoring: this.followRestores(view, cluster),
       guard: isManaged ? await this.readGuard(round, view) : undefined,
-      budgets: await this.readBudgets(round, view),
+      budgets,
+      evictionWebhook: this.probeEvictions(view, budgets, mayChange, evict),
       networkPolicies: isManaged ? await this.readNetworkPolicies(round, view) : undefined,
       zones: await this.readZones(round, view),
       operator: webhook?.operator,
@@ -114,9 +134,14 @@ export class Observer {
     return owners === undefined ? observed : { ...observed, ...(await this.readSuccessors(round, observed)) };
   }
 
-  /** After a write to the budget. */
-  forgetBudgets(): void {
-    this.recent.budgets.forget();
+  /** After the budget was applied. A policy that refuses it may be newer than the last dry run. */
+  followBudget(hasWritten: boolean, refusal: string | undefined): void {
+    if (hasWritten) this.recent.budgets.forget();
+    if (refusal !== undefined && this.budgetRefusal === undefined) {
+      this.recent.closing.forget();
+      this.options.requestReconcile();
+    }
+    this.budgetRefusal = refusal;
   }
 
   private async readPods(
@@ -202,7 +227,12 @@ export class Observer {
     );
   }
 
-  private async readBudgets(round: Round, { spec: { source, protection }, namespace, pods }: ClusterView) {
+  private async readBudgets(round: Round, view: ClusterView): Promise<Budgets | undefined> {
+    const {
+      spec: { source, protection },
+      namespace,
+      pods,
+    } = view;
     const isWanted = source.kind === 'pods' && source.disruptionBudget;
     const list = async () =>
       (await this.options.client.list(DISRUPTION_BUDGETS, { namespace }, undefined, round.signal)).items;
@@ -210,7 +240,27 @@ export class Observer {
     const all = isWanted
       ? await attempt(round, 'manage the PodDisruptionBudget', read)
       : await read().catch(() => undefined);
-    return all === undefined ? undefined : sortBudgets(round.object, all, pods);
+    if (all === undefined) return undefined;
+    const budgets = sortBudgets(round.object, all, pods);
+    if (!isWanted || budgets.foreign.length > 0 || pods.length === 0) return budgets;
+    const closed = closedBudget(view, source.pods.selector, 'a dry run');
+    const tryClosing = () => tryBudget(this.options.client, round.object, closed, round.signal);
+    const lifetimeMs = protection === undefined ? SLOW_RECHECK_MS : BUDGET_TRIAL_MS;
+    // The real write reports any other error.
+    const refusal = await this.recent.closing.get(closed.spec, lifetimeMs, tryClosing).catch(() => undefined);
+    return { ...budgets, refusal: refusal ?? this.budgetRefusal };
+  }
+
+  private probeEvictions(
+    view: ClusterView,
+    budgets: Budgets | undefined,
+    mayChange: boolean | undefined,
+    registration: Registration | undefined,
+  ): EvictionWebhook | undefined {
+    const state = this.evictions.update(view, registration?.isRegistered === true);
+    if (!isObstructed(view.spec, budgets)) return undefined;
+    const problem = mayChange === false ? 'the operator has no permission to change pods' : registration?.problem;
+    return problem === undefined ? state : { kind: 'Unavailable', problem };
   }
 
   private readNetworkPolicies(round: Round, { namespace }: ClusterView) {

@@ -21,7 +21,7 @@ import { whyNotRestartable } from './pods/restartable.ts';
 import { awaitsSuccessor } from './pods/steering.ts';
 import { rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
-import type { WebhookEntry } from './webhook/registration.ts';
+import type { WebhookEntries } from './webhook/registration.ts';
 
 /** What should be so after this reconcile. */
 export interface Plan {
@@ -31,7 +31,7 @@ export interface Plan {
   readonly unlabelledBudget: Plan['budget'];
   /** Undefined without the permission to change pods. */
   readonly marks: ReadonlyMap<Pod, Marks> | undefined;
-  readonly webhook: WebhookEntry | 'Keep' | 'Remove';
+  readonly webhook: WebhookEntries | 'Keep';
   readonly withheld: ProtectionStatus['withheld'];
   readonly repairs: Repairs;
   readonly outlooks: ReadonlyMap<number, RepairOutlook>;
@@ -84,21 +84,33 @@ function guardedStates({ guard = 'Installed', rolloutStates }: Observed): Rollou
   return new Map([...rolloutStates].map(([pod, state]) => [pod, state === 'OnDelete' ? state : 'Released']));
 }
 
-/** Kubernetes evicts no pod that two budgets select, so ours gives way to another one. */
+/** Kubernetes evicts no pod that two budgets select, so ours gives way to another one, and the webhook stands in. */
 function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
   const { budgets } = observed;
   if (budgets === undefined) return 'Keep';
   return budgets.foreign.length > 0 ? 'Remove' : planBudget(observed, mayLabel);
 }
 
-/** The permission to change pods is the administrator's consent to injection. */
+/** The permission to change pods is the administrator's consent to the webhook. */
 function planWebhook(observed: Observed): Plan['webhook'] {
-  const { spec, mayChange, nowMs } = observed;
+  const { spec, mayChange, budgets, evictionWebhook, nowMs } = observed;
   const { source, protection } = spec;
   if (mayChange === undefined) return 'Keep';
-  if (!mayChange || source.kind !== 'pods' || protection?.injectRestore !== true) return 'Remove';
-  const failurePolicy = awaitsSuccessor(observed, nowMs) ? 'Fail' : protection.failurePolicy;
-  return { selector: source.pods.selector, failurePolicy };
+  if (!mayChange || source.kind !== 'pods') return {};
+  const { selector } = source.pods;
+  return {
+    inject:
+      protection?.injectRestore === true
+        ? { selector, failurePolicy: awaitsSuccessor(observed, nowMs) ? 'Fail' : protection.failurePolicy }
+        : undefined,
+    // Budgets that cannot be read may be in the way.
+    evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
+  };
+}
+
+/** Whether a drain would wait: for the operator's own budget, or for its webhook. */
+function holdsEvictions({ budgets, evictionWebhook }: Observed): boolean {
+  return evictionWebhook === undefined ? budgets?.own !== undefined : evictionWebhook.kind === 'Answers';
 }
 
 /** A repair is recorded in one reconcile, and carried out in a later one, when the budget is closed. */
@@ -180,11 +192,13 @@ function nextImageIn(observed: Observed): NextImage {
 
 /** What lasts until a person acts. */
 function whyNoRepair(observed: Observed, pod: Pod): string | undefined {
-  const { spec, mayChange } = observed;
+  const { spec, mayChange, evictionWebhook } = observed;
   if (spec.protection?.injectRestore !== true) return 'spec.protection.injectRestore is off';
   if (mayChange === false) return 'it has no permission to change pods';
   // Nothing else keeps a drain from taking a second pod meanwhile.
-  if (planOwnBudget(observed, false) === 'Remove') return 'it has no PodDisruptionBudget of its own';
+  if (evictionWebhook?.kind === 'Unavailable')
+    return 'neither its PodDisruptionBudget nor its webhook holds drains back';
+  if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'it has no PodDisruptionBudget of its own';
   const stranding =
     observed.sites?.has(pod.metadata.uid ?? '') === true ? strandingOf(observed, pod, 'Repair') : undefined;
   return whyNotRestartable(observed, pod) ?? whyNoRestore(observed, pod) ?? stranding;
@@ -205,5 +219,5 @@ function whyNoRestore(observed: Observed, pod: Pod): string | undefined {
 
 /** Without the permission for dry runs, as after an upgrade of the image alone, repairs go on. */
 function isRehearsed(observed: Observed, pod: Pod): boolean {
-  return observed.budgets?.own !== undefined && rehearsalOf(observed, pod)?.admission !== undefined;
+  return holdsEvictions(observed) && rehearsalOf(observed, pod)?.admission !== undefined;
 }

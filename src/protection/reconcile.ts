@@ -113,7 +113,7 @@ export class ProtectionReconciler {
     const { namespace = '', name } = nameOf(key);
     this.entries.delete(key);
     if (webhook !== undefined)
-      await register(client, webhook, { namespace, name }, undefined, signal).catch(unlessNotInstalled);
+      await register(client, webhook, { namespace, name }, {}, signal).catch(unlessNotInstalled);
     await releasePods(client, { namespace, name }, [], signal).catch(unlessNotInstalled);
     return { kind: 'Done' };
   }

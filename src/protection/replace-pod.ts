@@ -1,6 +1,7 @@
 import { CLUSTER_RESOURCE } from '../api/names.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { hasSameSettings } from '../api/up-to-date.ts';
+import type { Clock } from '../base/clock.ts';
 import type { Logger } from '../base/log.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import { KubeApiError } from '../kube/api-error.ts';
@@ -8,8 +9,10 @@ import type { KubeClient } from '../kube/kube-client.ts';
 import { keyOf } from '../kube/object.ts';
 import { objectionTo } from './disruptions/may-go.ts';
 import type { Restart } from './disruptions/restart.ts';
-import { type StrandingView, whyStranded } from './disruptions/stranding.ts';
-import { type ClusterView, idOf, isServing, neededIds } from './pods/cluster-view.ts';
+import { whyStranded } from './disruptions/stranding.ts';
+import { takeTurn } from './disruptions/turn.ts';
+import type { Evidence } from './findings/evidence.ts';
+import { idOf, isServing, neededIds } from './pods/cluster-view.ts';
 import { isTerminating, PODS } from './pods/pod.ts';
 import { readView } from './pods/read-view.ts';
 import { successorOf } from './pods/successor.ts';
@@ -19,19 +22,21 @@ import type { ScannedCluster } from './scanned-cluster.ts';
 
 export interface ReplaceOptions {
   readonly client: KubeClient;
+  readonly clock: Pick<Clock, 'wallTimeMs'>;
   readonly isLeading: () => boolean;
   readonly log: Logger;
 }
 
 /** The only place where the operator takes a pod away. Returns whether it has. */
 export async function replacePod(
-  { client, isLeading, log }: ReplaceOptions,
+  options: ReplaceOptions,
   round: Round,
-  view: ClusterView & StrandingView,
+  view: Evidence,
   restart: Restart,
   cluster: ScannedCluster,
 ): Promise<boolean> {
-  const pod = await confirm(client, round, view, restart, cluster);
+  const { client, isLeading, log } = options;
+  const pod = await confirm(options, round, view, restart, cluster);
   if (pod === undefined || !isLeading()) return false;
   const { uid = '', resourceVersion = '' } = pod.metadata;
   try {
@@ -51,10 +56,10 @@ export async function replacePod(
  * cordoned, and a scan may be ahead of the status. Returns the pod as it is now, if it may still go.
  */
 async function confirm(
-  client: KubeClient,
+  { client, clock }: ReplaceOptions,
   { object, signal }: Round,
-  view: ClusterView & StrandingView,
-  { pod, cause }: Restart,
+  view: Evidence,
+  { pod, cause, kind }: Restart,
   cluster: ScannedCluster,
 ) {
   // The webhook reads these, and by the repair two operators agree on one.
@@ -73,5 +78,8 @@ async function confirm(
   const { pods } = await readView(client, object, view.spec, signal);
   const current = { ...view, pods, status: { ...view.status, ...cluster.maintenance() } };
   const same = pods.find(({ metadata }) => metadata.uid === pod.metadata.uid);
-  return same !== undefined && !isTerminating(same) && objectionTo(current, same) === undefined ? same : undefined;
+  if (same === undefined || isTerminating(same) || objectionTo(current, same) !== undefined) return undefined;
+  // A deletion does not pass the webhook, which may just have allowed an eviction.
+  const bypassesWebhook = kind === 'Delete' && view.evictionWebhook !== undefined;
+  return bypassesWebhook ? await takeTurn(client, pods, same, clock.wallTimeMs(), signal) : same;
 }

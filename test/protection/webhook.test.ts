@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { request } from 'node:https';
 import { expect, test } from 'vitest';
+import { systemClock } from '../../src/base/clock.ts';
 import { createLogger } from '../../src/base/log.ts';
 import { PODS, SECRETS } from '../../src/kube/core-objects.ts';
 import { ensureCertificate } from '../../src/protection/webhook/certificate.ts';
@@ -32,7 +33,12 @@ test('replicas agree on one certificate, and trust the old one beside its renewa
 
 test('it refuses what is no review of its namespace, and admits pods of a deleted cluster unchanged', async () => {
   await using world = await TestWorld.start(0, place(0));
-  const handler = admissionHandler({ client: world.client, image: 'a', log: createLogger('silent') });
+  const handler = admissionHandler({
+    client: world.client,
+    image: 'a',
+    clock: systemClock,
+    log: createLogger('silent'),
+  });
   await using server = await listen(handler, { host: '127.0.0.1', port: 0 });
   const post = (body: string) => fetch(`${server.url}/inject/neon/main`, { method: 'POST', body });
   const review = (namespace: string, object: unknown) => JSON.stringify({ request: { uid: 'u', namespace, object } });

@@ -4,6 +4,7 @@ import type { Pod } from '../../src/protection/pods/pod.ts';
 import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 import { isHealthy, witnessesOf } from './checks/truth.ts';
 import type { Stored } from './machine/kubernetes.ts';
+import { POD_LABELS } from './machine/pods.ts';
 import { Random } from './machine/random.ts';
 import type { Copy } from './neon/neon.ts';
 import { emptyReplica } from './neon/safekeeper.ts';
@@ -444,5 +445,63 @@ test('a pod that computes cannot reach is not restarted for each one that comes'
     }
     expect(kept).toHaveLength(2);
     expect(world.resources.describe(world.neon.timelines[2])).toMatch(/Needs you.*the last restart changed nothing/);
+  });
+});
+
+function addForeignBudget({ kubernetes }: World, minAvailable: number): void {
+  kubernetes.put('poddisruptionbudgets', {
+    apiVersion: 'policy/v1',
+    kind: 'PodDisruptionBudget',
+    metadata: { name: 'chart' },
+    spec: { minAvailable, selector: { matchLabels: POD_LABELS } },
+    status: { disruptionsAllowed: 3 - minAvailable },
+  });
+}
+
+const OBSTRUCTIONS = [
+  ['ForeignBudget', (world: World) => addForeignBudget(world, 0)],
+  ['BudgetRefused', (world: World) => void (world.protection!.obstacles.refusesClosedBudget = true)],
+] as const;
+
+test.each(OBSTRUCTIONS)('in place of %s the webhook holds drains back, and repairs go on', async (_, obstruct) => {
+  await scenario(PROTECTED, async (world, referee) => {
+    const [protection, kept] = [world.protection!, watchDisruptions(world)];
+    obstruct(world);
+    await world.pass(70);
+    await adopt(world);
+    spoil(world, 2, 0, 'Corrupt');
+    referee.noteDisturbance();
+    expect(await world.within(30, () => world.resources.status.maintenance?.allowed === false)).toBe(true);
+    expect(await protection.drain(world.neon.safekeeper(1))).toBe(false);
+    const isCalm = () => isAllWell(world) && world.resources.status.maintenance?.allowed === true;
+    expect(await world.within(120, isCalm), world.resources.describe()).toBe(true);
+    const drained = await Promise.all(world.inService.map((each) => protection.drain(each, false)));
+    expect(drained.filter(Boolean)).toHaveLength(1);
+    expect(await world.within(120, isCalm)).toBe(true);
+    expect(kept).toEqual([2, 2, 2, 2, 2]);
+  });
+});
+
+test.each(OBSTRUCTIONS)(
+  '%s is a finding before any damage if the webhook does not answer',
+  async (reason, obstruct) => {
+    await scenario(PROTECTED, async (world) => {
+      world.protection!.obstacles.blocksWebhook = true;
+      obstruct(world);
+      expect(await world.within(90, () => protectionOf(world).findings.some((each) => each.reason === reason))).toBe(
+        true,
+      );
+    });
+  },
+);
+
+test('a rollout beside a budget that allows no eviction still goes one verified pod at a time', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const kept = watchDisruptions(world);
+    addForeignBudget(world, 3);
+    await world.pass(20);
+    world.protection!.changeTemplate();
+    expect(await world.within(120, () => world.protection!.outdated.length === 0)).toBe(true);
+    expect(kept).toEqual([2, 2, 2]);
   });
 });

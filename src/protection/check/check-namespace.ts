@@ -5,6 +5,7 @@ import type { SafekeeperCluster } from '../../api/resources.ts';
 import { systemClock } from '../../base/clock.ts';
 import { listIfPossible } from '../api-calls.ts';
 import { runChecks } from '../findings/checks.ts';
+import type { Evidence } from '../findings/evidence.ts';
 import { applyManifests, finding, isAccepted, sortFindings } from '../findings/finding.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
@@ -94,7 +95,8 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
   };
   const findings = reported?.findings ?? (await unreported());
   const needsPermissions = ({ reason, fix }: Finding) =>
-    NEEDS_MANIFESTS.has(reason) || (reason === 'Undetermined' && fix.includes(applyManifests(view)));
+    NEEDS_MANIFESTS.has(reason) ||
+    (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) && fix.includes(applyManifests(view)));
   const { nextRestart, accepted = [] } = reported ?? {};
   return {
     title,
@@ -182,7 +184,9 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   const protection = tailorings.reduce((all, { settings }) => ({ ...all, ...settings }), { ...usual?.protection });
   // The printed spec mends these.
   const isMended = ({ reason }: Finding) =>
-    reason === 'NoRestore' || protection.acceptedFindings?.some((each) => each === reason) === true;
+    reason === 'NoRestore' ||
+    (reason === 'ForeignBudget' && installation.lacksWebhook !== true) ||
+    protection.acceptedFindings?.some((each) => each === reason) === true;
   const findings = [
     ...runChecks({ ...evidence, guard: guard === 'Unsupported' ? guard : undefined }).filter((each) => !isMended(each)),
     ...tailorings.flatMap((each) => each.finding ?? []),
@@ -206,6 +210,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     findings: [noCluster(apply), ...sortFindings(findings)],
     notes: [
       ...tailorings.flatMap(({ note }) => note ?? []),
+      ...describeForeignBudget(evidence, installation),
       pageservers === undefined ? describeUnnamed(name, namespace, undefined) : AUTO_RESCUE_NOTE,
       ...policies.map(
         ({ metadata }) =>
@@ -219,4 +224,10 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
       cluster,
     ],
   };
+}
+
+function describeForeignBudget({ budgets }: Evidence, { lacksWebhook }: Installation): string[] {
+  const [first] = lacksWebhook === true ? [] : (budgets?.foreign ?? []);
+  const note = `PodDisruptionBudget ${first?.metadata.name} stays, and the operator's webhook answers evictions beside it. While the operator is down, only that budget holds.`;
+  return first === undefined ? [] : [note];
 }

@@ -19,6 +19,7 @@ export interface Installation {
   /** Undefined when no operator was found. */
   readonly image: string | undefined;
   readonly guard: GuardPolicyState;
+  readonly lacksWebhook?: boolean;
   readonly pullSecrets?: readonly string[];
   /** Of its pods. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
@@ -45,6 +46,7 @@ export async function findInstallation(
       account,
       image: operator.image,
       guard,
+      lacksWebhook: !hasFlag(operator, '--webhook'),
       pullSecrets,
       labels,
       release: releaseOf(metadata),

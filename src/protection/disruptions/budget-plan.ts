@@ -25,11 +25,15 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   if (status.maintenance === undefined && neededIds(view).every((id) => good.some((pod) => idOf(view, pod) === id)))
     return 'Keep';
   const heldBy = objectionToAny(view);
-  if (heldBy !== undefined) return { heldBy, spec: { minAvailable: possiblePodCount(view), selector } };
+  if (heldBy !== undefined) return closedBudget(view, selector, heldBy);
   if (!mayLabel && !good.every((pod) => wasVerified(view, pod)))
     return { heldBy, spec: { minAvailable: Math.max(1, good.length, pods.filter(isReady).length) - 1, selector } };
   const matchLabels = { ...selector.matchLabels, [podMarks.verified]: name };
   return { heldBy, spec: { minAvailable: Math.max(1, good.length) - 1, selector: { ...selector, matchLabels } } };
+}
+
+export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: string): BudgetPlan {
+  return { heldBy, spec: { minAvailable: possiblePodCount(view), selector } };
 }
 
 /** With those that are away: a budget counts pods, and would open when one of them returns. */

@@ -1,6 +1,9 @@
 import type { V1PodDisruptionBudget } from '@kubernetes/client-node';
+import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import { labels, MANAGED_BY } from '../../api/names.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
+import { describeError } from '../../base/failure.ts';
+import { KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { BuiltIn, KubeObject, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
@@ -23,6 +26,8 @@ export const DISRUPTION_BUDGETS: ResourceType<PodDisruptionBudget> = {
 export interface Budgets {
   readonly own: PodDisruptionBudget | undefined;
   readonly foreign: readonly PodDisruptionBudget[];
+  /** What a policy says against a closed budget. */
+  readonly refusal?: string | undefined;
 }
 
 /** On the budget: why it allows no eviction. `kubectl describe pdb` shows it. */
@@ -31,6 +36,12 @@ const FIELD_MANAGER = 'safekeeper-operator-budget';
 
 export function budgetName(cluster: string): string {
   return `${cluster}-safekeepers`;
+}
+
+/** Whether the cluster wants a budget that it cannot have, or cannot close. */
+export function isObstructed({ source }: ClusterSpec, budgets: Budgets | undefined): boolean {
+  const isWanted = source.kind === 'pods' && source.disruptionBudget;
+  return isWanted && budgets !== undefined && (budgets.foreign.length > 0 || budgets.refusal !== undefined);
 }
 
 export function selects({ spec }: PodDisruptionBudget, { metadata }: Pod): boolean {
@@ -53,7 +64,7 @@ export function sortBudgets(
 /** Changes the budget in place. Returns whether it has written. */
 export async function applyBudget(
   client: Pick<KubeClient, 'apply' | 'delete'>,
-  { apiVersion, kind, metadata: { name: owner, namespace, uid = '' } }: SafekeeperCluster,
+  cluster: SafekeeperCluster,
   own: PodDisruptionBudget | undefined,
   plan: BudgetPlan | 'Keep' | 'Remove',
   signal: AbortSignal,
@@ -65,6 +76,39 @@ export async function applyBudget(
   if (plan === 'Remove' || plan === 'Keep') return false;
   const { spec, heldBy } = plan;
   if (semanticEqual(own?.spec, spec) && own?.metadata.annotations?.[HELD_BY] === heldBy) return false;
+  await write(client, cluster, plan, signal);
+  return true;
+}
+
+/** What a policy would say against this budget, by a dry run. Platforms refuse one that lets no pod go, so that upgrades end. */
+export async function tryBudget(
+  client: Pick<KubeClient, 'apply'>,
+  cluster: SafekeeperCluster,
+  plan: BudgetPlan,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  try {
+    const { spec } = await write(client, cluster, plan, signal, 'All');
+    return spec?.minAvailable === plan.spec.minAvailable ? undefined : 'a webhook changes its minAvailable';
+  } catch (error) {
+    return refusalIn(error);
+  }
+}
+
+/** Throws the error again unless it is the refusal of a policy. */
+export function refusalIn(error: unknown): string {
+  if (!(error instanceof KubeApiError && /denied (the )?request|failed calling webhook/.test(error.message)))
+    throw error;
+  return describeError(error).replace(/^PATCH \S+: /, '');
+}
+
+async function write(
+  client: Pick<KubeClient, 'apply'>,
+  { apiVersion, kind, metadata: { name: owner, namespace, uid = '' } }: SafekeeperCluster,
+  { spec, heldBy }: BudgetPlan,
+  signal: AbortSignal,
+  dryRun?: 'All',
+): Promise<PodDisruptionBudget> {
   const metadata = {
     name: budgetName(owner),
     namespace,
@@ -72,6 +116,10 @@ export async function applyBudget(
     ...(heldBy === undefined ? {} : { annotations: { [HELD_BY]: heldBy } }),
     ownerReferences: [{ apiVersion, kind, name: owner, uid, controller: true }],
   };
-  await client.apply(DISRUPTION_BUDGETS, { metadata, spec }, { fieldManager: FIELD_MANAGER, force: true }, signal);
-  return true;
+  return await client.apply(
+    DISRUPTION_BUDGETS,
+    { metadata, spec },
+    { fieldManager: FIELD_MANAGER, force: true, dryRun },
+    signal,
+  );
 }

@@ -2,7 +2,7 @@ import type { Pod } from '../pods/pod.ts';
 
 /** A pod that the operator wants to take away. */
 export interface Restart {
-  /** An eviction passes the budget, which is the only lock against drains. A pod that serves no quorum is deleted. */
+  /** An eviction passes the budget or the webhook, which lock it against drains. A pod that serves no quorum is deleted. */
   readonly kind: 'Evict' | 'Delete';
   /** `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or that of a repair. */
   readonly cause: string;

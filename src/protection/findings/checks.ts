@@ -3,6 +3,7 @@ import type { Finding } from '../../api/protection.ts';
 import { limits } from '../../base/limits.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { POSTGRES_VERSIONS } from '../../safekeeper/wal/wal-page.ts';
+import { isObstructed } from '../disruptions/budget.ts';
 import { idOf, isReplaced, memberSetsOf, neededIds, needsPermission } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreReport, showsCommand } from '../pods/layout.ts';
@@ -46,13 +47,31 @@ function checkPermission(evidence: Evidence): Finding[] {
   return [finding('PermissionMissing', message, applyManifests(evidence))];
 }
 
-function checkBudgets({ budgets, spec: { source } }: Evidence): Finding[] {
+/** Neither matters while the webhook answers evictions. */
+function checkBudgets(evidence: Evidence): Finding[] {
+  const { budgets, spec, evictionWebhook } = evidence;
+  if (!isObstructed(spec, budgets) || evictionWebhook?.kind === 'Answers') return [];
   const [first] = budgets?.foreign ?? [];
-  if (first === undefined || source.kind !== 'pods') return [];
-  const message =
-    `PodDisruptionBudget ${first.metadata.name} takes the place of the operator's, and counts a ready pod with an empty disk as healthy. ` +
-    'The operator repairs no pod. Where that budget allows no eviction, a rollout deletes its pods, as their controller would.';
-  return [finding('ForeignBudget', message, 'Turn it off in the chart or operator that creates it.')];
+  const reason = first === undefined ? 'BudgetRefused' : 'ForeignBudget';
+  if (evictionWebhook?.kind === 'Untried' && !isAccepted(spec, { reason }))
+    return [
+      finding('Undetermined', 'The webhook has not been tried with an eviction yet.', 'Check again in a moment.'),
+    ];
+  const cause =
+    first === undefined
+      ? `A policy refuses a PodDisruptionBudget that lets no pod go (${budgets?.refusal}), so a drain may take a needed safekeeper.`
+      : `PodDisruptionBudget ${first.metadata.name} takes the place of the operator's, and counts a ready pod with an empty disk as healthy.`;
+  const why = evictionWebhook?.kind === 'Unavailable' ? ` (${evictionWebhook.problem})` : '';
+  const message = `${cause} The webhook does not answer evictions instead${why}, so the operator repairs no pod.`;
+  const other =
+    first === undefined ? "exempt the operator's budget from that policy" : 'turn that budget off where it is created';
+  return [
+    finding(
+      reason,
+      message,
+      `Run the operator with its webhook, or ${other}. ${evidence.mayChange === false ? applyManifests(evidence) : ''}`.trim(),
+    ),
+  ];
 }
 
 function checkIds(evidence: Evidence): Finding[] {

@@ -1,12 +1,18 @@
 import type { ProtectionStatus } from '../../api/protection.ts';
 import type { GuardPolicyState } from '../disruptions/guard-policy.ts';
 import type { RolloutView } from '../disruptions/rollout-plan.ts';
+import type { EvictionWebhook } from '../proofs/eviction-probe.ts';
 import type { NetworkPolicy } from '../proofs/network-policies.ts';
 import type { Rehearsal } from '../proofs/rehearsals.ts';
 import type { Site } from '../proofs/site.ts';
 import type { OperatorImage } from '../webhook/registration.ts';
 import type { Survey } from './survey.ts';
 import type { Zones } from './zones.ts';
+
+export interface Registration {
+  readonly isRegistered: boolean;
+  readonly problem: string | undefined;
+}
 
 /** What the findings are drawn from. An absent part was not needed, or could not be read. */
 export interface Evidence extends RolloutView {
@@ -26,8 +32,10 @@ export interface Evidence extends RolloutView {
   readonly refusedCreation?: string | undefined;
   readonly networkPolicies?: readonly NetworkPolicy[] | undefined;
   readonly operator?: OperatorImage | undefined;
-  /** Of the cluster's entry in the webhook. */
-  readonly registration?: { readonly isRegistered: boolean; readonly problem: string | undefined } | undefined;
+  /** Of the cluster's entry in the webhook that injects. */
+  readonly registration?: Registration | undefined;
+  /** Absent where the operator's own budget holds evictions back. */
+  readonly evictionWebhook?: EvictionWebhook | undefined;
   readonly certificateExpiresAtMs?: number | undefined;
   readonly withheld?: ProtectionStatus['withheld'];
 }

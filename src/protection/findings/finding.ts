@@ -27,6 +27,7 @@ export const FINDING_REASONS = [
   'NoPeerToken',
   'TooMuchWal',
   'ForeignBudget',
+  'BudgetRefused',
   'GuardUnavailable',
   'MajorityOnOneNode',
   'MajorityInOneZone',

@@ -1,7 +1,9 @@
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { CLUSTER_RESOURCE } from '../../api/names.ts';
 import { parseClusterSpec } from '../../api/parse.ts';
+import { podMarks } from '../../api/protection.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
+import type { Clock } from '../../base/clock.ts';
 import { Semaphore } from '../../base/concurrency.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
@@ -9,15 +11,19 @@ import { isRecord, parseJson } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
 import type { Logger } from '../../base/log.ts';
 import { readRequestBody } from '../../http/server.ts';
+import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
+import type { ObjectName } from '../../kube/object.ts';
 import { unlessMissing } from '../api-calls.ts';
 import type { Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
-import { admit, UNCHANGED } from './admit.ts';
+import { reviewEviction } from '../review-eviction.ts';
+import { admit, ECHO, UNCHANGED } from './admit.ts';
 import { clusterOfPath, WEBHOOK_TIMEOUT_SECONDS } from './registration.ts';
 
 export interface HandlerOptions {
-  readonly client: Pick<KubeClient, 'get' | 'list'>;
+  readonly client: Pick<KubeClient, 'get' | 'list' | 'mergePatch'>;
+  readonly clock: Pick<Clock, 'wallTimeMs'>;
   readonly image: string;
   readonly log: Logger;
 }
@@ -43,35 +49,84 @@ export function admissionHandler(options: HandlerOptions): RequestListener {
 /** A parsed pod takes many times its size. The others wait with their bodies unread. */
 const REVIEWS_AT_ONCE = 8;
 const BAD_REQUESTS: ReadonlySet<string> = new Set(['BadReview', 'BodyTooLarge', 'InvalidJson']);
-const EXPECTED = 'expected POST /inject/NAMESPACE/CLUSTER with the AdmissionReview of a pod in that namespace';
+const EXPECTED =
+  'expected POST /inject/NAMESPACE/CLUSTER or /evict/NAMESPACE/CLUSTER with the AdmissionReview of a pod or an eviction in that namespace';
+/** A refusal has to arrive before the API server gives up, and lets the pod go. */
+const EVICTION_REVIEW_MS = 3_000;
 
-async function review({ client, image }: HandlerOptions, turns: Semaphore, message: IncomingMessage): Promise<object> {
+async function review(options: HandlerOptions, turns: Semaphore, message: IncomingMessage): Promise<object> {
   const at = clusterOfPath(message.url?.split('?')[0] ?? '');
   using deadline = startDeadline(WEBHOOK_TIMEOUT_SECONDS * 1_000, 'the review', new AbortController().signal);
   // A caller that sends slowly must not keep its turn.
   deadline.signal.addEventListener('abort', () => void (message.complete || message.destroy()));
   using _turn = await turns.acquire(deadline.signal);
   const body = parseJson(await readRequestBody(message, limits.requestBodyBytesMax));
-  const { uid, namespace, dryRun, object: pod } = isRecord(body) && isRecord(body['request']) ? body['request'] : {};
-  if (at === undefined || namespace !== at.namespace || !isPod(pod)) throw new Failure('BadReview', EXPECTED);
-  const object = await unlessMissing(client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, deadline.signal));
-  const spec = parseClusterSpec(object);
-  const { patch, warning, refusal } =
-    object !== undefined && spec.ok
-      ? admit(await readView(client, object, spec.value, deadline.signal), pod, image, dryRun === true)
-      : UNCHANGED;
+  const request = isRecord(body) && isRecord(body['request']) ? body['request'] : {};
+  if (at === undefined || request['namespace'] !== at.namespace) throw new Failure('BadReview', EXPECTED);
+  const response = await (at.route === 'inject' ? answerCreation : answerEviction)(
+    options,
+    at,
+    request,
+    deadline.signal,
+  );
+  return { apiVersion: 'admission.k8s.io/v1', kind: 'AdmissionReview', response: { uid: request['uid'], ...response } };
+}
+
+type Request = Readonly<Record<string, unknown>>;
+
+async function answerCreation(
+  { client, image }: HandlerOptions,
+  at: ObjectName,
+  { dryRun, object: pod }: Request,
+  signal: AbortSignal,
+): Promise<object> {
+  if (!isPod(pod)) throw new Failure('BadReview', EXPECTED);
+  const view = await readCluster(client, at, signal);
+  const { patch, warning, refusal } = view === undefined ? UNCHANGED : admit(view, pod, image, dryRun === true);
   const encoded = { patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') };
   return {
-    apiVersion: 'admission.k8s.io/v1',
-    kind: 'AdmissionReview',
-    response: {
-      uid,
-      allowed: refusal === undefined,
-      status: refusal === undefined ? undefined : { message: refusal },
-      ...(patch.length > 0 ? encoded : {}),
-      warnings: warning === undefined ? undefined : [warning],
-    },
+    allowed: refusal === undefined,
+    status: refusal === undefined ? undefined : { message: refusal },
+    ...(patch.length > 0 ? encoded : {}),
+    warnings: warning === undefined ? undefined : [warning],
   };
+}
+
+/** Refuses with 429, as a budget does: a drain then tries again. */
+async function answerEviction(
+  { client, clock, log }: HandlerOptions,
+  at: ObjectName,
+  { name, dryRun, object }: Request,
+  outer: AbortSignal,
+): Promise<object> {
+  if (typeof name !== 'string' || !isRecord(object)) throw new Failure('BadReview', EXPECTED);
+  const { metadata, deleteOptions } = object;
+  // `kubectl drain --dry-run=server` says it only there.
+  const dryRuns = isRecord(deleteOptions) ? deleteOptions['dryRun'] : undefined;
+  const isDryRun = dryRun === true || (Array.isArray(dryRuns) && dryRuns.length > 0);
+  const annotations = isRecord(metadata) ? metadata['annotations'] : undefined;
+  if (isDryRun && isRecord(annotations) && annotations[podMarks.dryRun] === 'Echo')
+    return { allowed: false, status: { message: ECHO } };
+  using deadline = startDeadline(EVICTION_REVIEW_MS, 'the review', outer);
+  let objection: string | undefined;
+  try {
+    const view = await readCluster(client, at, deadline.signal);
+    const eviction = { pod: name, isDryRun, nowMs: clock.wallTimeMs() };
+    objection = view === undefined ? undefined : await reviewEviction(client, view, eviction, deadline.signal);
+  } catch (error) {
+    log.warn({ pod: name, error: describeError(error) }, 'Eviction not reviewed');
+    // An operator that has lost its permissions must not block drains for good.
+    objection = isApiError(error, 'Forbidden') ? undefined : 'the operator could not read the safekeepers';
+  }
+  if (objection === undefined) return { allowed: true };
+  const message = `pod ${name} has to stay: ${objection}`;
+  return { allowed: false, status: { code: 429, reason: 'TooManyRequests', message } };
+}
+
+async function readCluster(client: HandlerOptions['client'], at: ObjectName, signal: AbortSignal) {
+  const object = await unlessMissing(client.get<SafekeeperCluster>(CLUSTER_RESOURCE, at, signal));
+  const spec = parseClusterSpec(object);
+  return object !== undefined && spec.ok ? await readView(client, object, spec.value, signal) : undefined;
 }
 
 function isPod(value: unknown): value is Pod {

@@ -25,7 +25,13 @@ export interface OperatorImage {
 type Configuration = BuiltIn<V1MutatingWebhookConfiguration>;
 
 type Client = Pick<KubeClient, 'get' | 'replace'>;
-export type WebhookEntry = Pick<ProtectionSettings, 'failurePolicy'> & { readonly selector: PodSelector };
+type Injection = Pick<ProtectionSettings, 'failurePolicy'> & { readonly selector: PodSelector };
+/** What the API server shall ask about a cluster's pods. */
+export interface WebhookEntries {
+  readonly inject?: Injection | undefined;
+  readonly evict?: boolean;
+}
+export type Route = keyof WebhookEntries;
 type ClusterName = Required<ObjectName>;
 
 export const WEBHOOK_TIMEOUT_SECONDS = 5;
@@ -38,13 +44,13 @@ const CONFIGURATIONS: ResourceType<Configuration> = {
   namespaced: false,
 };
 
-function pathOf({ namespace, name }: ClusterName): string {
-  return `/inject/${namespace}/${name}`;
+function pathOf(route: Route, { namespace, name }: ClusterName): string {
+  return `/${route}/${namespace}/${name}`;
 }
 
-export function clusterOfPath(path: string): ClusterName | undefined {
-  const [, namespace, name] = /^\/inject\/([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(path) ?? [];
-  return namespace === undefined || name === undefined ? undefined : { namespace, name };
+export function clusterOfPath(path: string): (ClusterName & { readonly route: Route }) | undefined {
+  const [, route, namespace, name] = /^\/(inject|evict)\/([a-z0-9-]+)\/([a-z0-9][a-z0-9.-]*)$/.exec(path) ?? [];
+  return namespace === undefined || name === undefined ? undefined : { namespace, name, route: route as Route };
 }
 
 export async function registeredClusters(client: Client, { service }: WebhookEndpoint, signal: AbortSignal) {
@@ -53,37 +59,52 @@ export async function registeredClusters(client: Client, { service }: WebhookEnd
 }
 
 /**
- * Gives a cluster an entry of its own, or removes it, so that no other pod depends on the webhook. The installation owns
+ * Gives a cluster entries of its own, or removes them, so that no other pod depends on the webhook. The installation owns
  * the configuration itself: uninstalling removes all entries.
  */
 export async function register(
   client: Client,
   endpoint: WebhookEndpoint,
   cluster: ClusterName,
-  wanted: WebhookEntry | undefined,
+  { inject, evict = false }: WebhookEntries,
   signal: AbortSignal,
 ): Promise<void> {
-  const path = pathOf(cluster);
-  const entry = wanted === undefined ? undefined : entryFor(endpoint, cluster, wanted);
+  const entries = [
+    ...(inject === undefined ? [] : [injectionEntry(endpoint, cluster, inject)]),
+    ...(evict ? [evictionEntry(endpoint, cluster)] : []),
+  ];
   const configuration = await client.get(CONFIGURATIONS, { name: endpoint.service.name }, signal);
   const { webhooks = [] } = configuration;
-  const present = webhooks.find(({ clientConfig }) => clientConfig.service?.path === path);
+  const paths = [pathOf('inject', cluster), pathOf('evict', cluster)];
+  const present = webhooks.filter(({ clientConfig }) => paths.includes(clientConfig.service?.path ?? ''));
   // Some providers add their own namespaces to the selector.
-  const comparable = (each: object | undefined) => ({ ...each, namespaceSelector: undefined });
-  if (semanticEqual(comparable(present), comparable(entry))) return;
-  const changed = [...webhooks.filter((each) => each !== present), ...(entry === undefined ? [] : [entry])];
+  const comparable = (each: object) => ({ ...each, namespaceSelector: undefined });
+  if (semanticEqual(present.map(comparable), entries.map(comparable))) return;
+  const changed = [...webhooks.filter((each) => !present.includes(each)), ...entries];
   await client.replace(CONFIGURATIONS, { ...configuration, webhooks: changed }, signal);
 }
 
-function entryFor(endpoint: WebhookEndpoint, { namespace, name }: ClusterName, wanted: WebhookEntry) {
+function entryFor(endpoint: WebhookEndpoint, route: Route, cluster: ClusterName, resource: string) {
   return {
-    name: `${name}.${namespace}.safekeeper.dev`,
     clientConfig: {
-      service: { ...endpoint.service, path: pathOf({ namespace, name }) },
+      service: { ...endpoint.service, path: pathOf(route, cluster) },
       caBundle: Buffer.from(endpoint.caBundle()).toString('base64'),
     },
-    rules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'], scope: 'Namespaced' }],
-    namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': namespace } },
+    rules: [
+      { apiGroups: [''], apiVersions: ['v1'], resources: [resource], operations: ['CREATE'], scope: 'Namespaced' },
+    ],
+    namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': cluster.namespace } },
+    matchPolicy: 'Equivalent',
+    reinvocationPolicy: 'Never',
+    timeoutSeconds: WEBHOOK_TIMEOUT_SECONDS,
+    admissionReviewVersions: ['v1'],
+  };
+}
+
+function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted: Injection) {
+  return {
+    ...entryFor(endpoint, 'inject', cluster, 'pods'),
+    name: `${cluster.name}.${cluster.namespace}.safekeeper.dev`,
     objectSelector: {
       ...(wanted.selector as LabelSelector),
       matchExpressions: [
@@ -93,10 +114,17 @@ function entryFor(endpoint: WebhookEndpoint, { namespace, name }: ClusterName, w
       ],
     },
     failurePolicy: wanted.failurePolicy,
-    matchPolicy: 'Equivalent',
-    reinvocationPolicy: 'Never',
     sideEffects: 'None',
-    timeoutSeconds: WEBHOOK_TIMEOUT_SECONDS,
-    admissionReviewVersions: ['v1'],
+  };
+}
+
+/** An eviction does not have its pod's labels, so all of the namespace come here. With `Fail` a drain would abort, not wait. */
+function evictionEntry(endpoint: WebhookEndpoint, cluster: ClusterName) {
+  return {
+    ...entryFor(endpoint, 'evict', cluster, 'pods/eviction'),
+    name: `${cluster.name}.${cluster.namespace}.safekeeper-evictions.safekeeper.dev`,
+    objectSelector: {},
+    failurePolicy: 'Ignore',
+    sideEffects: 'NoneOnDryRun',
   };
 }

@@ -87,7 +87,7 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     if (image === undefined) throw new Failure('WebhookUnavailable', `pod ${podName} has no container named operator`);
     const current = async () => this.certificate ?? certificate;
     const address = { host, port: service.port, connectionsMax: CONNECTIONS_MAX, tls: { current, refresh: current } };
-    this.server = await listen(admissionHandler({ client, image, log }), address);
+    this.server = await listen(admissionHandler({ client, image, clock, log }), address);
     const pullSecrets = spec.imagePullSecrets?.flatMap(({ name }) => name ?? []) ?? [];
     this.operator = { image, namespace: service.namespace, pullSecrets };
     log.info({ url: this.server.url, image }, 'Serving the webhook');

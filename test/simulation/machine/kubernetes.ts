@@ -102,6 +102,7 @@ export class Kubernetes {
     if (plural === 'selfsubjectaccessreviews') return json({ ...sent, status: { allowed: true } }, 201);
     if (this.refusesWrites && method !== 'GET' && SCHEMAS.has(plural))
       return refusal(500, 'InternalError', 'failed calling webhook');
+    if (new URLSearchParams(query).has('dryRun')) return json(sent);
     if (method === 'POST') {
       return this.get(plural, sent.metadata.name) ? refusal(409, 'AlreadyExists') : json(this.put(plural, sent), 201);
     }

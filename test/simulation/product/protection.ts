@@ -3,11 +3,15 @@ import { clusterSpecSchema } from '../../../src/api/cluster-spec.ts';
 import { annotations } from '../../../src/api/names.ts';
 import { parseNewDisk } from '../../../src/api/outages.ts';
 import { podMarks } from '../../../src/api/protection.ts';
+import { apiErrorFromBody } from '../../../src/kube/api-error.ts';
+import type { ObjectName } from '../../../src/kube/object.ts';
 import { findRestore } from '../../../src/protection/pods/layout.ts';
 import { isReady, type Pod } from '../../../src/protection/pods/pod.ts';
-import { admit } from '../../../src/protection/webhook/admit.ts';
+import { reviewEviction } from '../../../src/protection/review-eviction.ts';
+import { admit, ECHO } from '../../../src/protection/webhook/admit.ts';
+import type { Route } from '../../../src/protection/webhook/registration.ts';
 import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
-import { json, type Reply, type Request } from '../machine/network.ts';
+import { json, type Reply, type Request, type Response } from '../machine/network.ts';
 import { allowsEviction, POD_LABELS } from '../machine/pods.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
@@ -22,7 +26,7 @@ const CONTAINER = { name: 'safekeeper', args: ['-D', '/data'], volumeMounts: [{ 
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
 export class Protection {
   /** What comes between the operator and the next pod. */
-  readonly obstacles = { blocksWebhook: false, refusesRestore: false };
+  readonly obstacles = { blocksWebhook: false, refusesRestore: false, refusesClosedBudget: false };
   private readonly world: World;
   private revision = 0;
 
@@ -98,10 +102,20 @@ export class Protection {
   }
 
   private mutate(pod: Stored, isDryRun = false): Stored {
+    const view = this.viewOfWebhook('inject');
+    if (view === undefined) return pod;
+    return jsonPatch.applyPatch(
+      pod,
+      admit(view, pod, 'operator', isDryRun, this.world.time.wallMs).patch as Operation[],
+    ).newDocument;
+  }
+
+  /** Undefined when the API server does not get there. */
+  private viewOfWebhook(route: Route) {
     const { operator, kubernetes, resources } = this.world;
-    const isRegistered = JSON.stringify(kubernetes.list('mutatingwebhookconfigurations')).includes('/inject/');
-    if (!operator.isRunning || !isRegistered || this.obstacles.blocksWebhook) return pod;
-    const view = {
+    const isRegistered = JSON.stringify(kubernetes.list('mutatingwebhookconfigurations')).includes(`/${route}/`);
+    if (!operator.isRunning || !isRegistered || this.obstacles.blocksWebhook) return undefined;
+    return {
       name: 'main',
       namespace: NAMESPACE,
       spec: clusterSpecSchema.parse(resources.spec),
@@ -110,10 +124,21 @@ export class Protection {
       pods: kubernetes.list('pods') as unknown as Pod[],
       orderedDisk: parseNewDisk(kubernetes.list('safekeeperclusters')[0]?.metadata.annotations?.[annotations.newDisk]),
     };
-    return jsonPatch.applyPatch(
-      pod,
-      admit(view, pod, 'operator', isDryRun, this.world.time.wallMs).patch as Operation[],
-    ).newDocument;
+  }
+
+  /** An eviction that passes the webhook first. */
+  async drain(safekeeper: Safekeeper, keepsDisk = true): Promise<boolean> {
+    const { kubernetes, time } = this.world;
+    const view = this.viewOfWebhook('evict');
+    const mergePatch = async (_type: unknown, { name }: ObjectName, patch: object) => {
+      const request = { method: 'PATCH', path: `/api/v1/pods/${name}`, body: JSON.stringify(patch) };
+      const { status, text } = kubernetes.serve(request as Request) as Response;
+      if (status !== 200) throw apiErrorFromBody(status, text, 'PATCH', undefined);
+      return JSON.parse(text);
+    };
+    const eviction = { pod: `safekeeper-${safekeeper.id}`, isDryRun: false, nowMs: time.wallMs };
+    const objection = view && (await reviewEviction({ mergePatch }, view, eviction, new AbortController().signal));
+    return objection === undefined && this.evict(safekeeper, keepsDisk);
   }
 
   /** As the eviction API decides. A local volume stays behind. */
@@ -131,10 +156,14 @@ export class Protection {
   }
 
   /** The API server, with what follows from evictions and deletions of pods. */
-  readonly serve = (request: Request): Reply => {
+  readonly serve = (request: Request): Reply | Promise<Reply> => {
     const { kubernetes, neon } = this.world;
-    if (kubernetes.isUp && new URLSearchParams(request.query).has('dryRun'))
+    if (kubernetes.isUp && request.path.endsWith('/pods') && new URLSearchParams(request.query).has('dryRun'))
       return this.dryRun(JSON.parse(request.body!));
+    if (kubernetes.isUp && request.path.endsWith('-dry-run/eviction'))
+      return json({ message: this.viewOfWebhook('evict') ? ECHO : 'not found' }, 400);
+    if (this.obstacles.refusesClosedBudget && request.body?.includes('"minAvailable":3'))
+      return json({ reason: 'Forbidden', message: 'a policy denied request: one pod must be free to go' }, 403);
     const [, id, isEviction] = POD_PATH.exec(request.path) ?? [];
     if (id === undefined || !kubernetes.isUp || request.method === 'PATCH') return kubernetes.serve(request);
     const safekeeper = neon.safekeeper(Number(id));
@@ -142,6 +171,8 @@ export class Protection {
     const { uid, resourceVersion } = this.podOf(safekeeper)?.metadata ?? {};
     const wanted = { resourceVersion, ...(sent.deleteOptions ?? sent).preconditions };
     if (wanted.uid !== uid || wanted.resourceVersion !== resourceVersion) return json({ reason: 'Conflict' }, 409);
+    if (isEviction && this.viewOfWebhook('evict'))
+      return this.drain(safekeeper).then((isGone) => json({}, isGone ? 201 : 429));
     if (isEviction) return json({}, this.evict(safekeeper) ? 201 : 429);
     this.recreate(safekeeper, true);
     return json({});

@@ -44,10 +44,13 @@ export class Resources {
     return this.condition('Ready') === 'True';
   }
 
-  /** By the PodDisruptionBudget, and without one by the status. */
+  /** By the PodDisruptionBudget, and without one, or where the webhook answers, by the status. */
   get allowsStop(): boolean {
-    const [budget] = this.kubernetes.list('poddisruptionbudgets');
-    return budget === undefined ? this.status.maintenance?.allowed === true : allowsEviction(this.kubernetes, budget);
+    const budget = this.kubernetes.get('poddisruptionbudgets', `${NAME}-safekeepers`);
+    const hasWebhook = JSON.stringify(this.kubernetes.list('mutatingwebhookconfigurations')).includes('/evict/');
+    return budget === undefined || hasWebhook
+      ? this.status.maintenance?.allowed === true
+      : allowsEviction(this.kubernetes, budget);
   }
 
   /** A merge patch of the cluster's spec. */
