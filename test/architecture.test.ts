@@ -38,6 +38,7 @@ const LAYERS: Record<string, { folders: string[]; packages: string[] }> = {
       'disk',
       'remote-storage',
       'transfer',
+      'inspect',
       'api',
       'kube',
       'observability',

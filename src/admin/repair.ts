@@ -1,22 +1,27 @@
 import { parseClusterSpec } from '../api/parse.ts';
+import { podMarks } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { objectionTo } from '../protection/disruptions/may-go.ts';
 import { doubtAboutSuccessor } from '../protection/nodes/successor-problem.ts';
-import { findRestore, isPersistent } from '../protection/pods/layout.ts';
+import { findRestore, isPersistent, readsRoster } from '../protection/pods/layout.ts';
 import { hasEnded, isReady, isTerminating, PODS, workloadOf } from '../protection/pods/pod.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { refused } from '../base/failure.ts';
 import { findCluster } from './find.ts';
 import { giveNewDisk } from './new-disk.ts';
 import { requireOperator } from './require-operator.ts';
 import { findSafekeeperPod, type SafekeeperPod } from './safekeeper-pod.ts';
-import { confirm, type Session } from './session.ts';
+import { confirm, poll, type Session } from './session.ts';
 
 export interface RepairOptions {
   readonly cluster?: string;
   readonly newDisk?: boolean;
+  /** Replicas to replace, whatever the check at the start finds. */
+  readonly timeline?: readonly TenantTimelineId[];
   readonly yes?: boolean;
 }
+
+const REQUEST_TIMEOUT_MS = 60_000;
 
 /** Acts with the user's own permissions. */
 export async function repair(session: Session, id: SafekeeperId, flags: RepairOptions): Promise<void> {
@@ -40,8 +45,26 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
     const again = await check(session, id, flags);
     if (again.found.pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
   }
+  if (flags.timeline !== undefined) await requestRepair(session, id, found, flags);
   await client.delete(PODS, found.pod.metadata, { preconditions: { uid } }, signal);
   return name;
+}
+
+/** Ends when the operator has stored the request, which it passes on to the pod's successor. */
+async function requestRepair(session: Session, id: SafekeeperId, { pod }: SafekeeperPod, flags: RepairOptions) {
+  const { name, uid } = pod.metadata;
+  if (findRestore(pod) !== undefined && !readsRoster(pod))
+    throw refused(`the restore container of pod ${name} reads no roster: set SAFEKEEPER_REPAIR in its env instead`);
+  const names = flags.timeline?.map(formatTenantTimelineId) ?? [];
+  const annotations = { [podMarks.repair]: names.join() };
+  await session.client.mergePatch(PODS, pod.metadata, { metadata: { uid, annotations } }, session.signal);
+  await poll(session, REQUEST_TIMEOUT_MS, `pod ${name} stays, because no operator has stored the request`, async () => {
+    const { status } = await findCluster(session, flags.cluster);
+    const stored = status?.protection?.identities.find((each) => each.id === Number(id))?.badReplicas ?? [];
+    return names.every((each) => stored.includes(each)) || undefined;
+  });
+  // The wait may have been long.
+  await check(session, id, flags);
 }
 
 async function check(session: Session, id: SafekeeperId, flags: RepairOptions) {

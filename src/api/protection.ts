@@ -48,6 +48,8 @@ export const podMarks = {
   roster: 'safekeeper.dev/roster',
   /** Annotation, on the first pod by name: the UID of the pod that was last allowed to go, and when. */
   turn: 'safekeeper.dev/turn',
+  /** Annotation, by `repair --timeline`: replicas that the pod's successor replaces, as tenant/timeline with commas. */
+  repair: 'safekeeper.dev/repair',
   /** Annotation, only in dry runs: what the webhook shall do. */
   dryRun: 'safekeeper.dev/dry-run',
 } as const;

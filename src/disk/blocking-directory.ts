@@ -11,16 +11,19 @@ export type BlockingFile = Pick<OpenFile, 'readAt' | 'extentAt' | typeof Symbol.
  * Opens regular files of one directory with blocking calls, for a thread that only reads: with several threads Node's
  * pool would cost more than the reading itself. Returns undefined when there is no such file.
  */
-export function openBlocking(directory: string): { open(fileName: string): Promise<BlockingFile | undefined> } {
+export function openBlocking(
+  directory: string,
+  followsLinks = false,
+): { open(fileName: string): Promise<BlockingFile | undefined> } {
   const holes = new HoleFinder();
-  return { open: async (fileName) => openFile(join(directory, fileName), holes) };
+  return { open: async (fileName) => openFile(join(directory, fileName), holes, followsLinks) };
 }
 
-function openFile(path: string, holes: HoleFinder): BlockingFile | undefined {
+function openFile(path: string, holes: HoleFinder, followsLinks: boolean): BlockingFile | undefined {
   let fd: number;
   try {
     // O_NONBLOCK, because opening a pipe would block; O_NOFOLLOW, because a link may lead anywhere.
-    fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW);
+    fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK | (followsLinks ? 0 : constants.O_NOFOLLOW));
   } catch (error) {
     const code = errorCode(error);
     if (code === 'ENOENT' || code === 'ELOOP') return undefined;

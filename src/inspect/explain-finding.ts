@@ -1,12 +1,23 @@
 import { assertNever } from '../base/assert.ts';
 import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
-import { formatTenantTimelineId } from '../domain/ids.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
-import { ASK_PEERS, capitalize, explainOfWal, PULL_AGAIN } from './explain-wal.ts';
-import type { DirectoryFinding, Finding, Segments, TimelineFinding } from './finding.ts';
+import { ASK_PEERS, capitalize, explainOfWal } from './explain-wal.ts';
+import { type DirectoryFinding, type Finding, needOfCopy, type Segments, type TimelineFinding } from './finding.ts';
 
 /** Describes a finding, why it matters and what to do about it. */
-export function explainFinding(finding: Finding): string {
+export function explainFinding(finding: Finding, id?: TenantTimelineId): string {
+  if (needOfCopy(finding) === undefined) return describeFinding(finding);
+  // A start checks only as much as it has time for, so the advice names the timeline.
+  const name = id === undefined ? 'TENANT/TIMELINE' : formatTenantTimelineId(id);
+  return (
+    `${describeFinding(finding)} Stop the safekeeper, and replace the replica with "restore --repair ${name}". ` +
+    `For a pod, run "kubectl safekeepers repair ID --timeline ${name}" instead.`
+  );
+}
+
+/** Without the advice to replace the replica. */
+export function describeFinding(finding: Finding): string {
   return isOfTimeline(finding) ? explainOfTimeline(finding) : explainOfDirectory(finding);
 }
 
@@ -118,22 +129,22 @@ function explainOfControlFile(finding: ControlFileFinding): string {
   switch (finding.kind) {
     case 'ControlFileMissing': {
       const partial = finding.hasPartial ? ' There is a safekeeper.control.partial, whose write was not finished.' : '';
-      return `There is no safekeeper.control: the timeline is not loaded, and a pull onto it is refused.${partial} ${PULL_AGAIN}`;
+      return `There is no safekeeper.control: the timeline is not loaded, and a pull onto it is refused.${partial}`;
     }
     case 'ControlFileInvalid':
-      return `safekeeper.control is not readable (${finding.problem}): the timeline is not loaded, and its term and votes are unknown. ${PULL_AGAIN}`;
+      return `safekeeper.control is not readable (${finding.problem}): the timeline is not loaded, and its term and votes are unknown.`;
     case 'ControlFilePartial':
       return 'safekeeper.control.partial is left from an interrupted write. safekeeper.control is valid; the next write replaces the partial file.';
     case 'IdsDiffer':
       return `The control file is of timeline ${formatTenantTimelineId(finding.stated)}, but the directory has the name of another one, so it is not loaded. It was copied or renamed; move it to quarantine/, or back to its own name.`;
     case 'TermHistoryInvalid':
-      return `The term history is impossible: ${finding.problem}. Elections depend on it, so this replica may win one that it must lose. ${PULL_AGAIN}`;
+      return `The term history is impossible: ${finding.problem}. Elections depend on it, so this replica may win one that it must lose.`;
     case 'UploadMissing':
-      return `The timeline is offloaded, but its control file names no uploaded partial segment: the end of its WAL is lost. ${PULL_AGAIN}`;
+      return `The timeline is offloaded, but its control file names no uploaded partial segment: the end of its WAL is lost.`;
     case 'UploadTooShort':
-      return `The timeline was offloaded at ${formatLsn(finding.offloadedLsn)}, but its uploaded segment ${finding.name} ends at ${formatLsn(finding.flushLsn)}: WAL between the two is lost here. ${PULL_AGAIN}`;
+      return `The timeline was offloaded at ${formatLsn(finding.offloadedLsn)}, but its uploaded segment ${finding.name} ends at ${formatLsn(finding.flushLsn)}: WAL between the two is lost here.`;
     case 'UploadOfOther':
-      return `The partial segment ${JSON.stringify(finding.name)} in remote storage is not that of safekeeper ${finding.safekeeperId}: its owner may delete it at any time. ${PULL_AGAIN}`;
+      return `The partial segment ${JSON.stringify(finding.name)} in remote storage is not that of safekeeper ${finding.safekeeperId}: its owner may delete it at any time.`;
     default:
       return assertNever(finding);
   }
@@ -161,12 +172,12 @@ function explainOfSegments(finding: SegmentFinding): string {
       const what = finding.isAll
         ? `All WAL is missing (${nameSegments(finding.segments)})`
         : `${capitalize(nameSegments(finding.segments))} ${finding.segments.count === 1n ? 'is' : 'are'} missing`;
-      return `${what}: the safekeeper starts and reports this WAL as present, but cannot send it, so this replica does not protect the timeline. ${PULL_AGAIN}`;
+      return `${what}: the safekeeper starts and reports this WAL as present, but cannot send it, so this replica does not protect the timeline.`;
     }
     case 'SegmentsUploaded':
       return `${capitalize(nameSegments(finding.segments))} ${finding.segments.count === 1n ? 'is' : 'are'} in remote storage only, as in every timeline that was copied from another one. The safekeeper reads this WAL there, but sends no snapshots until the pageservers have it.`;
     case 'SegmentSize':
-      return `${finding.name} has ${finding.sizeBytes} bytes instead of ${finding.expectedBytes}: a part of its WAL is missing, and snapshots of the timeline are refused. ${PULL_AGAIN}`;
+      return `${finding.name} has ${finding.sizeBytes} bytes instead of ${finding.expectedBytes}: a part of its WAL is missing, and snapshots of the timeline are refused.`;
     case 'SegmentTwice':
       return `${finding.name} exists with and without .partial: safekeepers read and send the one with .partial, and upload the other. Compare them, and move the one that ends earlier away.`;
     case 'SegmentNotFile':

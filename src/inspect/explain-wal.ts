@@ -5,10 +5,6 @@ import type { WalOddity } from '../safekeeper/wal/wal-audit.ts';
 import { POSTGRES_VERSIONS } from '../safekeeper/wal/wal-page.ts';
 import type { TimelineFinding } from './finding.ts';
 
-/** How to get a whole copy; most advice ends with it. */
-export const PULL_AGAIN =
-  'Stop the safekeeper, move this directory to quarantine/ and let "restore --missing" pull the timeline from a peer. ' +
-  'For a pod, run "kubectl safekeepers repair ID" instead.';
 export const ASK_PEERS = 'Compare with the flush_lsn of the peers before anything is removed.';
 
 export function capitalize(text: string): string {
@@ -20,17 +16,17 @@ type WalFinding = Extract<
   { kind: 'WalDamaged' | 'WalUnread' | 'WalOdd' | 'CommitInsideRecord' | 'WalBehindEnd' | 'PostgresVersionUnknown' }
 >;
 
-/** Describes a finding, why it matters and what to do about it. */
+/** Describes a finding, and why it matters. */
 export function explainOfWal(finding: WalFinding): string {
   switch (finding.kind) {
     case 'WalDamaged':
-      return `${describeDamage(finding)}: WAL that was acknowledged as committed is unreadable here, and readers of this copy stop there. ${PULL_AGAIN}`;
+      return `${describeDamage(finding)}: WAL that was acknowledged as committed is unreadable here, and readers of this copy stop there.`;
     case 'WalUnread':
-      return `From ${formatLsn(finding.fromLsn)} to ${formatLsn(finding.toLsn)} nothing was read, because too much before it is broken. ${PULL_AGAIN}`;
+      return `From ${formatLsn(finding.fromLsn)} to ${formatLsn(finding.toLsn)} nothing was read, because too much before it is broken.`;
     case 'WalOdd':
-      return `${describeDamage(finding)}: the disk does not return what was written. ${PULL_AGAIN}`;
+      return `${describeDamage(finding)}: the disk does not return what was written.`;
     case 'CommitInsideRecord':
-      return `${describeDamage(finding)}: the WAL and the control file do not belong together. ${PULL_AGAIN}`;
+      return `${describeDamage(finding)}: the WAL and the control file do not belong together.`;
     case 'WalBehindEnd':
       return `The WAL ends at ${formatLsn(finding.endLsn)}, but at ${formatLsn(finding.recordLsn)} there is a whole record: either the WAL is damaged between the two, or a crash lost what had not been synced. Everything behind the end will be overwritten. ${ASK_PEERS}`;
     case 'PostgresVersionUnknown':

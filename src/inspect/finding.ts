@@ -84,6 +84,29 @@ export function severityOf(finding: Finding): Severity {
   return NOTICES.has(finding.kind) ? 'Notice' : 'Problem';
 }
 
+/** `Possible`: the replica serves all its WAL, and its peers may be just the same. */
+export type NeedOfCopy = 'Certain' | 'Possible';
+
+const NEEDS_OF_COPY: Partial<Record<Finding['kind'], NeedOfCopy>> = {
+  ControlFileMissing: 'Certain',
+  ControlFileInvalid: 'Certain',
+  TermHistoryInvalid: 'Certain',
+  UploadMissing: 'Certain',
+  UploadTooShort: 'Certain',
+  UploadOfOther: 'Possible',
+  SegmentsMissing: 'Certain',
+  SegmentSize: 'Certain',
+  WalDamaged: 'Certain',
+  WalUnread: 'Certain',
+  WalOdd: 'Possible',
+  CommitInsideRecord: 'Certain',
+};
+
+/** Undefined unless a peer's copy mends it. `inspect` advises a repair for these, and `restore` makes it. */
+export function needOfCopy({ kind }: Finding): NeedOfCopy | undefined {
+  return NEEDS_OF_COPY[kind];
+}
+
 /** Findings in order of arrival. The first `countMax` are kept, the others are counted by severity. */
 export class Findings<Kind extends Finding> {
   private readonly countMax: number;

@@ -3,12 +3,13 @@ import { setImmediate } from 'node:timers/promises';
 import { describeError, errorCode } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { openBlocking } from '../disk/blocking-directory.ts';
-import { openInDirectory } from '../disk/directory-reads.ts';
 import { isSeal } from '../disk/seal.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { PeerPositions } from '../domain/start/peer-hints.ts';
-import type { WalSource } from '../safekeeper/wal/wal-walk.ts';
-import { type Fault, ReplicaCheck } from './replica-check.ts';
+import { allocateWalBuffers } from '../safekeeper/wal/verify-wal.ts';
+import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
+import { inspectInTime } from './record-check.ts';
+import { type Fault, faultAmong, ReplicaCheck } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
 /** Replicas that have to be replaced, by `tenant/timeline`. */
@@ -18,13 +19,17 @@ type Options = Pick<RestoreOptions, 'files' | 'dataDirectory' | 'checkTimeoutMs'
 
 const SEALED: Fault = { reason: 'ReplicaSealed', state: 'Sealed', problem: 'it is sealed' };
 
+const DEPTHS = ['Ends', 'Segments', 'Records'] as const;
+/** The first two depths have found these files, perhaps behind links, which `inspect` does not follow. */
+const SEEN_BEFORE: ReadonlySet<string> = new Set(['ControlFileInvalid', 'SegmentsMissing']);
+
 /** Reads block, because Node's thread pool would cost more than they do. Signals get their turn this often. */
 const YIELD_INTERVAL_MS = 50;
 
 /**
  * Finds bad replicas on our own disk ("Repairs" in docs/guides/restore.md). Control files and last segments, which the
- * safekeeper reads at its start anyway, are always checked. All segments and then all records follow while there is
- * time. Throws only the signal's reason.
+ * safekeeper reads at its start anyway, are always checked. While there is time, a look at all segments follows, and then
+ * the whole check of `inspect`. Throws only the signal's reason.
  */
 export async function checkDisk(
   { files, dataDirectory, checkTimeoutMs = Infinity, clock, log }: Options,
@@ -41,22 +46,32 @@ export async function checkDisk(
   };
   const faults: Faults = new Map();
   const buffer = Buffer.allocUnsafeSlow(Math.max(limits.controlFileBytesMax, limits.walSegmentSizeMin) + 1);
+  const safekeeperId = await readSafekeeperId(files, dataDirectory, undefined).catch(() => undefined);
+  const buffers = allocateWalBuffers();
+  const check = async (id: TenantTimelineId, directory: string, depth: (typeof DEPTHS)[number]) => {
+    // A safekeeper follows links.
+    const replica = { id, source: openBlocking(directory, true), hasTime, signal };
+    if (depth !== 'Records')
+      return await new ReplicaCheck({ ...replica, buffer }).find(depth, peers.get(formatTenantTimelineId(id)));
+    const findings = await inspectInTime({ ...replica, files, directory, safekeeperId, buffers });
+    return faultAmong(
+      findings.filter(({ kind }) => !SEEN_BEFORE.has(kind)),
+      checkTimeoutMs === Infinity,
+    );
+  };
   // Each start begins elsewhere, so that a large disk is covered over time.
   const first = Math.floor(clock.wallTimeMs()) % ids.length;
   const open = new Set([...ids.slice(first), ...ids.slice(0, first)]);
-  for (const depth of ['Ends', 'Segments', 'Records'] as const) {
+  for (const depth of DEPTHS) {
     for (const id of open) {
       if (!(await hasTime()) && depth !== 'Ends') return faults;
       const key = formatTenantTimelineId(id);
       const directory = join(dataDirectory, id.tenantId, id.timelineId);
       const names = { tenant: id.tenantId, timeline: id.timelineId };
-      const check = (source: WalSource, goesOn: typeof hasTime) =>
-        new ReplicaCheck({ id, source, buffer, hasTime: goesOn, signal }).find(depth, peers.get(key));
       let fault: Fault | undefined;
       try {
-        if ((await check(openBlocking(directory), hasTime)) === undefined) continue;
-        // Blocking reads take a symbolic link for a missing file.
-        fault = await check(openInDirectory(files, directory), async () => true);
+        fault = await check(id, directory, depth);
+        if (fault === undefined) continue;
       } catch (error) {
         signal.throwIfAborted();
         const problem = describeError(error);

@@ -1,9 +1,11 @@
-import { limits } from '../base/limits.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
 import { looksHollow, type PeerPositions } from '../domain/start/peer-hints.ts';
 import type { OwnState } from '../domain/start/start-rule.ts';
-import { checkSegment, recordRange } from '../safekeeper/control-file/check-records.ts';
+import { describeFinding } from '../inspect/explain-finding.ts';
+import { needOfCopy, type TimelineFinding } from '../inspect/finding.ts';
+import { judgeControlFile } from '../inspect/judge-control-file.ts';
+import { recordRange } from '../safekeeper/control-file/check-records.ts';
 import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
 import { CONTROL_FILE_NAME, decodeControlFile, findCorruption } from '../safekeeper/control-file/control-file-codec.ts';
 import { findTimelineEnd, mayBeOnlyUploaded, requiredSegments } from '../safekeeper/control-file/timeline-wal.ts';
@@ -26,9 +28,7 @@ export interface ReplicaCheckOptions {
   readonly signal: AbortSignal;
 }
 
-const CHUNK_BYTES = limits.walSegmentSizeMin / 8;
-
-/** Checks the committed WAL of a stopped replica. What follows it may be torn by a crash, which is no damage. */
+/** A quick look at a stopped replica's committed WAL, for which every start has time. What follows it may be torn by a crash, which is no damage. */
 export class ReplicaCheck {
   private readonly options: ReplicaCheckOptions;
 
@@ -37,13 +37,19 @@ export class ReplicaCheck {
   }
 
   /** Throws errors of reading, and a Failure for an unknown format. */
-  async find(depth: 'Ends' | 'Segments' | 'Records', peers: PeerPositions | undefined): Promise<Fault | undefined> {
+  async find(depth: 'Ends' | 'Segments', peers: PeerPositions | undefined): Promise<Fault | undefined> {
     const controlFile = await this.readControlFile();
     if (typeof controlFile === 'string') return { reason: 'ReplicaCorrupt', state: 'Unfit', problem: controlFile };
-    const problem = depth === 'Records' ? await this.readRecords(controlFile) : await this.probe(controlFile, depth);
+    const problem = await this.probe(controlFile, depth);
     if (problem !== undefined)
       return { reason: 'ReplicaDamaged', state: depth === 'Ends' ? 'Unfit' : 'Doubted', problem };
-    if (depth !== 'Ends' || peers === undefined || !looksHollow(controlFile.commitLsn, peers)) return undefined;
+    if (depth !== 'Ends') return undefined;
+    const judged = judgeControlFile(controlFile, this.options.id, undefined);
+    return (await this.findHollow(controlFile, peers)) ?? faultAmong(judged, false);
+  }
+
+  private async findHollow(controlFile: ControlFile, peers: PeerPositions | undefined): Promise<Fault | undefined> {
+    if (peers === undefined || !looksHollow(controlFile.commitLsn, peers)) return undefined;
     const flushLsn = await findTimelineEnd(this.options.source, controlFile, this.options.signal);
     if (!looksHollow(flushLsn, peers)) return undefined;
     return {
@@ -103,17 +109,13 @@ export class ReplicaCheck {
     await file.readAt(buffer.subarray(0, 4), Number(startLsn % BigInt(walSegmentSize)));
     return buffer.readUInt32LE(0) === 0 ? `${name()} has a hole at ${formatLsn(startLsn)}` : undefined;
   }
+}
 
-  private async readRecords(controlFile: ControlFile): Promise<string | undefined> {
-    const { source, buffer, hasTime, signal } = this.options;
-    const required = requiredSegments(controlFile, controlFile.commitLsn);
-    if (required === undefined) return undefined;
-    let range = recordRange(controlFile, (await this.onDisk(controlFile, required)).first, controlFile.commitLsn);
-    while (range.startLsn < range.endLsn && (await hasTime())) {
-      const { fault, rest } = await checkSegment(source, range, [buffer.subarray(0, CHUNK_BYTES)], signal);
-      if (fault?.isReadable === false) return `its WAL is damaged at ${formatLsn(fault.fromLsn)}`;
-      range = rest;
-    }
-    return undefined;
-  }
+/** The first finding that calls for a copy. A mere possibility would cost one at every start, so it counts only if `isThorough`. */
+export function faultAmong(findings: readonly TimelineFinding[], isThorough: boolean): Fault | undefined {
+  const found = findings.find(
+    (each) => needOfCopy(each) === 'Certain' || (isThorough && needOfCopy(each) !== undefined),
+  );
+  if (found === undefined) return undefined;
+  return { reason: 'ReplicaDamaged', state: 'Doubted', problem: describeFinding(found).replace(/\.$/, '') };
 }

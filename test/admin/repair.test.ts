@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/base/clock.ts';
 import { inspectPod } from '../../src/admin/inspect-pod.ts';
 import { repair } from '../../src/admin/repair.ts';
+import { formatTenantTimelineId, parseTypedTimeline } from '../../src/domain/ids.ts';
 import { fixedAccess } from '../../src/kube/access/kube-access.ts';
 import { KubeClient } from '../../src/kube/kube-client.ts';
 import { interactiveRuntime } from '../../src/cli/options/kube-options.ts';
@@ -81,6 +82,7 @@ async function cluster(...states: string[]) {
     clock: systemClock,
     signal: new AbortController().signal,
     writes,
+    lists,
     [Symbol.asyncDispose]: close,
   };
 }
@@ -90,6 +92,25 @@ describe('repair', () => {
     await using session = await cluster('Present', 'Present', 'Damaged');
     await repair(session, THIRD, {});
     expect(session.writes).toMatchObject([['DELETE sk-3', { preconditions: { uid: 'uid-3' } }]]);
+  });
+
+  test('with --timeline deletes it only when the operator has stored the request', async () => {
+    await using session = await cluster('Present', 'Present', 'Damaged');
+    const timeline = parseTypedTimeline('a'.repeat(32), 'b'.repeat(32))!;
+    const name = formatTenantTimelineId(timeline);
+    const [{ status }] = session.lists['safekeeperclusters'] as [{ status: object }];
+    const [, , third] = session.lists['pods'] as Array<ReturnType<typeof podOf>>;
+    await expect(repair(session, THIRD, { timeline: [timeline] })).rejects.toThrow('reads no roster');
+
+    third!.spec.initContainers[0]!.args.push('--roster=/roster');
+    const sleep = async () => {
+      const annotations = { 'safekeeper.dev/repair': name };
+      expect(session.writes).toEqual([['PATCH sk-3', { metadata: { uid: 'uid-3', annotations } }]]);
+      Object.assign(status, { protection: { findings: [], identities: [{ id: 3, badReplicas: [name] }] } });
+    };
+    await repair({ ...session, clock: { ...systemClock, sleep } }, THIRD, { timeline: [timeline] });
+    expect(status).toHaveProperty('protection');
+    expect(session.writes.map(([what]) => what)).toEqual(['PATCH sk-3', 'DELETE sk-3']);
   });
 
   test.each([

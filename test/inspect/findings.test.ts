@@ -3,6 +3,8 @@ import { cpSync } from 'node:fs';
 import { mkdir, open, readFile, rename, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { systemClock } from '../../src/base/clock.ts';
+import { createLogger } from '../../src/base/log.ts';
 import type { FileSystem } from '../../src/disk/file-system.ts';
 import { nodeFileSystem } from '../../src/disk/node-file-system.ts';
 import { lsn } from '../../src/domain/lsn.ts';
@@ -10,6 +12,7 @@ import { term } from '../../src/domain/term.ts';
 import { explainFinding } from '../../src/inspect/explain-finding.ts';
 import { type Finding, severityOf } from '../../src/inspect/finding.ts';
 import { writeSeal } from '../../src/disk/seal.ts';
+import { checkDisk } from '../../src/restore/disk-check.ts';
 import { CONTROL_FILE_NAME } from '../../src/safekeeper/control-file/control-file-codec.ts';
 import { inspect, snapshotOf, TENANT, testDirectory } from '../support/inspect/inspected.ts';
 
@@ -319,6 +322,21 @@ test.each(DAMAGES)('$name', async ({ snapshot = 'resident_partial', change, dama
     expect(['Problem', 'Notice']).toContain(severityOf(finding));
   }
   expect(await snapshotOf(data.path).catch(() => [])).toEqual(before);
+});
+
+test.each(DAMAGES)('restore --deep replaces what inspect advises a repair for: $name', async (each) => {
+  const { snapshot = 'resident_partial', change, damage } = each;
+  await using data = await testDirectory();
+  await damage(await data.place({ snapshot, ...(change === undefined ? {} : { change }) }), data.path);
+  const { timelines } = await inspect(data.path);
+  const options = { files: nodeFileSystem, dataDirectory: data.path, clock: systemClock, log: createLogger('silent') };
+  for (const { id, findings } of timelines) {
+    const faults = await checkDisk(options, [id], new Map(), new AbortController().signal);
+    const isAdvised = findings.some((finding) => explainFinding(finding).includes('repair'));
+    // Both have an advice of their own.
+    const isUnusable = findings.some(({ kind }) => kind === 'Sealed' || kind === 'IdsDiffer');
+    expect(faults.size > 0, JSON.stringify(findings.map(({ kind }) => kind))).toBe(isAdvised || isUnusable);
+  }
 });
 
 test("WAL from before this replica's start does not count as missing", async () => {

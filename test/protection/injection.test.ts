@@ -85,6 +85,17 @@ test('the roster follows scaling and replacements, and keeps a member whose pod 
   expect(create({ ...viewOf(), pods: [pod(2)] }, pod(1)).roster?.peers[1]).toEqual({ id: 3, isSpare: false });
 });
 
+test.each([true, false])('a requested repair reaches the next pod only; reachable: %s', (reachable) => {
+  const name = `${'a'.repeat(32)}/${'b'.repeat(32)}`;
+  const view = viewOf();
+  const asked = pod(1, { metadata: { annotations: { 'safekeeper.dev/repair': `nonsense,${name}` } } });
+  const safekeepers = view.status.safekeepers?.map((each) => ({ ...each, reachable }));
+  const stored = learnIdentities(view.identities, { safekeepers }, [asked, pod(2), pod(3)], () => undefined);
+  const identities = learnIdentities(stored, {}, [pod(2), pod(3)], () => undefined);
+  expect([1, 2].map((id) => create({ ...view, identities }, pod(id)).roster?.repair)).toEqual([[name], undefined]);
+  expect(learnIdentities(identities, view.status, view.pods, () => undefined)[0]?.badReplicas).toBeUndefined();
+});
+
 test('pods that the operator has not read yet do not make a cluster new', () => {
   const unread = { ...viewOf(), status: {}, identities: [] };
   expect(create(unread, pod(1)).roster).toMatchObject({ isNew: false, isComplete: false });

@@ -1,5 +1,14 @@
 import { crc32c } from '@node-rs/crc32';
-import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { exitCodeOf } from '../../src/cli/restore/summary.ts';
@@ -95,6 +104,15 @@ describe('a start', () => {
     ['an empty segment', cut(SEGMENT)],
     ['a hole', (data) => edit(data, SEGMENT, (bytes) => bytes.fill(0, 0, 100_000))],
     ['a flipped bit', (data) => flip(data, [300_000])],
+    [
+      'an impossible term history',
+      (data) => place(data, ID, (file) => ({ ...leadingFrom(0)(file, ID), term: term(9n) })),
+    ],
+    [
+      'a commit_lsn inside a record',
+      (data) => place(data, ID, (file) => ({ ...plain(file, ID), commitLsn: lsn(file.commitLsn - 8n) })),
+    ],
+    ['a page header that is odd', (data) => flip(data, [8192 * 20 + 6])],
     ['a hollow replica', (data) => place(data, ID, (file) => ({ ...plain(file, ID), commitLsn: lsn(0n) }))],
   ])('repairs %s, and keeps the bad replica in quarantine', async (_, damage) => {
     using data = temporaryData();
@@ -136,6 +154,25 @@ describe('a start', () => {
     expect([...filesOf(data.path, ID).keys()]).toEqual([SEAL_FILE_NAME]);
     const [name] = readdirSync(join(data.path, 'quarantine'));
     expect(walOf(data.path, `../quarantine/${name}`)).toEqual(wal);
+  });
+
+  test.each<[string, number | undefined, (data: string) => unknown]>([
+    ['an odd page header, without --deep', 600_000, (data) => flip(data, [8192 * 20 + 6])],
+    [
+      'a segment behind a link',
+      undefined,
+      (data) => {
+        renameSync(join(directoryOf(data, ID), SEGMENT), join(data, SEGMENT));
+        symlinkSync(join(data, SEGMENT), join(directoryOf(data, ID), SEGMENT));
+      },
+    ],
+  ])('leaves %s alone', async (_, checkTimeoutMs, change) => {
+    using data = temporaryData();
+    await place(data.path, ID, plain);
+    change(data.path);
+    await using http = new HttpClient();
+    const options = { ...restoreOptions(data.path, [], http), checkTimeoutMs };
+    expect(await restore(options, new AbortController().signal)).toMatchObject({ kind: 'NotNeeded' });
   });
 
   test('leaves the control file of a newer safekeeper alone', async () => {

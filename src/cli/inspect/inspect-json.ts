@@ -33,7 +33,7 @@ export class InspectJson implements InspectView {
       in_use_by: report.inUseBy ?? null,
       deep: totals.deep,
       sound: totals.problemCount === 0,
-      findings: report.findings.map(findingToJson),
+      findings: report.findings.map((finding) => findingToJson(finding)),
       totals: {
         timelines: totals.timelineCount,
         unsound_timelines: totals.unsoundCount,
@@ -69,14 +69,14 @@ function timelineToJson(report: TimelineReport) {
             checked_bytes: wal.checked?.sizeBytes,
             checked_records: wal.checked?.recordCount,
           },
-    findings: report.findings.map(findingToJson),
+    findings: report.findings.map((finding) => findingToJson(finding, report.id)),
   };
 }
 
-function findingToJson(finding: Finding) {
+function findingToJson(finding: Finding, id?: TimelineReport['id']) {
   const { kind, ...fields } = finding;
   const rest = toJson(fields) as Record<string, unknown>;
-  return { kind, severity: severityOf(finding), message: explainFinding(finding), ...rest };
+  return { kind, severity: severityOf(finding), message: explainFinding(finding, id), ...rest };
 }
 
 /** With names in snake case, and LSNs as strings. */

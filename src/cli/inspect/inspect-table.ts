@@ -71,7 +71,7 @@ export class InspectTable implements InspectView {
           .map((line) => colors.dim(line)),
       );
     }
-    lines.push(...report.findings.flatMap((finding) => findingLines(finding, this.look)));
+    lines.push(...report.findings.flatMap((finding) => findingLines(finding, this.look, report.id)));
     await this.write(`${lines.join('\n')}\n`);
   }
 
@@ -140,11 +140,11 @@ function listMembers(members: readonly Member[]): string {
   return members.map(({ id, host, pgPort }) => `${id} (${visible(host)}:${pgPort})`).join(', ') || 'none';
 }
 
-function findingLines(finding: Finding, { colors, glyphs, width }: Look): string[] {
+function findingLines(finding: Finding, { colors, glyphs, width }: Look, id?: TimelineReport['id']): string[] {
   const isProblem = severityOf(finding) === 'Problem';
   const sign = isProblem ? colors.red(glyphs.needsYou) : colors.yellow(glyphs.atRisk);
   const kind = isProblem ? colors.red(finding.kind) : colors.yellow(finding.kind);
-  return foldBehind(`${INDENT}${sign} `, `${kind}: ${visible(explainFinding(finding))}`, width);
+  return foldBehind(`${INDENT}${sign} `, `${kind}: ${visible(explainFinding(finding, id))}`, width);
 }
 
 function mark(report: TimelineReport, { colors, glyphs }: Look): string {

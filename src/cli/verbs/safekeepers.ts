@@ -1,13 +1,21 @@
-import { Command } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { drain, type DrainOptions } from '../../admin/drain.ts';
 import { inspectPod, type InspectPodOptions } from '../../admin/inspect-pod.ts';
 import { repair, type RepairOptions } from '../../admin/repair.ts';
 import { replace, type ReplaceOptions } from '../../admin/replace.ts';
 import { idOfSafekeeper, type NamedSafekeeper } from '../../admin/safekeeper-pod.ts';
+import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
 import { badUsage } from '../../base/failure.ts';
-import { parseTimelineId } from '../../domain/ids.ts';
+import { parseTimelineId, type TenantTimelineId } from '../../domain/ids.ts';
 import { addNamespaceOptions, type NamespaceFlags } from '../options/kube-options.ts';
-import { addJsonOptions, idArgument, type JsonFlags, parseSafekeeperOrPod, wantsJson } from '../options/values.ts';
+import {
+  addJsonOptions,
+  idArgument,
+  type JsonFlags,
+  parseSafekeeperOrPod,
+  parseTimelineArgument,
+  wantsJson,
+} from '../options/values.ts';
 import { withExamples } from '../process/help.ts';
 import { addResultOption, openNamedSession, openSession, type VerbFlags, withResult } from './session.ts';
 
@@ -25,6 +33,14 @@ export function repairCommand(program: string): Command {
   )
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
+    .addOption(
+      new Option(
+        '--timeline <timeline>',
+        'replace this replica even if it looks healthy: <tenant id>/<timeline id>; may be repeated',
+      )
+        .argParser(collectTimelines)
+        .conflicts('newDisk'),
+    )
     .option('-y, --yes', 'do not ask; what is given up is still printed')
     .action(async (named: NamedSafekeeper, flags: RepairOptions & VerbFlags) => {
       await using session = withResult(await openNamedSession(flags), flags);
@@ -34,6 +50,12 @@ export function repairCommand(program: string): Command {
     [`${program} repair 3`, 'check that the others suffice, and ask'],
     [`${program} repair 3 --new-disk`, 'when its node is gone for good'],
   ]);
+}
+
+function collectTimelines(text: string, before: readonly TenantTimelineId[] = []): TenantTimelineId[] {
+  if (before.length >= BAD_REPLICAS_MAX)
+    throw new InvalidArgumentError(`It may be given ${BAD_REPLICAS_MAX} times at most.`);
+  return [...before, parseTimelineArgument(text)];
 }
 
 /** `replace 3 --by 4`: exit code 3 when that is not safe, or was not confirmed. */

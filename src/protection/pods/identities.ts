@@ -1,6 +1,7 @@
 import { bounds } from '../../api/bounds.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
-import { BAD_REPLICAS_MAX, type Identity, NAMED_TIMELINES_MAX } from '../../api/protection.ts';
+import { TIMELINE_FORM } from '../../api/fields.ts';
+import { BAD_REPLICAS_MAX, type Identity, NAMED_TIMELINES_MAX, podMarks } from '../../api/protection.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf } from './pod.ts';
@@ -19,12 +20,13 @@ export function learnIdentities(
     const hasTimelines = timelines === undefined ? known?.hadTimelines : timelines + lost > 0;
     const identity = { ...known, id, hadTimelines: known?.hadTimelines === true || hasTimelines };
     const pod = pods.find(({ metadata }) => metadata.uid === podUid);
-    if (pod === undefined || !reachable || isTerminating(pod)) return identity;
+    if (pod === undefined || !reachable || isTerminating(pod))
+      return { ...identity, badReplicas: withRequested(identity.badReplicas ?? [], pod) };
     const { badReplicas = [], acceptedLosses = [] } = nextRepairOf(id);
     const learned = {
       ...identity,
       ...describe(pod, directoryOf(id) ?? known?.dataDirectory),
-      badReplicas: badReplicas.length > 0 ? badReplicas.slice(0, BAD_REPLICAS_MAX) : undefined,
+      badReplicas: withRequested(badReplicas, pod),
       acceptedLosses: acceptedLosses.length > 0 ? acceptedLosses.slice(0, NAMED_TIMELINES_MAX) : undefined,
     };
     running.add(learned);
@@ -49,6 +51,13 @@ export function learnIdentities(
     }))
     .slice(0, bounds.safekeeperCountMax)
     .sort((a, b) => a.id - b.id);
+}
+
+/** Those whose repair a person has asked for come first. */
+function withRequested(badReplicas: readonly string[], pod: Pod | undefined): string[] | undefined {
+  const requested = pod?.metadata.annotations?.[podMarks.repair]?.split(',') ?? [];
+  const all = new Set([...requested.filter((name) => new RegExp(TIMELINE_FORM.pattern).test(name)), ...badReplicas]);
+  return all.size > 0 ? [...all].slice(0, BAD_REPLICAS_MAX) : undefined;
 }
 
 function describe(pod: Pod, dataDirectory: string | undefined): Omit<Identity, 'id'> {

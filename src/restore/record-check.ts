@@ -1,0 +1,56 @@
+import { Failure } from '../base/failure.ts';
+import type { FileSystem } from '../disk/file-system.ts';
+import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
+import { type CheckedStretch, checkStretch, type StretchChecker } from '../inspect/check-stretch.ts';
+import { judgeStretches } from '../inspect/check-wal.ts';
+import type { TimelineFinding } from '../inspect/finding.ts';
+import { inspectTimeline } from '../inspect/inspect-timeline.ts';
+import type { WalBuffers, WalStretch } from '../safekeeper/wal/verify-wal.ts';
+import type { WalSource } from '../safekeeper/wal/wal-walk.ts';
+
+export interface RecordCheckOptions {
+  readonly id: TenantTimelineId;
+  readonly files: FileSystem;
+  readonly directory: string;
+  /** The files in `directory`. */
+  readonly source: WalSource;
+  readonly safekeeperId: SafekeeperId | undefined;
+  readonly buffers: WalBuffers;
+  /** Asked before each segment. */
+  readonly hasTime: () => Promise<boolean>;
+  readonly signal: AbortSignal;
+}
+
+/** What `inspect --deep` finds in a replica, as far as there is time. Throws errors of reading its WAL. */
+export async function inspectInTime(options: RecordCheckOptions): Promise<readonly TimelineFinding[]> {
+  const { id, files, directory, safekeeperId, buffers, hasTime, signal } = options;
+  const timeIsUp = new Failure('DeadlineExceeded', 'the time for the check is over');
+  const source: WalSource = {
+    open: async (name) => {
+      if (await hasTime()) return await options.source.open(name);
+      throw timeIsUp;
+    },
+  };
+  const stretches: WalStretch[] = [];
+  const checked: CheckedStretch[] = [];
+  const errors: unknown[] = [];
+  const checker: StretchChecker = {
+    concurrency: 1,
+    check: async ({ stretch }) => {
+      const result = await checkStretch(source, stretch, buffers, signal).catch((error: unknown) => {
+        errors.push(error);
+        throw error;
+      });
+      // Only consecutive ones can be judged together.
+      if ((stretches.at(-1)?.limitLsn ?? stretch.startLsn) === stretch.startLsn) {
+        stretches.push(stretch);
+        checked.push(result);
+      }
+      return result;
+    },
+  };
+  const { findings } = await inspectTimeline({ files, deep: true, checker, safekeeperId }, id, directory, signal);
+  if (errors.length === 0) return findings;
+  if (errors[0] !== timeIsUp) throw errors[0];
+  return judgeStretches(stretches, checked);
+}
