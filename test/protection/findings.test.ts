@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { proposePageservers } from '../../src/protection/check/find-pageservers.ts';
+import { describePinned, proposePageservers } from '../../src/protection/check/find-pageservers.ts';
 import { groupSafekeepers, proposeSpec, selectorFor } from '../../src/protection/check/find-safekeepers.ts';
 import { permissionsFor } from '../../src/protection/check/installation.ts';
 import { runChecks } from '../../src/protection/findings/checks.ts';
@@ -177,6 +177,24 @@ test('check prints no permission to create pods where no policy can confine it',
   const account = { name: 'operator', namespace: 'system' };
   const printed = permissionsFor({ name: 'operator', account, image: undefined, guard: 'Unsupported' }, 'neon');
   expect(printed.map(({ metadata }) => metadata.name)).toEqual(['operator-pods', 'operator-admission']);
+});
+
+test.each([
+  [{ app: 'ps', 'statefulset.kubernetes.io/pod-name': 'ps-0' }, { app: 'ps' }],
+  [{ app: 'ps', 'pageserver-id': '1', instance: 'ps-1' }, { app: 'ps' }],
+  [{ app: 'ps-1', 'statefulset.kubernetes.io/pod-name': 'ps-1-0' }, { app: 'ps-1' }],
+])('the selector for a single pageserver with %j also fits the next one', (labels, matchLabels) => {
+  const pods = [...threePods(), pod(4, { labels, container: { name: 'pageserver' } })];
+  expect(proposePageservers(pods)?.pods?.selector).toEqual({ matchLabels });
+});
+
+test('check says how to widen a selector that names one pageserver', () => {
+  const noteOn = (matchLabels: object) =>
+    describePinned(viewOf(threePods(), { pageservers: { pods: { selector: { matchLabels } } } }));
+  expect(noteOn({ app: 'ps' })).toBeUndefined();
+  expect(noteOn({ app: 'ps', 'statefulset.kubernetes.io/pod-name': 'ps-0' })).toContain(
+    '{"statefulset.kubernetes.io/pod-name":null}',
+  );
 });
 
 test('check finds pageservers by their container, and selects no other pod', () => {

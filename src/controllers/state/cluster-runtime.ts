@@ -256,7 +256,8 @@ export class ClusterRuntime {
   private usePageservers({ pageservers: settings, storageController }: ClusterSpec): void {
     const { timelines, connection, options } = this;
     this.named?.[Symbol.dispose]();
-    const tenants = () => [...timelines.values()].map(({ name }) => name.tenantId);
+    const tenants = () =>
+      [...timelines.values()].flatMap(({ name, verdict }) => (verdict?.isLeftover === true ? [] : name.tenantId));
     const onMoved = (key: string, ingested: Ingested) => {
       const record = timelines.get(key);
       if (record !== undefined && !isExplained(record.positions, ingested)) this.schedule.prioritize([record]);

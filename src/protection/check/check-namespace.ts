@@ -23,7 +23,7 @@ import {
   policyBeside,
 } from '../proofs/network-policies.ts';
 import { examine } from './examine.ts';
-import { AUTO_RESCUE_NOTE, describeUnnamed, proposePageservers } from './find-pageservers.ts';
+import { AUTO_RESCUE_NOTE, describePinned, describeUnnamed, proposePageservers } from './find-pageservers.ts';
 import { groupSafekeepers, proposeSpec, selectorFor, TOKEN_TO_CREATE, walPortOf } from './find-safekeepers.ts';
 import { type Installation, permissionsFor } from './installation.ts';
 import { notesOnVolumes, permissionsForVolumes } from './local-volumes.ts';
@@ -105,7 +105,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     notes: [
       ...(view.spec.pageservers === undefined
         ? [describeUnnamed(view.name, namespace, proposePageservers(scope.pods))]
-        : []),
+        : [describePinned(view) ?? []].flat()),
       ...(await notesOnVolumes(client, view, signal)),
       ...accepted.map(({ reason, message }) => `Accepted ${reason}: ${message}`),
       ...(nextRestart === undefined

@@ -1,8 +1,11 @@
 import type { SafekeeperClusterSpec } from '../../api/cluster-spec.ts';
+import type { PodSelector } from '../../api/pod-selection.ts';
+import type { ClusterView } from '../pods/cluster-view.ts';
 import { type Container, type Pod, workloadOf } from '../pods/pod.ts';
 import { selectorFor } from './find-safekeepers.ts';
 
 type Pageservers = NonNullable<SafekeeperClusterSpec['pageservers']>;
+type Label = readonly [key: string, value: string];
 
 const DEFAULT_PORT = 9898;
 
@@ -18,10 +21,33 @@ function isPageserver({ name, command = [], ports = [] }: Container): boolean {
   );
 }
 
+function runsPageserver(pod: Pod): boolean {
+  return pod.spec.containers.some(isPageserver) && workloadOf(pod)?.kind !== 'Job.batch/v1';
+}
+
+function ofOnePod([key]: Label): boolean {
+  return key === 'statefulset.kubernetes.io/pod-name';
+}
+
+/** Where each pageserver has a workload of its own, a number tells them apart: `id: "1"`, `app: pageserver-1`. */
+function ofOneInstance(label: Label): boolean {
+  return ofOnePod(label) || /(^|-|pageserver)\d+$/.test(label[1]);
+}
+
+/** All labels of a single pageserver look like those of every pageserver, but the next one would lack some. */
+function selectorWithout(isLeftOut: (label: Label) => boolean, all: readonly Pod[]): PodSelector | undefined {
+  const stripped = all.filter(runsPageserver).map((pod) => {
+    const labels = Object.fromEntries(Object.entries(pod.metadata.labels ?? {}).filter((label) => !isLeftOut(label)));
+    return { ...pod, metadata: { ...pod.metadata, labels } };
+  });
+  return selectorFor(stripped, [...stripped, ...all.filter((pod) => !runsPageserver(pod))]);
+}
+
 /** `spec.pageservers` for those among the pods of a namespace; undefined without any, or without a label that only they have. */
 export function proposePageservers(all: readonly Pod[]): Pageservers | undefined {
-  const pods = all.filter((pod) => pod.spec.containers.some(isPageserver) && workloadOf(pod)?.kind !== 'Job.batch/v1');
-  const selector = pods.length === 0 ? undefined : selectorFor(pods, all);
+  const pods = all.filter(runsPageserver);
+  const selector =
+    pods.length === 0 ? undefined : (selectorWithout(ofOneInstance, all) ?? selectorWithout(ofOnePod, all));
   const ports = pods[0]?.spec.containers.find(isPageserver)?.ports ?? [];
   const port = ports.some(({ containerPort }) => containerPort === DEFAULT_PORT)
     ? DEFAULT_PORT
@@ -33,4 +59,13 @@ export function proposePageservers(all: readonly Pod[]): Pageservers | undefined
 export function describeUnnamed(name: string, namespace: string, found: Pageservers | undefined): string {
   const patch = JSON.stringify({ spec: { pageservers: found ?? { urls: ['http://PAGESERVER:9898'] } } });
   return `No pageserver is named, so replicas are not compared with its position, and a timeline that has lost them all cannot be rescued. Run \`kubectl patch skc ${name} -n ${namespace} --type merge -p '${patch}'\`.`;
+}
+
+/** For a spec that names one pod, as `check` of 0.1.1 wrote it; otherwise undefined. */
+export function describePinned({ name, namespace, spec }: ClusterView): string | undefined {
+  const pinning = Object.entries(spec.pageservers?.pods?.selector.matchLabels ?? {}).filter(ofOnePod);
+  if (pinning.length === 0) return undefined;
+  const matchLabels = Object.fromEntries(pinning.map(([key]) => [key, null]));
+  const patch = JSON.stringify({ spec: { pageservers: { pods: { selector: { matchLabels } } } } });
+  return `spec.pageservers selects a single pod, so another pageserver would not be read. Run \`kubectl patch skc ${name} -n ${namespace} --type merge -p '${patch}'\`.`;
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/base/clock.ts';
+import { Failure } from '../../../src/base/failure.ts';
 import { Positions } from '../../../src/controllers/access/pageservers/positions.ts';
 import { ShardDirectory } from '../../../src/controllers/access/pageservers/shard-directory.ts';
 import { HURRIED, Uploads } from '../../../src/controllers/access/pageservers/uploads.ts';
@@ -86,6 +87,69 @@ test('an outdated attachment does not count while the pageserver with the newer 
   await expect(owner()).rejects.toMatchObject({ reason: 'PageserverSilent' });
   attached['http://old'] = [shard('', 7)];
   expect(await owner()).toBe('http://old');
+});
+
+/** Pageservers by their names. One without an entry does not respond. */
+function watched(attached: Record<string, unknown>, found: Array<string | Failure>) {
+  const request = async ({ url }) => {
+    const { hostname, pathname } = new URL(url);
+    const body = pathname.endsWith('/timeline') ? [info('0/30')] : attached[hostname];
+    return { status: 200, text: JSON.stringify(body ?? 'nonsense') };
+  };
+  const [clock, closing] = [new FakeClock(), new AbortController()];
+  const findUrls = async () => found.map((each) => (typeof each === 'string' ? `http://${each}` : each));
+  const directory = new ShardDirectory({ http: { request }, findUrls, clock });
+  const tenants = [ID.tenantId];
+  const positions = new Positions({
+    directory,
+    tenants: () => tenants,
+    onMoved: () => undefined,
+    clock,
+    closed: closing.signal,
+  });
+  void positions.run();
+  const after = async (seconds: number) => {
+    for (let second = 0; second < seconds; second++) await clock.advance(1_000);
+    return positions.read(ID)?.answer.kind;
+  };
+  return { positions, tenants, after, [Symbol.dispose]: () => closing.abort() };
+}
+
+test('an outdated attachment does not count when the newer one is no longer found, until its tenant is forgotten', async () => {
+  const [attached, found] = [{ old: [shard('', 5)], new: [shard('', 6)] }, ['old', 'new']];
+  using all = watched(attached, found);
+  expect(await all.after(5)).toBe('Position');
+  found.pop();
+  expect(await all.after(700)).toBe('Unknown');
+  all.tenants.pop();
+  await all.after(400);
+  all.tenants.push(ID.tenantId);
+  expect(await all.after(400)).toBe('Position');
+});
+
+test.each([
+  ['does not respond', 'new'],
+  ['does not run', new Failure('PageserverSilent', 'pod new does not run')],
+])('after a restart an attachment is only a lower bound while another pageserver %s', async (_, other) => {
+  const attached: Record<string, unknown> = { old: [shard('', 5)] };
+  const found = ['old', other];
+  using all = watched(attached, found);
+  expect([await all.after(100), all.positions.ingested(ID)?.highestLsn]).toEqual(['Unknown', 0x30n]);
+  [found[1], attached['new']] = ['new', []];
+  expect(await all.after(40)).toBe('Position');
+  delete attached['new'];
+  expect(await all.after(700)).toBe('Position');
+});
+
+test('a tenant that no pageserver has is reported, unless it is only moving', async () => {
+  const attached: Record<string, unknown> = { only: [] };
+  using all = watched(attached, ['only']);
+  await all.after(20);
+  expect(all.positions.lastingProblem).toBeUndefined();
+  await all.after(20);
+  expect(all.positions.lastingProblem).toContain(`has tenant ${TENANT}`);
+  attached['only'] = [shard()];
+  expect([await all.after(15), all.positions.lastingProblem]).toEqual(['Position', undefined]);
 });
 
 test.each([

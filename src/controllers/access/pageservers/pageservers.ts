@@ -47,10 +47,10 @@ export class Pageservers implements Disposable {
   }
 }
 
-async function findUrls(options: PageserversOptions, signal: AbortSignal): Promise<readonly string[]> {
+async function findUrls(options: PageserversOptions, signal: AbortSignal): Promise<ReadonlyArray<string | Failure>> {
   const { settings, controllerUrl: url, connection, client, namespace } = options;
   const { urls, pods } = settings;
-  let found: readonly string[] = urls ?? [];
+  let found: ReadonlyArray<string | Failure> = urls ?? [];
   if (pods !== undefined) {
     const { items } = await client.list(
       PODS,
@@ -58,7 +58,12 @@ async function findUrls(options: PageserversOptions, signal: AbortSignal): Promi
       undefined,
       signal,
     );
-    found = items.flatMap((pod) => (pod.status?.phase === 'Running' ? (urlOf(pod, namespace, pods) ?? []) : []));
+    found = items.flatMap((pod) => {
+      const phase = pod.status?.phase;
+      if (phase === 'Succeeded' || phase === 'Failed') return [];
+      const url = phase === 'Running' ? urlOf(pod, namespace, pods) : undefined;
+      return url ?? new Failure('PageserverSilent', `pod ${pod.metadata.name} does not run`);
+    });
   } else if (urls === undefined && url !== undefined) {
     found = await new StorageControllerClient({ http: connection.storageController, url }).pageserverUrls(signal);
   }

@@ -5,7 +5,7 @@ import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type Time
 import { INVALID_LSN, maxLsn, minLsn } from '../../../domain/lsn.ts';
 import type { Ingested, PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
 import type { ShardTimeline } from '../../../safekeeper/pageserver.ts';
-import type { ShardDirectory } from './shard-directory.ts';
+import { LASTING_MS, type ShardDirectory } from './shard-directory.ts';
 
 export interface PositionsOptions {
   readonly directory: ShardDirectory;
@@ -41,6 +41,7 @@ const SWEEP_INTERVAL_MS = 5 * 60_000;
 const SWEEP_RETRY_MS = 30_000;
 /** Largest share of the time during which a sweep keeps a pageserver busy. */
 const SWEEP_SHARE_MAX = 1 / 20;
+const LOOK_AGAIN_MS = 10_000;
 const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
@@ -53,9 +54,20 @@ export class Positions {
   private readonly wanted = new Map<TenantId, Map<string, () => void>>();
   private readonly permits = new Semaphore(READS_MAX);
   private sweepAtMs = Number.NEGATIVE_INFINITY;
+  /** Tenants that no pageserver has, and since when. */
+  private readonly missing = new Map<TenantId, number>();
+  private lookedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: PositionsOptions) {
     this.options = options;
+  }
+
+  /** Why replicas are not compared with the pageservers, if that has lasted longer than a restart or a move. */
+  get lastingProblem(): string | undefined {
+    const [first, ...others] = [...this.missing].filter(([, sinceMs]) => this.lookedAtMs - sinceMs >= LASTING_MS);
+    if (first === undefined) return this.options.directory.lastingProblem;
+    const more = others.length === 0 ? '' : ` and ${others.length} more`;
+    return `no pageserver of spec.pageservers has tenant ${first[0]}${more}`;
   }
 
   /** The last position that was read, however long ago: what was committed then, a majority must still have. */
@@ -72,7 +84,11 @@ export class Positions {
     if (ageMs >= READING_AGE_MIN_MS) this.want(timeline, onRead);
     if (reading === undefined) return undefined;
     const known = reading.timelines.get(timeline.timelineId);
-    const problem = reading.problem ?? (known === 'Inactive' ? 'the pageserver has not activated it' : undefined);
+    const problem =
+      reading.problem ??
+      (known === 'Inactive'
+        ? 'the pageserver has not activated it'
+        : this.options.directory.doubtAbout(timeline.tenantId));
     if (problem !== undefined) return { answer: { kind: 'Unknown', problem }, ageMs, unmovedMs: 0 };
     if (typeof known !== 'object') return { answer: { kind: 'NoTimeline' }, ageMs, unmovedMs: 0 };
     return { answer: { kind: 'Position', ...known }, ageMs, unmovedMs: reading.readAtMs - known.movedAtMs };
@@ -88,6 +104,7 @@ export class Positions {
     const { clock, closed } = this.options;
     while (!closed.aborted) {
       if (clock.monotonicMs() >= this.sweepAtMs) await this.sweep();
+      else if (this.missing.size > 0 && clock.monotonicMs() - this.lookedAtMs >= LOOK_AGAIN_MS) await this.lookAgain();
       await clock.sleep(TICK_MS, closed).catch(() => undefined);
     }
   }
@@ -97,8 +114,8 @@ export class Positions {
     const tenants = new Set(this.options.tenants());
     this.sweepAtMs = clock.monotonicMs() + SWEEP_INTERVAL_MS;
     await directory.refresh(closed);
-    if (directory.problem !== undefined)
-      this.sweepAtMs = Math.min(this.sweepAtMs, clock.monotonicMs() + SWEEP_RETRY_MS);
+    directory.keepOnly(tenants);
+    this.noteMissing(tenants);
     for (const tenant of this.tenants.keys()) if (!tenants.has(tenant)) this.tenants.delete(tenant);
     let owedMs = 0;
     for (const tenant of tenants) {
@@ -110,6 +127,25 @@ export class Positions {
       await clock.sleep(Math.min(owedMs, SWEEP_RETRY_MS), closed).catch(() => undefined);
       owedMs = 0;
     }
+  }
+
+  /** Reads the tenants that have turned up. */
+  private async lookAgain(): Promise<void> {
+    const { directory, tenants, closed } = this.options;
+    const before = [...this.missing.keys()];
+    await directory.refresh(closed);
+    this.noteMissing(new Set(tenants()));
+    for (const tenant of before) if (!directory.lacks(tenant) && !closed.aborted) await this.readTenant(tenant);
+  }
+
+  private noteMissing(tenants: ReadonlySet<TenantId>): void {
+    const { directory, clock } = this.options;
+    this.lookedAtMs = clock.monotonicMs();
+    for (const tenant of this.missing.keys())
+      if (!tenants.has(tenant) || !directory.lacks(tenant)) this.missing.delete(tenant);
+    for (const tenant of tenants)
+      if (directory.lacks(tenant) && !this.missing.has(tenant)) this.missing.set(tenant, this.lookedAtMs);
+    if (directory.problem !== undefined) this.sweepAtMs = Math.min(this.sweepAtMs, this.lookedAtMs + SWEEP_RETRY_MS);
   }
 
   private want(timeline: TenantTimelineId, onRead: (() => void) | undefined): void {

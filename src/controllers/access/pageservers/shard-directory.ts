@@ -7,12 +7,16 @@ import { PageserverClient, type Shard } from '../../../safekeeper/pageserver.ts'
 
 export interface PlacedShard extends Shard {
   readonly client: PageserverClient;
+  /** Its pageserver no longer lists it, or does not respond. Older attachments stay outdated all the same. */
+  readonly isGone: boolean;
+  /** The shard was there when all pageservers responded, so no newer attachment has gone unseen since before that. */
+  readonly isConfirmed: boolean;
 }
 
 export interface ShardDirectoryOptions {
   readonly http: HttpSender;
-  /** The addresses of all pageservers. It has a deadline. */
-  readonly findUrls: (signal: AbortSignal) => Promise<readonly string[]>;
+  /** The addresses of all pageservers, or why one has none. It has a deadline. */
+  readonly findUrls: (signal: AbortSignal) => Promise<ReadonlyArray<string | Failure>>;
   readonly clock: Clock;
 }
 
@@ -23,7 +27,7 @@ interface Listing {
 }
 
 const CONCURRENCY = 8;
-const LASTING_MS = 30_000;
+export const LASTING_MS = 30_000;
 const LISTING_AGE_MIN_MS = 3_000;
 
 /** Which pageserver has which shard. */
@@ -53,6 +57,26 @@ export class ShardDirectory {
     return this.last.tenants.get(tenant)?.[0]?.client.url;
   }
 
+  /** Whether all pageservers have responded, and none has the tenant. */
+  lacks(tenant: TenantId): boolean {
+    return this.problem === undefined && (this.last.tenants.get(tenant) ?? []).every(({ isGone }) => isGone);
+  }
+
+  /** Why the attachments that {@link shardsOf} returns may be outdated, if so. What they have ingested was committed anyway. */
+  doubtAbout(tenant: TenantId): string | undefined {
+    if (this.last.tenants.get(tenant)?.every(({ isConfirmed }) => isConfirmed) !== false) return undefined;
+    return `a pageserver that does not respond may have a newer attachment (${this.problem}). If it is gone for good, take it out of spec.pageservers`;
+  }
+
+  /** Forgets the attachments that are gone, except those of these tenants. One that is created again counts from 1. */
+  keepOnly(wanted: ReadonlySet<TenantId>): void {
+    const kept = [...this.last.tenants].flatMap(([tenant, all]) => {
+      const shards = wanted.has(tenant) ? all : all.filter(({ isGone }) => !isGone);
+      return shards.length === 0 ? [] : [[tenant, shards] as const];
+    });
+    this.last = { ...this.last, tenants: new Map(kept) };
+  }
+
   /** All shards of the tenant at the last listing. Throws a Failure `PageserverSilent` unless they are complete and active. */
   shardsOf(tenant: TenantId): readonly PlacedShard[] {
     const newest = new Map<number, PlacedShard>();
@@ -64,8 +88,10 @@ export class ShardDirectory {
         newest.set(shard.number, shard);
     const shards = [...newest.values()].sort((a, b) => a.number - b.number);
     if (shards.length === count && shards.every(({ isActive }) => isActive)) return shards;
-    const what =
-      all.length === 0 ? 'its tenant' : shards.length < count ? 'every shard of its tenant' : 'its tenant active';
+    const gone = shards.find(({ isGone }) => isGone);
+    const newer = `its tenant in generation ${gone?.generation}, as ${gone?.client.url} had. If the tenant was created again, restart the operator`;
+    const inactive = gone === undefined ? 'its tenant active' : newer;
+    const what = this.lacks(tenant) ? 'its tenant' : shards.length < count ? 'every shard of its tenant' : inactive;
     throw new Failure('PageserverSilent', this.problem ?? `no pageserver has ${what}`);
   }
 
@@ -92,17 +118,21 @@ export class ShardDirectory {
     };
     const urls = await findUrls(signal).catch(note);
     if (urls.length === 0) problem ??= 'no pageserver was found';
-    const add = (shard: PlacedShard) => tenants.set(shard.tenantId, [...(tenants.get(shard.tenantId) ?? []), shard]);
-    await mapBounded(urls, CONCURRENCY, async (url) => {
+    const listed = await mapBounded(urls, CONCURRENCY, async (url) => {
+      if (typeof url !== 'string') return note(url);
       const client = new PageserverClient({ http, url });
-      for (const shard of await client.shards(signal).catch(note)) add({ ...shard, client });
+      return (await client.shards(signal).catch(note)).map((shard) => ({ ...shard, client }));
     });
-    // An outdated attachment does not count because the pageserver with the newer one is silent.
-    for (const shard of problem === undefined ? [] : [...this.last.tenants.values()].flat())
-      if (
-        (tenants.get(shard.tenantId) ?? []).every((each) => each.id !== shard.id || each.generation < shard.generation)
-      )
-        add({ ...shard, isActive: false });
+    const add = (shard: PlacedShard) => tenants.set(shard.tenantId, [...(tenants.get(shard.tenantId) ?? []), shard]);
+    const isConfirmed = ({ tenantId, id }: Shard) =>
+      problem === undefined ||
+      this.last.tenants.get(tenantId)?.some((each) => each.id === id && each.isConfirmed) === true;
+    for (const shard of listed.flat()) add({ ...shard, isGone: false, isConfirmed: isConfirmed(shard) });
+    for (const shard of [...this.last.tenants.values()].flat()) {
+      const isNewest = (each: Shard) => each.id !== shard.id || each.generation < shard.generation;
+      if ((tenants.get(shard.tenantId) ?? []).every(isNewest))
+        add({ ...shard, isActive: false, isGone: true, isConfirmed: isConfirmed(shard) });
+    }
     return { tenants, problem };
   }
 }
