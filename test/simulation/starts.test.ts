@@ -195,3 +195,16 @@ test('a restart that cannot help is not repeated, and the status says why restor
     await heals(world);
   });
 });
+
+test('the seals of a loss that was forgotten are reported', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const { resources, neon } = world;
+    const timeline = neon.timelines[0]!;
+    await recreateInOrder(world, [1, 2, 3]);
+    await world.pass(120);
+    expect(resources.condition('LeftoverSeals')).toBeUndefined();
+    resources.deleteObject(timeline);
+    expect(await world.within(120, () => resources.condition('LeftoverSeals') === 'True')).toBe(true);
+    expect(resources.status.conditions?.find(({ type }) => type === 'LeftoverSeals')?.message).toContain(timeline.id);
+  });
+});

@@ -6,6 +6,7 @@ import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import { cut } from '../../api/bounds.ts';
 import type { Census } from './census.ts';
+import { describeForgottenSeals } from './forgotten-seals.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
 /** Reasons by which the operator reports problems of its own installation in a cluster's conditions. */
@@ -13,6 +14,7 @@ export const NOTICE_REASONS = [
   'AnotherOperator',
   'DefinitionsOutdated',
   'LeftoverReplicas',
+  'LeftoverSeals',
   'ObjectsRefused',
   'PageserverSilent',
   'RecordsIncomplete',
@@ -67,10 +69,11 @@ export class Notices {
 
 /** Problems that would otherwise only be noticed when a disk is lost. */
 export function noticesOf(
-  { creations, ownership, pageservers }: Pick<ClusterRuntime, 'creations' | 'ownership' | 'pageservers'>,
+  cluster: ClusterRuntime,
   { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,
   unstoredCount: number,
 ): Notice[] {
+  const { creations, ownership, pageservers } = cluster;
   const when = (detail: string | number | undefined, reason: NoticeReason, text: string) =>
     detail === undefined ? [] : [notice(reason, cut(`${text}: ${detail}`))];
   return [
@@ -84,7 +87,7 @@ export function noticesOf(
       'StorageControllerSilent',
       'The storage controller gives no usable response, so no lost replica is restored',
     ),
-    ...when(pageservers?.directory.lastingProblem, 'PageserverSilent', REASONS.PageserverSilent.slice(0, -1)),
+    ...when(pageservers?.positions.lastingProblem, 'PageserverSilent', REASONS.PageserverSilent.slice(0, -1)),
     ...when(
       aheadOfClock,
       'TermAheadOfClock',
@@ -94,6 +97,11 @@ export function noticesOf(
       leftoverCount || undefined,
       'LeftoverReplicas',
       `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines`,
+    ),
+    ...when(
+      describeForgottenSeals(cluster),
+      'LeftoverSeals',
+      `${REASONS.LeftoverSeals} If their commits are no longer wanted, lift each seal with "rm -r DATA_DIRECTORY/*/TIMELINE". Timelines`,
     ),
     ...when(
       unstoredCount || undefined,

@@ -179,6 +179,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Nothing is urgent: they only take space. Without generations Neon leaves them after every deletion. To remove one, send `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true` to each safekeeper that still has it. Its object goes by itself then, and comes back if you delete it earlier.',
     commands: ['kubectl get skt'],
   },
+  LeftoverSeals: {
+    todo: 'If the disks were wiped on purpose, lift the seals: remove `DATA_DIRECTORY/TENANT/TIMELINE` in each named pod, also while it runs. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead. The operator learns of seals only when a pod starts, so the condition stays until the timeline exists again or the pods are restarted.',
+    commands: ["kubectl exec POD -- sh -c 'cat /data/*/*/safekeeper-operator.sealed'"],
+  },
   ReplicaRecreated: {
     todo: 'Protect the cluster, so that the next lost disk is refilled before its safekeeper starts. If no compute was started meanwhile, no commit is lost.',
     commands: ['kubectl safekeepers check'],
@@ -196,7 +200,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.storageController.url}'"],
   },
   PageserverSilent: {
-    todo: 'Check that the pageservers run, and that `spec.pageservers` has their addresses and a token with the scope `pageserverapi`. Recoveries go on meanwhile, but a rescue waits.',
+    todo: 'Check that the pageservers run, and that `spec.pageservers` has the addresses of all of them and a token with the scope `pageserverapi`. Recoveries go on meanwhile, but a rescue waits.',
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.pageservers}'"],
   },
   ObjectsRefused: {

@@ -66,6 +66,7 @@ export const REASONS = {
   TermAheadOfClock:
     "A timeline's term is ahead of the operator's clock, which then cannot order concurrent recoveries.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
+  LeftoverSeals: 'Timelines that the operator does not know are sealed, so no compute can start on them.',
   ReplicaRecreated: 'A compute has created a lost replica again, which could vote before it had its WAL.',
   RecordsIncomplete: "The cluster's status cannot store all that is known of timelines without an object.",
   AnotherOperator: 'Another operator manages the same cluster.',
