@@ -45,7 +45,7 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
 function contradiction(
   declared: readonly SafekeeperId[],
   observation: Observation,
-  { cluster = [], listedBy = [], declaredIn }: MemberSources,
+  { cluster = [], listedBy = [], declaredIn, replacements }: MemberSources,
 ): MemberResolution | undefined {
   const answered = answersOf(observation);
   const inside = answered.filter(({ id }) => declared.includes(id));
@@ -67,8 +67,9 @@ function contradiction(
       remedy: 'CorrectMembers',
     };
   }
+  // One that is gone for good would be waited for for good.
   const isUnreachable = ({ id, answer }: Reading) =>
-    cluster.includes(id) && listedBy.includes(id) && !hasAnswered(answer);
+    cluster.includes(id) && listedBy.includes(id) && !hasAnswered(answer) && replacements?.has(id) !== true;
   const unread = [
     ...[...observation.values()].filter(isUnreachable).map(({ id }) => id),
     ...inside.flatMap(({ status }) => status.peers ?? []).filter((id) => cluster.length > 0 && !cluster.includes(id)),
