@@ -1747,7 +1747,7 @@ spec:
                                 type: array
                                 x-kubernetes-list-type: atomic
                               newcomers:
-                                description: Members that were never seen to have these timelines. Absent without any.
+                                description: "Written by earlier releases only: members that were never seen to have these timelines."
                                 items:
                                   format: int64
                                   maximum: 9007199254740991
@@ -1756,6 +1756,15 @@ spec:
                                 maxItems: 32
                                 type: array
                                 x-kubernetes-list-type: set
+                              positions:
+                                description: For each name its baseline and what each member had committed, packed. Renewed while a safekeeper is away,
+                                  and hourly.
+                                items:
+                                  maxLength: 2048
+                                  type: string
+                                maxItems: 500
+                                type: array
+                                x-kubernetes-list-type: atomic
                               successors:
                                 description: Members that take the place of a replaced one, and get their first copy from the operator.
                                 items:
@@ -1942,8 +1951,8 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     positions:
-                      description: "For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION, and for each replica
-                        ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal."
+                      description: "For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION followed by the rest of its
+                        baseline, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal."
                       items:
                         maxLength: 16384
                         type: string

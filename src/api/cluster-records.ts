@@ -45,7 +45,7 @@ export const recordsSchema = z
       'Timelines of which the same is known. Every set of members without a configuration has a group.',
     ),
     positions: atomicList(z.string().max(16_384), bounds.baselineCountMax).describe(
-      'For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal.',
+      'For a sample of the timelines: tenant/timeline, START:COMMITTED:GENERATION followed by the rest of its baseline, and for each replica ID:COMMITTED:FLUSHED:TERM:LOG-TERM:GENERATION, in hexadecimal.',
     ),
   })
   .meta({ 'x-kubernetes-map-type': 'atomic' })

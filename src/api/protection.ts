@@ -72,9 +72,10 @@ export const FINDING_COUNT_MAX = 32;
 export const POD_EVENTS_MAX = 30;
 export const REPAIR_TIMELINES_MAX = 1_000;
 export const BAD_REPLICAS_MAX = 50;
-/** Each is about 70 bytes in the status, and in the annotation of every pod. */
+/** Each is about 200 bytes in the status, and in the annotation of every pod. */
 export const NAMED_TIMELINES_MAX = 500;
 const PATH_LENGTH_MAX = 1024;
+const PACKED_LENGTH_MAX = 2048;
 const PULL_SECRETS_MAX = 8;
 
 export const protectionSchema = z
@@ -127,7 +128,7 @@ export const acceptedLossSchema = z.object({
 export const timelineGroupSchema = z.object({
   members: listSet(safekeeperId(), bounds.memberCountMax).describe('Absent while they are not known.').optional(),
   newcomers: listSet(safekeeperId(), bounds.memberCountMax)
-    .describe('Members that were never seen to have these timelines. Absent without any.')
+    .describe('Written by earlier releases only: members that were never seen to have these timelines.')
     .optional(),
   successors: listSet(safekeeperId(), bounds.memberCountMax)
     .describe('Members that take the place of a replaced one, and get their first copy from the operator.')
@@ -135,6 +136,11 @@ export const timelineGroupSchema = z.object({
   hasGeneration: flag().describe('Set if they have a membership configuration.').optional(),
   isDeleted: flag().describe('Set if their deletion was seen.').optional(),
   names: atomicList(patterned(TIMELINE_FORM), NAMED_TIMELINES_MAX).describe('As tenant/timeline.'),
+  positions: atomicList(z.string().max(PACKED_LENGTH_MAX), NAMED_TIMELINES_MAX)
+    .describe(
+      'For each name its baseline and what each member had committed, packed. Renewed while a safekeeper is away, and hourly.',
+    )
+    .optional(),
 });
 
 const identitySchema = z.object({

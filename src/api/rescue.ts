@@ -92,6 +92,9 @@ export const rescueSchema = z
       .describe('End of further WAL in remote storage; 0/0 without any. Absent while no replica could look.')
       .optional(),
     walLostBytes: count().describe('Committed WAL that is known to be nowhere, unless a running compute has it.'),
+    walReplacedBytes: count()
+      .describe('The part of that before lsn, in whose place the timeline has other WAL. Absent without any.')
+      .optional(),
     hasCompute: flag().describe('Whether the plan has seen a compute that ran after the loss.'),
     absent: ids().describe('Members that may have more, and that the decision gives up.'),
     deletes: ids().describe(
@@ -146,11 +149,11 @@ export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 
     committedLsn: formatLsn(plan.committedLsn),
     pageserverLsn: optionalLsn(plan.pageserverLsn),
     remoteLsn: optionalLsn(plan.remoteLsn),
-    walLostBytes: Math.min(Number(lostBytesOf(plan)), Number.MAX_SAFE_INTEGER),
+    walLostBytes: toCount(lostBytesOf(plan)),
     hasCompute: plan.hasCompute,
     absent: plan.absent.map(Number),
     deletes: plan.deletes.map(Number),
-    term: plan.writer?.toString(),
+    walReplacedBytes: plan.replacedBytes === 0n ? undefined : toCount(plan.replacedBytes),
     foreignTerm: plan.foreignTerm?.toString(),
   };
 }
@@ -162,7 +165,7 @@ export function rescueEntry(rescue: Rescue): RescueEntry {
     ...entry,
     // Remote storage has given what it had, and a compute that goes on has sent the rest.
     ...(isReplayed ? { walLostBytes: planEntry({ ...rescue, remoteLsn: undefined }).walLostBytes } : {}),
-    ...(compute === 'Resumed' ? { walLostBytes: 0 } : {}),
+    ...(compute === 'Resumed' ? { walLostBytes: toCount(rescue.replacedBytes) } : {}),
     phase,
     startedAt: new Date(rescue.startedMs).toISOString(),
     since: new Date(sinceMs).toISOString(),
@@ -188,6 +191,7 @@ export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
     survivor: entry.survivor === undefined ? undefined : toSafekeeperId(entry.survivor),
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
     committedLsn: parseLsn(entry.committedLsn) ?? INVALID_LSN,
+    replacedBytes: BigInt(entry.walReplacedBytes ?? 0),
     pageserverLsn: parseLsn(entry.pageserverLsn ?? ''),
     remoteLsn: parseLsn(entry.remoteLsn ?? ''),
     absent: entry.absent.map(toSafekeeperId),
@@ -222,6 +226,10 @@ export function seedOf(entry: SeedEntry): Seed {
     membership: { generation: generation(entry.generation), members, newMembers: null },
     gone: entry.gone.map(toSafekeeperId),
   };
+}
+
+export function toCount(bytes: bigint): number {
+  return Math.min(Number(bytes), Number.MAX_SAFE_INTEGER);
 }
 
 function optionalLsn(value: Lsn | undefined): string | undefined {

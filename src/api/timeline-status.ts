@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Fencing } from '../domain/recovery/recovery-intent.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
+import { TERMS_MAX } from '../domain/replicas/history.ts';
 import { bounds } from './bounds.ts';
 import { conditionsSchema } from './condition.ts';
 import {
@@ -81,8 +82,27 @@ const replicaSchema = z.object({
 
 const baselineSchema = z.object({
   startLsn: lsn().describe('Start of its WAL.'),
-  commitLsn: lsn().describe('End of the WAL that every member knew to be committed.'),
+  commitLsn: lsn().describe('End of the WAL that every member knew to be committed; 0/0 until all were seen together.'),
   generation: decimal().describe('Generation of their membership configuration, if they had one.').optional(),
+  highestCommitLsn: lsn().describe('The furthest position that any member knew to be committed.').optional(),
+  highestCommitTerm: decimal().describe('It was committed in this term at the latest.').optional(),
+  terms: atomicList(
+    z.object({ term: decimal().describe('The term.'), lsn: lsn().describe('Where its WAL begins.') }),
+    TERMS_MAX,
+  )
+    .describe('The last terms that wrote the WAL up to there.')
+    .optional(),
+  readAt: timestamp().describe('When that position was read as the furthest one.').optional(),
+  rescue: z
+    .string()
+    .max(bounds.proposalIdLengthMax)
+    .describe('Id of the last rescue, which has chosen this history.')
+    .optional(),
+  replacedBytes: count()
+    .describe(
+      'Set while nobody has accepted that Neon went on in this history by itself: the known commits that it replaced.',
+    )
+    .optional(),
 });
 
 const proposalSchema = z.object({
@@ -195,8 +215,8 @@ export const timelineStatusSchema = z
     baseline: baselineSchema
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe(
-        'What all members last had together. It shows that a timeline was created again after all of its replicas had ' +
-          'been lost. Growing WAL alone updates it once an hour at most.',
+        "The record of the timeline's history, which outlives its replicas. A replica that contradicts it is hollow. " +
+          'Growing WAL alone updates it once an hour at most.',
       )
       .optional(),
     replicas: atomicList(replicaSchema, bounds.replicaCountMax).describe('The replicas, as last observed.').optional(),

@@ -20,7 +20,7 @@ import { openEviction } from './withholding.ts';
 import type { Evidence, Registration } from './findings/evidence.ts';
 import { Surveys } from './findings/surveys.ts';
 import { readZones, type Zones } from './findings/zones.ts';
-import { type ClusterView, idOf, isLabelled, needsPermission } from './pods/cluster-view.ts';
+import { type ClusterView, idOf, isLabelled, isServing, neededIds, needsPermission } from './pods/cluster-view.ts';
 import { learnIdentities } from './pods/identities.ts';
 import { findRestore, readsRoster } from './pods/layout.ts';
 import { readView } from './pods/read-view.ts';
@@ -155,7 +155,13 @@ export class Observer {
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;
     const protection = view.status.protection ?? NOTHING_YET;
     const isTold = spec.protection?.injectRestore === true || view.pods.some(readsRoster);
-    const timelines = isTold ? (cluster.timelines() ?? protection.timelines) : undefined;
+    // A volume goes back only while its safekeeper is away, so only then `restore` needs the newest positions.
+    const areAllUp = neededIds(view).every((id) =>
+      view.pods.some((pod) => idOf(view, pod) === id && isServing(view, pod)),
+    );
+    const timelines = isTold
+      ? (cluster.timelines(areAllUp ? protection.timelines?.groups : undefined) ?? protection.timelines)
+      : undefined;
     return {
       ...view,
       status: { ...view.status, protection: { ...protection, timelines } },

@@ -1,5 +1,5 @@
 import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
-import type { Identity, ProtectionStatus, RepairBackoff } from '../api/protection.ts';
+import type { Identity, ProtectionStatus, RepairBackoff, TimelineGroup } from '../api/protection.ts';
 import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { TenantTimelineId } from '../domain/ids.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
@@ -27,8 +27,8 @@ export interface ScannedCluster {
   /** What a restart of the safekeeper would repair, whoever does it. */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>) => void;
-  /** Undefined before the first scan. */
-  readonly timelines: () => ProtectionStatus['timelines'];
+  /** Undefined before the first scan. Positions of `kept` stay while the WAL has only grown. */
+  readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */
   readonly isRestoring: (pod: string, id: number | undefined) => boolean;
   readonly clientOf: (id: number) => SafekeeperClient | undefined;

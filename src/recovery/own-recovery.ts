@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { describeError } from '../base/failure.ts';
 import type { Fence } from '../domain/recovery/fence.ts';
 import type { LogEnd } from '../domain/log-position.ts';
 import type { Membership } from '../domain/membership.ts';
@@ -14,11 +15,12 @@ import {
 } from '../domain/observation.ts';
 import { isElsewhere } from '../domain/members/ownership.ts';
 import { commitsWait } from '../domain/recovery/commits-wait.ts';
-import { NO_HISTORY, type PlanInput } from '../domain/recovery/plan.ts';
+import { NO_HISTORY, type PlanInput, type Probe } from '../domain/recovery/plan.ts';
 import { donorTurn, membershipToSend, type RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
-import { EMPTY_MEMORY, type RecoveryMemory, remember } from '../domain/recovery/recovery-memory.ts';
+import { EMPTY_MEMORY, type RecoveryMemory, remember, rememberProbe } from '../domain/recovery/recovery-memory.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { RECHECK_MS } from '../domain/recovery/recovery-rules.ts';
+import { type Baseline, withoutOldHorizons } from '../domain/replicas/baseline.ts';
 import { judgeReplicas, type Replica } from '../domain/replicas/replica-state.ts';
 import { YIELD_MS, yieldsToPeer } from '../domain/start/start-rule.ts';
 import { maxTerm, type Term } from '../domain/term.ts';
@@ -40,8 +42,8 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   readonly ownTerm: Term;
   /** Raised by an earlier attempt. The data directory must have been locked since then. */
   readonly fence?: Fence | undefined;
-  /** See {@link PlanInput.newcomer}. */
-  readonly newcomer?: PlanInput['newcomer'];
+  /** The operator's record of the timeline's history, if it has told that. */
+  readonly baseline?: Baseline | undefined;
   /** Id of a proposal that a person has accepted with `force-donor`. */
   readonly acceptedLoss?: string | undefined;
   /** Free space on our own disk; see "Free space first" in docs/internals/safety.md. */
@@ -148,6 +150,9 @@ export class OwnRecovery {
     if (planned.missed !== undefined) await this.engine.deliver(planned.missed, signal);
     if (planned.plan.kind === 'Inspect')
       return this.limit(waitForWitnesses('Waiting for safekeepers that do not report what is on their disks.'));
+    const problem = planned.plan.kind === 'Wait' ? await this.probe(planned.plan.probes ?? [], signal) : undefined;
+    if (problem !== undefined)
+      return this.limit(waitForWitnesses(`Whether the compute lives cannot be tested: ${problem}.`));
     const decision = toOwnDecision(planned, observation, ownId, peers);
     return decision.kind === 'OpenWait' ? this.limit(decision) : decision;
   }
@@ -192,24 +197,43 @@ export class OwnRecovery {
 
   /** Whether our own replica with the status `own` is hollow, according to its peers. Only all of them can clear one that `isAccused`. */
   async hollowness(own: ReplicaStatus, isAccused: boolean, signal: AbortSignal): Promise<Hollowness> {
-    const { ownId, peers } = this.options;
+    const { ownId, peers, baseline } = this.options;
     const observation = new Map(await this.reader.read(signal));
     const isAnybodyThere = [...observation.values()].some(({ id, answer }) => id !== ownId && hasAnswered(answer));
     const isHeard = isAccused ? describeUnheard(peers, observation).length === 0 : isAnybodyThere;
     const nowMs = this.options.clock.monotonicMs();
     observation.set(ownId, { id: ownId, startedMs: nowMs, finishedMs: nowMs, answer: { kind: 'Status', status: own } });
-    const replicas = judgeReplicas([...observation.keys()], observation, new Map(), NO_EVIDENCE);
+    const replicas = judgeReplicas(
+      [...observation.keys()],
+      withoutOldHorizons(baseline, observation),
+      new Map(),
+      NO_EVIDENCE,
+    );
     const judged = replicas.find(({ id }) => id === ownId);
     if (judged?.state === 'Hollow') return { kind: 'Hollow', message: judged.message };
     return isHeard ? { kind: 'Whole' } : { kind: 'Unknown' };
   }
 
+  /** Returns why it has failed, if so. */
+  private async probe(probes: readonly Probe[], signal: AbortSignal): Promise<string | undefined> {
+    const { peers, timeline, clock } = this.options;
+    const place = async ({ id, horizonLsn }: Probe) => {
+      const peer = peers.get(id);
+      assert(peer !== undefined, 'a witness is a peer');
+      await peer.client.setPeerHorizon(timeline, horizonLsn, signal);
+      this.memory = rememberProbe(this.memory, id, clock.monotonicMs());
+    };
+    const results = await Promise.allSettled(probes.map(place));
+    signal.throwIfAborted();
+    return results.flatMap((result) => (result.status === 'rejected' ? describeError(result.reason) : []))[0];
+  }
+
   private planInput(observation: Observation, evidence: Evidence): PlanInput {
-    const { timeline, ownId, ownTerm, fencing, newcomer, acceptedLoss, clock } = this.options;
+    const { timeline, ownId, ownTerm, fencing, baseline, acceptedLoss, clock } = this.options;
     const { unknownTimeoutMs } = this;
     return {
       ...NO_HISTORY,
-      newcomer,
+      baseline,
       decisions: { approved: undefined, forced: acceptedLoss },
       observation,
       evidence,

@@ -4,7 +4,7 @@ import { describeError, Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { detached } from '../base/text.ts';
 import { formatTenantTimelineId, parseTypedTimeline, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
-import { type Lsn, maxLsn } from '../domain/lsn.ts';
+import { maxLsn } from '../domain/lsn.ts';
 import { knownMembers } from '../domain/members/known-members.ts';
 import type { Membership } from '../domain/membership.ts';
 import type { Placement } from '../domain/observation.ts';
@@ -47,19 +47,16 @@ export interface FirstLook {
   readonly positions: ReadonlyMap<string, PeerPositions>;
   /** Timelines that may belong on the disk, and have no directory. */
   readonly missing: ReadonlyArray<{ readonly id: TenantTimelineId; readonly hasGeneration: boolean }>;
-  /** None of these is known to have been here. */
-  readonly isNoneLost: boolean;
 }
 
 /** What all peers say of one timeline. */
 interface Report extends PeerPositions {
   readonly newest: Placement;
   readonly listedBy: readonly SafekeeperId[];
-  readonly timelineStartLsn: Lsn;
   readonly isInUse: boolean;
 }
 
-const NOTHING: FirstLook = { departedCount: 0, positions: new Map(), missing: [], isNoneLost: true };
+const NOTHING: FirstLook = { departedCount: 0, positions: new Map(), missing: [] };
 
 interface Departure {
   readonly id: TenantTimelineId;
@@ -86,18 +83,17 @@ export async function takeFirstLook(given: Options, signal: AbortSignal): Promis
     const members = [...placement.members, ...(placement.newMembers ?? [])].join(', ');
     log.warn({ tenant, timeline, members, to }, 'the timeline has moved to other safekeepers: old replica set aside');
   }
-  return { departedCount: departures.length, positions: reports, ...(await findMissing(options, ids, reports)) };
+  return { departedCount: departures.length, positions: reports, missing: await findMissing(options, ids, reports) };
 }
 
 async function findMissing(
   { ownId, declared, memberSets = [], readTold }: Identified,
   ids: readonly TenantTimelineId[],
   reports: ReadonlyMap<string, Report>,
-): Promise<Pick<FirstLook, 'missing' | 'isNoneLost'>> {
+): Promise<FirstLook['missing']> {
   const told = (await readTold?.())?.timelines ?? NOTHING_TOLD.timelines;
   const onDisk = new Set(ids.map(formatTenantTimelineId));
   const missing = [];
-  let isNoneLost = true;
   for (const key of new Set([...reports.keys(), ...told.keys()])) {
     const id = onDisk.has(key) ? undefined : parseTypedTimeline(...(key.split('/') as [string, string]));
     const [report, known] = [reports.get(key), told.get(key)];
@@ -110,10 +106,8 @@ async function findMissing(
         : (declared ?? known?.members ?? knownMembers(listing, memberSets, undefined));
     if (members?.includes(ownId) === false) continue;
     missing.push({ id, hasGeneration });
-    const wasOnAll = report !== undefined && report.peerHorizonLsn > report.timelineStartLsn;
-    if (wasOnAll || known?.isNewHere === false) isNoneLost = false;
   }
-  return { missing, isNoneLost };
+  return missing;
 }
 
 async function findDepartures(
@@ -137,14 +131,13 @@ async function findDepartures(
 }
 
 function addReport(known: Report | undefined, peer: SafekeeperId, activity: TimelineActivity): Report {
-  const { membership, flushLsn, peerHorizonLsn, timelineStartLsn, computes } = activity;
+  const { membership, flushLsn, peerHorizonLsn, computes } = activity;
   const isNewest = known === undefined || membership.generation >= known.newest.generation;
   return {
     newest: isNewest ? toPlacement(membership) : known.newest,
     listedBy: [...(known?.listedBy ?? []), peer],
     flushLsn: maxLsn(flushLsn, known?.flushLsn ?? flushLsn),
     peerHorizonLsn: maxLsn(peerHorizonLsn, known?.peerHorizonLsn ?? peerHorizonLsn),
-    timelineStartLsn: maxLsn(timelineStartLsn, known?.timelineStartLsn ?? timelineStartLsn),
     isInUse: computes > 0 || known?.isInUse === true,
   };
 }

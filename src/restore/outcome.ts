@@ -5,7 +5,7 @@ import type { Lsn } from '../domain/lsn.ts';
 export type TimelineOutcome =
   | {
       readonly kind: 'Restored';
-      /** Undefined for the seed of a rescue. */
+      /** Undefined for the seed of a rescue, and for a replica that is put back from quarantine. */
       readonly donor: SafekeeperId | undefined;
       readonly flushLsn: Lsn;
       /** New path of the bad replica that was moved away, if there was one. */

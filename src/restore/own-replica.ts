@@ -1,16 +1,16 @@
 import { minLsn } from '../domain/lsn.ts';
 import type { ReplicaStatus } from '../domain/observation.ts';
 import { looksHollow } from '../domain/start/peer-hints.ts';
+import { lastLogTerm } from '../domain/term.ts';
 import type { Timeline } from '../transfer/timelines/timeline.ts';
 import type { KnownTimeline } from './inventory.ts';
 
 /** The status that our own safekeeper would report if it ran. */
-export function ownStatus(timeline: Timeline): ReplicaStatus {
-  const { controlFile, flushLsn, lastLogTerm } = timeline;
+export function ownStatus({ controlFile, flushLsn }: Pick<Timeline, 'controlFile' | 'flushLsn'>): ReplicaStatus {
   const { remoteConsistentLsn, backupLsn, server } = controlFile;
   return {
     term: controlFile.term,
-    lastLogTerm,
+    lastLogTerm: lastLogTerm(controlFile.termHistory, flushLsn),
     flushLsn,
     commitLsn: controlFile.commitLsn,
     membership: controlFile.membership,

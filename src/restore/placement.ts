@@ -1,5 +1,6 @@
 import { isIP, type LookupFunction } from 'node:net';
 import { toSafekeeperId } from '../api/fields.ts';
+import { unpackPositions } from '../api/packed-positions.ts';
 import { seedOf } from '../api/rescue.ts';
 import type { Roster, RosterPeer } from '../api/roster.ts';
 import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
@@ -58,21 +59,21 @@ export function toldBy(roster: Roster | undefined, id: number | undefined): Told
   );
   const timelines = new Map<string, ToldTimeline>();
   for (const group of roster.timelines ?? []) {
-    const { names, members, newcomers = [], successors = [], hasGeneration = false, isDeleted = false } = group;
+    const { names, members, positions = [], successors = [], hasGeneration = false, isDeleted = false } = group;
     const common = {
       members: members?.map(toSafekeeperId),
       hasGeneration,
       isDeleted,
       isSuccessor: successors.some((each) => each === id),
-      isNewHere: newcomers.some((each) => each === id),
     };
-    for (const name of names) {
+    for (const [at, name] of names.entries()) {
       const timeline = parseName(name);
       const { proposal: acceptedLoss, seed } = accepted.get(name) ?? {};
       if (timeline !== undefined)
         timelines.set(name, {
           ...common,
           id: timeline,
+          positions: unpackPositions(positions[at] ?? ''),
           acceptedLoss,
           seed: seed === undefined ? undefined : seedOf(seed),
         });

@@ -21,10 +21,8 @@ import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 export interface RestoreContext {
   readonly map: TimelineMap;
   readonly peers: Peers;
-  readonly own: Pick<StoppedSafekeeper, 'pull' | 'copyAhead' | 'plant'>;
+  readonly own: Pick<StoppedSafekeeper, 'pull' | 'copyAhead' | 'plant' | 'findSetAside'>;
   readonly told: Told;
-  /** The disk was in use, and nothing suggests that it went back in time. */
-  readonly looksCurrent?: boolean;
   readonly declared: readonly SafekeeperId[] | undefined;
   readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
   readonly replaceHollow: boolean;

@@ -5,6 +5,7 @@ import type { DiskUsageProbe } from '../disk/disk-usage.ts';
 import type { FileSystem } from '../disk/file-system.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
+import type { Positions } from '../domain/replicas/timeline-facts.ts';
 import type { Seed } from '../domain/rescue/seed.ts';
 import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { OnPartial } from '../domain/start/start-rule.ts';
@@ -22,8 +23,8 @@ export interface ToldTimeline {
   readonly members: readonly SafekeeperId[] | undefined;
   readonly hasGeneration: boolean;
   readonly isDeleted: boolean;
-  /** Whether it has never seen the timeline on this safekeeper. */
-  readonly isNewHere: boolean;
+  /** The record of its history, and what each member had committed. */
+  readonly positions: Positions;
   /** Whether this safekeeper gets its first copy from the operator, which makes sure that the replaced one is gone. */
   readonly isSuccessor: boolean;
   /** Id of the proposal for which a person has accepted the loss of WAL. */

@@ -6,6 +6,7 @@ import { type Contents, EVERYTHING, scopeOf } from './contents.ts';
 import { Debts } from './debts.ts';
 import type { Faults } from './disk-check.ts';
 import { type FirstLook, takeFirstLook } from './first-look.ts';
+import { addOutdated } from './outdated.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
 import { createListener } from './peer-server.ts';
 import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
@@ -73,7 +74,7 @@ async function completeUsedDisk(
   for (const { id, hasGeneration } of look.missing)
     if (wanted?.has(formatTenantTimelineId(id)) !== false) debts.add(id, 'Missing', hasGeneration);
   if (debts.size === 0) return undefined;
-  const summary = await settleDebts(start, faults, look, signal).catch((error: unknown) => {
+  const summary = await settleDebts(start, faults, signal).catch((error: unknown) => {
     signal.throwIfAborted();
     log.error({ problem: describeError(error) }, 'bad and missing replicas cannot be restored');
     return undefined;
@@ -85,12 +86,7 @@ async function completeUsedDisk(
   return { ...summary, keepingFromStart: 0, sealed: sealed.length, starts: 'Unrepaired' };
 }
 
-async function settleDebts(
-  start: Start,
-  faults: Faults,
-  look: FirstLook,
-  signal: AbortSignal,
-): Promise<RestoreSummary> {
+async function settleDebts(start: Start, faults: Faults, signal: AbortSignal): Promise<RestoreSummary> {
   const { own, ownAddress, clock } = start;
   const disk = await own.load(await own.readId(start.safekeeperId), signal);
   await using _answers =
@@ -102,7 +98,6 @@ async function settleDebts(
     faults,
     told: (await start.readTold?.()) ?? NOTHING_TOLD,
     list: 'Debts',
-    looksCurrent: look.isNoneLost && [...faults.values()].every(({ reason }) => reason !== 'ReplicaHollow'),
     replaceHollow: true,
     unknownTimeoutMs: Math.min(start.unknownTimeoutMs, USED_DISK_WITNESS_TIMEOUT_MS),
     attemptsMax: Math.min(start.attemptsMax, USED_DISK_ATTEMPTS_MAX),
@@ -114,11 +109,13 @@ async function settleDebts(
 
 /** The bad replicas on the disk, and those whose repair was requested. They are debts from now on. */
 async function findFaults(
-  { own, debts, repair = [] }: Start,
+  start: Start,
   peers: ReadonlyMap<string, PeerPositions>,
   signal: AbortSignal,
 ): Promise<Faults> {
+  const { own, debts, repair = [] } = start;
   const faults = await own.findFaults(peers, signal);
+  await addOutdated(start, faults, signal);
   const onDisk = new Set(repair.length === 0 ? [] : (await own.timelineIds()).map(formatTenantTimelineId));
   for (const id of repair) {
     const key = formatTenantTimelineId(id);

@@ -23,7 +23,7 @@ import { TimelineRestore } from './timeline-restore.ts';
 
 export interface RunOptions
   extends Omit<RestoreOptions, 'safekeeperId' | 'mode' | 'readList'>,
-    Pick<RestoreContext, 'told' | 'looksCurrent'> {
+    Pick<RestoreContext, 'told'> {
   readonly own: StoppedSafekeeper;
   /** A person's list, or only what is known to be owed. Undefined for all that belongs here. */
   readonly list: readonly TenantTimelineId[] | 'Debts' | undefined;

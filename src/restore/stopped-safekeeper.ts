@@ -1,19 +1,18 @@
 import type { RequestListener } from 'node:http';
 import { dirname, join } from 'node:path';
 import { describeError } from '../base/failure.ts';
-import { limits } from '../base/limits.ts';
 import { SAFEKEEPER_ID_FILE_NAME, START_NOW_FILE_NAME } from '../disk/data-directory.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
-import { readSmallFile } from '../disk/durable.ts';
 import { acquirePidLock } from '../disk/pid-lock.ts';
 import { isSeal, writeSeal } from '../disk/seal.ts';
 import { sweepTempDirectories } from '../disk/temp-directory.ts';
 import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
+import type { Lsn } from '../domain/lsn.ts';
+import type { ReplicaStatus } from '../domain/observation.ts';
 import type { Membership } from '../domain/membership.ts';
 import { type Seed, seedSettings, writerOf } from '../domain/rescue/seed.ts';
 import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import type { Term } from '../domain/term.ts';
-import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
 import { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
 import { pullFrom } from '../transfer/recipient/pull.ts';
 import { createTimeline } from '../transfer/timelines/create-timeline.ts';
@@ -28,6 +27,8 @@ import {
   type Coverage,
 } from './contents.ts';
 import { checkDisk, type Faults } from './disk-check.ts';
+import { findSetAside, readControlFile, readReplica, type SetAside } from './set-aside.ts';
+import { ownStatus } from './own-replica.ts';
 import { answerAt, type PeerServerAddress } from './peer-server.ts';
 import {
   moveToQuarantine,
@@ -60,12 +61,16 @@ export interface StoppedSafekeeper {
   claim(id: SafekeeperId): Promise<void>;
   /** Undefined when it cannot be read. */
   membershipOf(id: TenantTimelineId): Promise<Membership | undefined>;
+  /** Undefined when it cannot be read. Its end is looked for only if it does not know `reachedLsn` to be committed. */
+  statusOf(id: TenantTimelineId, reachedLsn: Lsn, signal: AbortSignal): Promise<ReplicaStatus | undefined>;
   findFaults(peers: ReadonlyMap<string, PeerPositions>, signal: AbortSignal): Promise<Faults>;
   load(id: SafekeeperId, signal: AbortSignal): Promise<LoadedDisk>;
   readonly pull: typeof pullFrom;
   readonly copyAhead: typeof copyCommitted;
   /** What is there goes to quarantine; returns its path. */
   plant(map: TimelineMap, id: TenantTimelineId, seed: Seed): Promise<string | undefined>;
+  /** The timeline's replica that went to quarantine last, if that can be read. */
+  findSetAside(map: TimelineMap, id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
   /** Moves a replica to quarantine, and returns its new path. */
   setAside(id: TenantTimelineId): Promise<string>;
   /** What is there goes to quarantine. */
@@ -107,14 +112,12 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
     readId: (given) => readSafekeeperId(files, dataDirectory, given),
     hasId: async () => (await files.status(join(dataDirectory, SAFEKEEPER_ID_FILE_NAME))) !== undefined,
     claim: (id) => claimDataDirectory(files, dataDirectory, id),
-    async membershipOf(id) {
-      try {
-        const bytes = await readSmallFile(files, join(directoryOf(id), CONTROL_FILE_NAME), limits.controlFileBytesMax);
-        return bytes === undefined ? undefined : decodeControlFile(bytes).membership;
-      } catch {
-        return undefined;
-      }
+    membershipOf: async (id) => (await readControlFile(files, directoryOf(id)))?.membership,
+    async statusOf(id, reachedLsn, signal) {
+      const replica = await readReplica(files, directoryOf(id), reachedLsn, signal);
+      return replica && ownStatus(replica);
     },
+    findSetAside,
     findFaults: async (peers, signal) => await checkDisk(options, await timelineIds(), peers, signal),
     load: async (safekeeperId, signal) => ({
       map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),

@@ -15,6 +15,7 @@ import type { KnownTimeline } from './inventory.ts';
 import { knownMembers } from '../domain/members/known-members.ts';
 import type { SpaceEvidence } from '../domain/observation.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
+import { hasMoreThanIsLeft, whyOutdated } from '../domain/start/outdated.ts';
 import { isSeed, objectionToSeed } from '../domain/rescue/seed.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
@@ -58,14 +59,13 @@ export class TimelineRestore implements AsyncDisposable {
     this.hadReplica = this.present() !== undefined || context.faults.has(key);
     const told = context.told.timelines.get(key);
     const toldMembers = told?.hasGeneration === false && known.hasGeneration !== true ? told.members : undefined;
-    const mayBeNew = context.looksCurrent === true && !this.hadReplica;
     this.recovery = new OwnRecovery({
       timeline: known,
       ownId: map.safekeeperId,
       peers,
       listedBy: known.listedBy,
       declared: declared ?? toldMembers ?? knownMembers(known, context.memberSets ?? [], peers.everybody),
-      newcomer: mayBeNew ? (told?.isNewHere === true ? 'Confirmed' : 'Possible') : undefined,
+      baseline: told?.positions.baseline,
       acceptedLoss: told?.acceptedLoss,
       sinceMs,
       unknownTimeoutMs,
@@ -89,7 +89,10 @@ export class TimelineRestore implements AsyncDisposable {
     // Only the peers' statuses prove that a replica is hollow.
     const isBad = fault !== undefined && fault.reason !== 'ReplicaHollow';
     const step =
-      (await this.plant(signal)) ?? (isBad ? undefined : await this.keep(signal)) ?? (await this.recover(signal));
+      (fault?.state === 'Sealed' ? await this.putBack(signal) : undefined) ??
+      (await this.plant(signal)) ??
+      (isBad ? undefined : await this.keep(signal)) ??
+      (await this.recover(signal));
     if (step.kind === 'Ended' && step.outcome.kind === 'Restored') faults.delete(key);
     return step;
   }
@@ -111,17 +114,41 @@ export class TimelineRestore implements AsyncDisposable {
     await this.prefix?.[Symbol.asyncDispose]();
   }
 
+  /** Undefined unless a loss was accepted, and the replica that the seal has replaced would make it smaller. */
+  private async putBack(signal: AbortSignal): Promise<Step | undefined> {
+    const { map, own, log } = this.context;
+    const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
+    const told = this.context.told.timelines.get(formatTenantTimelineId(id));
+    const baseline = told?.positions.baseline;
+    if (told?.acceptedLoss === undefined || baseline === undefined) return undefined;
+    const setAside = await own.findSetAside(map, id, signal);
+    if (setAside === undefined) return undefined;
+    if (!hasMoreThanIsLeft(setAside.status, baseline, told.seed, await this.recovery.read(signal))) return undefined;
+    if (!(await setAside.putBack())) return undefined;
+    log.warn(
+      { tenant: id.tenantId, timeline: id.timelineId },
+      'an outdated replica has the most that is left: it is put back',
+    );
+    return ended({ kind: 'Restored', ...PLANTED, flushLsn: setAside.status.flushLsn });
+  }
+
   /** Undefined unless a rescue wants a seed here, and the timeline has not gone on without it. */
   private async plant(signal: AbortSignal): Promise<Step | undefined> {
-    const { map, own, told, claimDirectory, log } = this.context;
+    const { map, own, claimDirectory, log } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
-    const seed = told.timelines.get(formatTenantTimelineId(id))?.seed;
-    if (seed === undefined) return undefined;
+    const told = this.context.told.timelines.get(formatTenantTimelineId(id));
+    if (told?.seed === undefined) return undefined;
+    const { seed } = told;
     const present = this.present();
     const status = present === undefined ? undefined : ownStatus(present);
     if (status !== undefined && isSeed(status, seed))
       return ended({ kind: 'Restored', ...PLANTED, flushLsn: seed.lsn });
-    const objection = objectionToSeed(seed, { id: map.safekeeperId, status }, await this.recovery.read(signal));
+    const objection = objectionToSeed(
+      seed,
+      { id: map.safekeeperId, status },
+      await this.recovery.read(signal),
+      told.positions.baseline,
+    );
     if (objection?.isFinal === false) return this.waitForAnswers(`The rescue waits: ${objection.message}.`);
     if (objection !== undefined) {
       log.info({ tenant: id.tenantId, timeline: id.timelineId, problem: objection.message }, 'no seed is planted');
@@ -211,7 +238,12 @@ export class TimelineRestore implements AsyncDisposable {
     }
     const isAccused = this.context.faults.has(formatTenantTimelineId(this.known));
     if (isAccused || mayBeHollow(present, this.known)) {
-      const hollow = await this.recovery.hollowness(ownStatus(present), isAccused, signal);
+      const { positions } = this.context.told.timelines.get(formatTenantTimelineId(this.known)) ?? {};
+      const outdated = positions && whyOutdated(ownStatus(present), map.safekeeperId, positions);
+      const hollow =
+        outdated === undefined
+          ? await this.recovery.hollowness(ownStatus(present), isAccused, signal)
+          : ({ kind: 'Hollow', message: outdated } as const);
       if (hollow.kind === 'Hollow') {
         const message = `It is hollow: ${hollow.message}; --replace-hollow moves it to quarantine and restores it.`;
         return { reason: 'ReplicaHollow', message };

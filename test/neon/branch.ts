@@ -18,11 +18,17 @@ export class Branch {
   readonly name: string;
   readonly timeline: string;
   readonly rows: Set<number>;
+  /** Rows that may be there although nobody has acknowledged them, or that were given up. */
+  readonly possibleRows = new Set<number>();
+  /** What the client got from a compute that nobody had ended. */
+  readonly errors: string[] = [];
   /** Whether the client begins new commits. */
   isWriting = true;
   private readonly neon: Neon;
   private readonly acknowledgedAtS: number[] = [];
   private port: number | undefined;
+  /** Counts the ends of computes. */
+  private ends = 0;
 
   constructor(neon: Neon, name: string, timeline: string, rows: Iterable<number> = []) {
     this.neon = neon;
@@ -61,6 +67,7 @@ export class Branch {
   }
 
   async kill(): Promise<void> {
+    this.ends++;
     for (const file of ['compute_ctl.pid', 'pgdata/postmaster.pid']) {
       const path = join(ENVIRONMENT.NEON_REPO_DIR, 'endpoints', this.name, file);
       await killDaemon(path);
@@ -71,6 +78,7 @@ export class Branch {
   /** Ends the compute when the pageserver has all its WAL. */
   async suspend(): Promise<void> {
     await this.untilIngested();
+    this.ends++;
     await this.neon.local('endpoint', 'stop', this.name);
   }
 
@@ -102,7 +110,9 @@ export class Branch {
   async branch(name: string): Promise<Branch> {
     const rows = [...this.rows];
     await this.untilIngested();
-    return new Branch(this.neon, name, await this.neon.createTimeline(name, this.name), rows);
+    const child = new Branch(this.neon, name, await this.neon.createTimeline(name, this.name), rows);
+    for (const row of [...this.rows, ...this.possibleRows]) child.possibleRows.add(row);
+    return child;
   }
 
   /** Its status on that safekeeper; undefined without a replica. */
@@ -115,6 +125,19 @@ export class Branch {
     const rows = [...this.rows];
     const found = new Set((await this.sql('select id from acknowledged')).split('\n').map(Number));
     return rows.filter((row) => !found.has(row));
+  }
+
+  /** Rows that the compute has, though nobody wrote them to this branch, or a rescue has given them up and they came back. */
+  async strayRows(): Promise<number[]> {
+    const found = (await this.sql('select id from acknowledged')).split('\n').filter(Boolean).map(Number);
+    return found.filter((row) => !this.rows.has(row) && !this.possibleRows.has(row));
+  }
+
+  /** These are all that some part still has. Newer ones may be gone. */
+  keepOnly(rows: readonly number[]): void {
+    for (const row of this.rows) this.possibleRows.add(row);
+    this.rows.clear();
+    for (const row of rows) this.rows.add(row);
   }
 
   amcheck(): Promise<void> {
@@ -135,12 +158,16 @@ export class Branch {
     const [program = '', ...args] = this.psql();
     const client = spawn('sh', ['-c', 'exec "$@" 2>&1', 'sh', program, ...args], { env: ENVIRONMENT });
     const lines = createInterface(client.stdout)[Symbol.asyncIterator]();
+    const { ends } = this;
     client.stdin.on('error', () => undefined);
     for (; client.exitCode === null; await sleep(COMMIT_INTERVAL_S)) {
       if (!this.isWriting) continue;
       const row = ++lastRow;
+      this.possibleRows.add(row);
       client.stdin.write(`insert into acknowledged values (${row}, repeat('x', 200)) returning id;\n`);
-      if ((await lines.next()).value !== `${row}`) break;
+      const { value } = await lines.next();
+      if (value !== `${row}` && ends === this.ends) this.errors.push(`${value}`);
+      if (value !== `${row}`) break;
       this.rows.add(row);
       this.acknowledgedAtS.push(seconds());
     }

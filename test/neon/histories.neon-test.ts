@@ -36,7 +36,7 @@ async function play(name: string, mode: Mode): Promise<Verdict> {
 // With the operator nothing may be wrong, so it is never worse than without. Plain Neon runs beside it for its figures.
 test.each(Object.entries(HISTORIES).filter(([, { isQuick }]) => IS_WHOLE || isQuick))('%s', async (name, history) => {
   expect(await play(name, history.mode ?? 'Protected')).toMatchObject({ lostRows: 0, down: [], faults: [] });
-  if (history.isRescue) return;
+  if (history.needsOperator) return;
   const plain = await play(name, 'Plain');
   if (history.harmsPlainNeon) expect(plain.lostRows).toBeGreaterThan(0);
 });

@@ -14,11 +14,10 @@ export interface History extends SiteOptions {
   readonly isQuick?: boolean;
   /** Plain Neon loses rows here, which shows that the judge can fail. */
   readonly harmsPlainNeon?: boolean;
+  /** It is about the operator itself, so there is nothing to compare. */
+  readonly needsOperator?: boolean;
   readonly play: (site: Site) => Promise<void>;
 }
-
-/** Fences are the time in seconds times 1024; elections count from 1. */
-const FENCED_TERM_MIN = 1e12;
 
 function isSealed(site: Site, id: number, { timeline }: Branch): boolean {
   return existsSync(join(site.safekeeper(id).disk, site.neon.tenant, timeline, SEAL_FILE_NAME));
@@ -111,6 +110,42 @@ export const HISTORIES: Readonly<Record<string, History>> = {
     },
   },
 
+  'a machine dies with the compute, the pageserver and a disk': {
+    isQuick: true,
+    async play(site) {
+      const { main, neon } = site;
+      await Promise.all([site.killSilently(main), neon.killPageserver(), site.safekeeper(3).replaceDisk()]);
+      const diedAtS = seconds();
+      await Promise.all([neon.startPageserver(), site.safekeeper(3).start()]);
+      await main.start();
+      site.check(await main.commits(), 'commits hang');
+      await site.untilWhole();
+      if (site.kubernetes) site.measure('seconds to 3/3', seconds() - diedAtS);
+    },
+  },
+
+  // The survivor lists the compute as streaming, and its commit position stands still. Only the pageserver has the last rows.
+  'a machine dies with the compute and two disks, while the third lags': {
+    isQuick: true,
+    isRescue: true,
+    async play(site) {
+      const { main, kubernetes } = site;
+      site.safekeeper(1).stall();
+      site.safekeeper(1).cutFromComputes();
+      await main.commits(20);
+      main.isWriting = false;
+      await sleep(1);
+      await main.untilIngested();
+      await site.killSilently(main);
+      await loseDisks(site, 2, 3);
+      site.safekeeper(1).cutFromComputes(false);
+      site.check((await main.replica(1)).walreceivers[0]?.status === 'Streaming', 'the dead compute is not listed');
+      if (kubernetes === undefined) return;
+      site.check(isSealed(site, 2, main) && isSealed(site, 3, main), 'the survivor is copied for a dead compute');
+      await kubernetes.command('rescue', '--yes');
+    },
+  },
+
   'a volume from a snapshot lacks a branch, and the member with its last commits is down': {
     isQuick: true,
     harmsPlainNeon: true,
@@ -151,7 +186,6 @@ export const HISTORIES: Readonly<Record<string, History>> = {
       await site.safekeeper(3).start();
       await site.untilWhole();
       site.measure('seconds of paused commits', Math.max(branch.pauseSince(backAtS), site.main.pauseSince(backAtS)));
-      site.check((await branch.replica(1)).acceptor_state.term < FENCED_TERM_MIN, 'the branch was fenced');
       const alarms = (await site.kubernetes?.reasons())?.filter((each) =>
         /Hollow|Sealed|ReplicaLost|Recreated/.test(each),
       );
@@ -169,9 +203,10 @@ export const HISTORIES: Readonly<Record<string, History>> = {
       await site.safekeeper(1).stop();
       const goneAtS = seconds();
       await site.safekeeper(3).start();
-      site.check(await branch.commits(5, 60), 'commits wait for the safekeeper that has gone');
-      site.measure('seconds of paused commits', branch.pauseSince(goneAtS));
+      if (site.mode === 'Protected') site.check(isSealed(site, 3, branch), 'the branch is not sealed');
       await site.safekeeper(1).start();
+      site.check(await branch.commits(5, 60), 'commits hang');
+      site.measure('seconds of paused commits', branch.pauseSince(goneAtS));
     },
   },
 

@@ -11,6 +11,8 @@ import type { Site } from './site.ts';
 
 const FILL = "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 260)";
 const SEGMENT = 16n << 20n;
+/** What Neon heals by itself, it heals in seconds. */
+const PLAIN_HEALING_S = 10;
 
 async function used(site: Site, name: string): Promise<Branch> {
   const branch = await site.branch(name);
@@ -52,15 +54,17 @@ async function strike(site: Site, ids: number[], meanwhile?: () => Promise<unkno
 }
 
 async function untilLost(site: Site, count = site.branches.length, absentCount = 0): Promise<void> {
-  const kubernetes = site.kubernetes!;
+  const { kubernetes } = site;
+  if (kubernetes === undefined) return;
   const isPlanned = ({ status }) => status?.rescue?.phase === 'Planned' && status.rescue.absent.length === absentCount;
   await until('the plans', async () => (await kubernetes.timelines()).filter(isPlanned).length >= count);
   say((await kubernetes.clusterStatus()).message);
 }
 
 async function rescue(site: Site, ...flags: string[]): Promise<void> {
+  if (site.kubernetes === undefined) return await sleep(PLAIN_HEALING_S);
   const startedS = seconds();
-  await site.kubernetes!.command('rescue', '--yes', ...flags);
+  await site.kubernetes.command('rescue', '--yes', ...flags);
   site.measure('seconds for the rescue', seconds() - startedS);
   await afterRescue(site);
 }
@@ -93,7 +97,11 @@ async function loseAll(site: Site): Promise<void> {
 async function rescueAll(site: Site): Promise<void> {
   await loseAll(site);
   await rescue(site);
-  site.check(await site.main.commits(), 'the same compute does not go on');
+  await expectSameCompute(site);
+}
+
+async function expectSameCompute(site: Site): Promise<void> {
+  if (site.kubernetes) site.check(await site.main.commits(), 'the same compute does not go on');
 }
 
 async function rollBack(site: Site): Promise<void> {
@@ -107,6 +115,8 @@ async function rollBack(site: Site): Promise<void> {
   await untilLost(site);
 }
 
+const isRefused = async ({ kubernetes }: Site, ...args: string[]) =>
+  kubernetes === undefined || (await kubernetes.command(...args).catch(() => true));
 const quarantined = (site: Site, id: number) => readdirSync(join(site.safekeeper(id).disk, 'quarantine')).length;
 
 const RESCUES: Readonly<Record<string, History>> = {
@@ -125,6 +135,7 @@ const RESCUES: Readonly<Record<string, History>> = {
       `the operator is killed at each step of a rescue (${mode})`,
       {
         mode,
+        needsOperator: true,
         async play(site) {
           const kubernetes = site.kubernetes!;
           await loseAll(site);
@@ -136,7 +147,7 @@ const RESCUES: Readonly<Record<string, History>> = {
             before = now;
           }
           await rescuing;
-          site.check(await site.main.commits(), 'the same compute does not go on');
+          await expectSameCompute(site);
         },
       },
     ]),
@@ -150,7 +161,7 @@ const RESCUES: Readonly<Record<string, History>> = {
       await strike(site, IDS);
       await untilLost(site);
       await rescue(site);
-      site.check(await site.main.commits(), 'the same compute does not go on');
+      await expectSameCompute(site);
     },
   },
 
@@ -173,7 +184,7 @@ const RESCUES: Readonly<Record<string, History>> = {
       site.check((await branch.lostRows()).length > 0, 'the new compute has all rows');
       await branch.sql('create table unread as select generate_series(1, 100000)');
       const knowsOfIt = async () => (await site.kubernetes!.timelineObject(branch.timeline)).status.rescue?.foreignTerm;
-      await until('a plan with the other history', knowsOfIt);
+      if (site.kubernetes) await until('a plan with the other history', knowsOfIt);
       await rescue(site, '--delete-outdated');
     },
   },
@@ -181,13 +192,10 @@ const RESCUES: Readonly<Record<string, History>> = {
   'all volumes go back to a snapshot': {
     async play(site) {
       await rollBack(site);
-      // Forgetting the loss does not make the timelines safe.
-      await site.kubernetes!.deleteTimelines();
-      await sleep(15);
-      await untilLost(site);
       await rescue(site);
-      site.check(await site.main.commits(), 'the same compute does not go on');
-      for (const id of IDS) site.check(quarantined(site, id) === 2, `safekeeper ${id} has not kept its old replicas`);
+      await expectSameCompute(site);
+      for (const id of site.kubernetes ? IDS : [])
+        site.check(quarantined(site, id) === 2, `safekeeper ${id} has not kept its old replicas`);
     },
   },
 
@@ -195,10 +203,13 @@ const RESCUES: Readonly<Record<string, History>> = {
     mode: 'Operator',
     async play(site) {
       await rollBack(site);
-      const isRefused = await site.kubernetes!.command('rescue', '--yes').catch(() => true);
-      site.check(isRefused, 'replicas are deleted without consent');
+      // Forgetting the loss does not make the timelines safe.
+      await site.kubernetes?.deleteTimelines();
+      await sleep(15);
+      await untilLost(site);
+      site.check(await isRefused(site, 'rescue', '--yes'), 'replicas are deleted without consent');
       await rescue(site, '--delete-outdated');
-      site.check(await site.main.commits(), 'the same compute does not go on');
+      await expectSameCompute(site);
     },
   },
 
@@ -212,8 +223,8 @@ const RESCUES: Readonly<Record<string, History>> = {
       site.safekeeper(1).cutFromComputes(false);
       await strike(site, [2, 3]);
       await untilLost(site);
-      const { name } = (await site.kubernetes!.timelineObject(behind.timeline)).metadata;
-      site.check(await site.kubernetes!.command('force-donor', name, '--yes').catch(() => true), 'a donor is forced');
+      const object = await site.kubernetes?.timelineObject(behind.timeline);
+      site.check(await isRefused(site, 'force-donor', object?.metadata.name, '--yes'), 'a donor is forced');
       await rescue(site);
     },
   },
@@ -225,7 +236,7 @@ const RESCUES: Readonly<Record<string, History>> = {
       await site.safekeeper(2).replaceDisk();
       await site.safekeeper(2).start();
       await untilLost(site, 1, 1);
-      site.check(await site.kubernetes!.command('rescue', '--yes').catch(() => true), 'an absent member is given up');
+      site.check(await isRefused(site, 'rescue', '--yes'), 'an absent member is given up');
       await rescue(site, '--gone=3');
       await site.safekeeper(3).start();
     },
@@ -237,11 +248,12 @@ const RESCUES: Readonly<Record<string, History>> = {
       await untilLost(site);
       await rescue(site);
       for (const id of IDS) site.safekeeper(id).cutFromComputes(false);
-      site.check(await site.main.commits(), 'the same compute does not go on');
+      await expectSameCompute(site);
     },
   },
 
   'all disks are lost behind a record without data, and nobody is asked': {
+    needsOperator: true,
     async play(site) {
       const { main, kubernetes, neon } = site;
       await kubernetes!.editCluster({ pageservers: { autoRescue: true } });
@@ -264,6 +276,7 @@ const RESCUES: Readonly<Record<string, History>> = {
   },
 
   'all disks with 200 timelines are lost': {
+    needsOperator: true,
     async play(site) {
       const { main, neon } = site;
       await rest(main);

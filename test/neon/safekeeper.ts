@@ -25,6 +25,8 @@ export class Safekeeper {
   private readonly name: string;
   private readonly kubernetes: Kubernetes | undefined;
   private readonly connections = new Set<Socket>();
+  /** Kept, so that they stay open. */
+  private readonly stalled = new Set<Socket>();
   private isCut = false;
   private isWanted = false;
   private running: Promise<void> | undefined;
@@ -84,6 +86,13 @@ export class Safekeeper {
   cutFromComputes(isCut = true): void {
     this.isCut = isCut;
     if (isCut) for (const socket of this.connections) socket.destroy();
+  }
+
+  /** From now on nothing arrives on its present connections with computes, and it does not see them end. */
+  stall(): void {
+    for (const socket of this.connections) socket.unpipe().removeAllListeners('close');
+    for (const socket of this.connections) this.stalled.add(socket);
+    this.connections.clear();
   }
 
   private forward(from: Socket): void {

@@ -10,7 +10,7 @@ export type Mode = 'Protected' | 'Operator' | 'Plain';
 export interface SiteOptions {
   readonly hasGenerations?: boolean;
   readonly namesController?: boolean;
-  /** The pageserver keeps WAL in memory for as long as it usually does. Plain Neon has no such history. */
+  /** The pageserver keeps WAL in memory for as long as it usually does. */
   readonly isRescue?: boolean;
   /** The tenant has two shards, pageserver and storage controller need tokens, and the pageserver is reached by TLS. */
   readonly isHosted?: boolean;
@@ -88,6 +88,12 @@ export class Site {
     return this.safekeepers[id - 1]!;
   }
 
+  /** The machine of these computes dies: the safekeepers hear nothing more, not even that a connection has ended. */
+  async killSilently(...branches: Branch[]): Promise<void> {
+    for (const each of this.safekeepers) each.stall();
+    await Promise.all(branches.map((branch) => branch.kill()));
+  }
+
   async branch(name: string): Promise<Branch> {
     this.branches.push(await this.main.branch(name));
     return this.branches.at(-1)!;
@@ -115,11 +121,17 @@ export class Site {
     let lostRows = 0;
     for (const each of this.safekeepers) each.cutFromComputes(false);
     for (const branch of this.branches) {
+      for (const error of branch.errors) this.check(false, `the client of ${branch.name} got an error: ${error}`);
       try {
         await branch.kill();
         branch.isWriting = true;
         await branch.start();
         lostRows += (await branch.lostRows()).length;
+        const strays = await branch.strayRows();
+        this.check(
+          strays.length === 0,
+          `${branch.name} has rows that should not be there: ${strays.slice(0, 5).join()}`,
+        );
         if (!(await branch.commits())) throw new Error('commits hang');
         await branch.untilIngested();
         await branch.amcheck().catch((error: Error) => this.check(false, error.message));

@@ -94,17 +94,11 @@ export const LAYOUTS: readonly Layout[] = [
   },
 ];
 
-export interface Placement {
-  readonly storageClassName?: string;
-  readonly affinity?: object;
-}
-
 /**
  * One StatefulSet whose pods computes find by the names of a headless Service. Without a storage broker they are agents, behind the
  * stand-in for a WAL service.
  */
-export function namedSafekeepers(image: string, broker: string | undefined, placement: Placement = {}): object[] {
-  const { storageClassName, affinity } = placement;
+export function namedSafekeepers(image: string, broker: string | undefined): object[] {
   const pod = podSpec(image, '${HOSTNAME##*-}');
   const [container] = pod.containers;
   const line = container!.command[2]!;
@@ -115,7 +109,6 @@ export function namedSafekeepers(image: string, broker: string | undefined, plac
   const volumeMounts = [...container!.volumeMounts, { name: 'stand-in', mountPath: '/stand-in' }];
   const spec = {
     ...pod,
-    affinity,
     containers: [{ ...container, command: ['sh', '-c', command], volumeMounts }],
     volumes: [{ name: 'stand-in', configMap: { name: 'stand-in' } }],
   };
@@ -125,7 +118,7 @@ export function namedSafekeepers(image: string, broker: string | undefined, plac
       replicas: 3,
       serviceName: 'sk',
       updateStrategy: { type: 'RollingUpdate' },
-      volumeClaimTemplates: [{ metadata: { name: 'wal' }, spec: { ...CLAIM, storageClassName } }],
+      volumeClaimTemplates: [{ metadata: { name: 'wal' }, spec: CLAIM }],
     }),
   ];
 }

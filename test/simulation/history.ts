@@ -2,6 +2,7 @@ import { Random } from './machine/random.ts';
 import { randomSetup, type Setup, TYPICAL_SETUP } from './setup.ts';
 import { DECISION_ACTIONS } from './steps/decisions.ts';
 import { DISK_ACTIONS } from './steps/disks.ts';
+import { MACHINE_ACTIONS } from './steps/machines.ts';
 import { MEMBER_ACTIONS } from './steps/members.ts';
 import { OUTAGE_ACTIONS } from './steps/outages.ts';
 import { SETTING_ACTIONS } from './steps/settings.ts';
@@ -14,6 +15,7 @@ export const ACTIONS = {
   ...MEMBER_ACTIONS,
   ...SETTING_ACTIONS,
   ...DECISION_ACTIONS,
+  ...MACHINE_ACTIONS,
 };
 
 export type Kind = keyof typeof ACTIONS;
@@ -31,7 +33,8 @@ export interface History {
   readonly steps: readonly Step[];
 }
 
-const KINDS = Object.keys(ACTIONS) as Kind[];
+const DEATHS = Object.keys(MACHINE_ACTIONS) as Kind[];
+const KINDS = (Object.keys(ACTIONS) as Kind[]).filter((kind) => !DEATHS.includes(kind));
 const LOSSES: readonly Kind[] = ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'];
 const STARTS: readonly Kind[] = ['branch', 'branch', 'rollBack', 'rollBack', 'stop', 'wipeTwo'];
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
@@ -46,9 +49,14 @@ export function historyOf(seed: number): History {
   if (isTypical) kinds.push(random.pick(STARTS), random.pick(STARTS));
   const step = (): Step => [random.pick(kinds), random.between(0, 999), random.pick(PAUSES)];
   const steps = Array.from({ length: random.between(3, 10) }, step);
-  return {
-    seed,
-    setup: { ...setup, isProtected: isTypical || (setup.source === 'Pods' && random.chance(0.6)) },
-    steps,
-  };
+  const isProtected = isTypical || (setup.source === 'Pods' && random.chance(0.6));
+  // Drawn last, so that the other histories stay those under which their seeds are known.
+  const gossips = random.chance(0.3);
+  for (let count = random.pick([0, 0, 0, 1, 2]); count > 0; count--)
+    steps.splice(random.between(0, steps.length), 0, [
+      random.pick(DEATHS),
+      random.between(0, 999),
+      random.pick(PAUSES),
+    ]);
+  return { seed, setup: { ...setup, isProtected, gossips }, steps };
 }

@@ -82,16 +82,14 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'Hollow replicas': {
     edits: [
       ['domain/replicas/replica-state.ts', 'hollow !== undefined', 'false'],
-      stub('replicas/baseline', 'judgeByCommits', 'given[1]'),
       stub('replicas/baseline', 'judgeByBaseline', 'given[1]'),
     ],
     fails: '"Safe" is untrue',
     needs: ['rollBack', 'compute'],
   },
-  'Created again': {
+  'One history': {
     edits: [
       stub('replicas/baseline', 'judgeByBaseline', 'given[1]'),
-      stub('replicas/baseline', 'judgeByCommits', 'given[1]'),
       ['domain/replicas/replica-state.ts', 'before === undefined', 'true'],
     ],
     fails: '"Safe" is untrue',
@@ -121,18 +119,26 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   },
   "A compute's survivor": {
     edits: [
-      ['domain/recovery/unfenced-copy.ts', "return compute === 'Streaming' && lastLogTerm === term", 'return true'],
+      [
+        'domain/recovery/unfenced-copy.ts',
+        'if (!hasStreamingSurvivor(members, replicas))',
+        "if (replicas.some(isWitness)) return 'Copy';\nif (true)",
+      ],
     ],
     fails: 'a copy lacks commits',
     needs: ['wipeWhileOneLags', 'wipeTwo'],
     suits: isTypical,
   },
-  'A newcomer': {
-    edits: [
-      ['domain/recovery/unfenced-copy.ts', 'if (neverHadIt(input, replicas, own))', 'if (replicas.some(isWitness))'],
-    ],
-    fails: 'a compute counts WAL that a copy lacks',
-    needs: ['wipeAhead'],
+  'A compute shows that it lives': {
+    edits: [['domain/recovery/unfenced-copy.ts', 'HEARTBEATS_MIN = 3', 'HEARTBEATS_MIN = 0']],
+    fails: 'a copy lacks commits',
+    needs: ['machineWithTwoDisksDies'],
+    suits: isTypical,
+  },
+  'The record reaches restore': {
+    edits: [stub('start/outdated', 'whyOutdated', 'undefined')],
+    fails: VOTES,
+    needs: ['rollBackAllLater'],
     suits: isTypical,
   },
   'Starts in pods': {

@@ -100,6 +100,11 @@ class Game {
     this.tell('all outages end');
     await this.expectHealing();
     if (this.hasFailed) return;
+    if (world.neon.timelines.some(({ deadConnections }) => deadConnections.size > 0)) {
+      for (const { deadConnections } of world.neon.timelines) deadConnections.clear();
+      this.tell('the connections of dead computes time out');
+      await this.expectHealing();
+    }
     await world.within(HEALING_S, () => this.referee.isWatching);
     await this.expectRest();
     const toldCount = this.story.length;

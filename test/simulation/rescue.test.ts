@@ -1,135 +1,11 @@
 import { expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
+import { hour, TYPICAL } from './hour.ts';
 import { Random } from './machine/random.ts';
-import { Pageserver, PAGESERVER_URL } from './neon/pageserver.ts';
-import { Postgres } from './neon/postgres.ts';
-import { snapshotOf } from './neon/safekeeper.ts';
+import { PAGESERVER_URL } from './neon/pageserver.ts';
 import type { Timeline } from './neon/timeline.ts';
-import { PLAIN_SETUP, type Setup } from './setup.ts';
-import { World } from './world.ts';
 
-// The real controllers and `restore` in the worst hour, beside a pageserver. RESCUES=1000 plays that many histories.
-
-const TYPICAL = { isProtected: true, source: 'Pods', timelines: 2 } as const;
-
-class Hour {
-  readonly world: World;
-  readonly pageserver: Pageserver;
-  readonly computes = new Map<Timeline, Postgres>();
-
-  constructor(setup: Partial<Setup>, seed: number) {
-    this.world = new World({ ...PLAIN_SETUP, ...setup }, seed, process.env['TRACE'] ? console.log : undefined);
-    this.pageserver = new Pageserver(this.world);
-    this.world.resources.edit({ pageservers: { urls: [PAGESERVER_URL] } });
-  }
-
-  get timelines(): Timeline[] {
-    return this.world.neon.timelines;
-  }
-
-  /** Begins with timelines that two computes have written to, of which the second runs. */
-  async play(script: (hour: Hour) => Promise<void>): Promise<void> {
-    const { world } = this;
-    await world.time.run(async () => {
-      try {
-        world.operator.start();
-        for (const timeline of this.timelines) timeline.remoteEnd = 0;
-        await this.restartComputes(20);
-        world.backUp();
-        await this.restartComputes(70);
-        await script(this);
-        expect(world.bugs).toEqual([]);
-      } finally {
-        world.shutDown();
-      }
-    });
-  }
-
-  async restartComputes(seconds: number): Promise<void> {
-    for (const timeline of this.timelines)
-      this.computes.set(timeline, (timeline.compute = new Postgres(this.world.neon, timeline)));
-    await this.world.pass(seconds);
-  }
-
-  async stopComputes(timelines = this.timelines): Promise<void> {
-    for (const timeline of timelines) timeline.compute = undefined;
-    await this.world.pass(1);
-  }
-
-  /** All stop at once, and those `ids` return on other disks. */
-  strike(ids: readonly number[], how: 'Empty' | 'Snapshot' = 'Empty', meanwhile = () => {}): void {
-    const { world } = this;
-    for (const safekeeper of world.inService) world.deletePod(safekeeper);
-    meanwhile();
-    for (const safekeeper of world.inService) {
-      const other = how === 'Empty' ? new Map() : snapshotOf(world.backups.get(safekeeper)!);
-      world.restart(safekeeper, ids.includes(safekeeper.id) ? other : safekeeper.disk);
-    }
-  }
-
-  entryOf(timeline: Timeline) {
-    return this.world.resources.objectOf(timeline)?.status?.rescue;
-  }
-
-  async untilPlanned(): Promise<void> {
-    const arePlanned = () => this.timelines.every((each) => this.entryOf(each)?.phase === 'Planned');
-    expect(await this.world.within(120, arePlanned), this.describe()).toBe(true);
-    await this.world.pass(35);
-  }
-
-  decide(timelines = this.timelines): void {
-    for (const timeline of timelines) {
-      const decision = this.entryOf(timeline)?.decision;
-      if (decision !== undefined) this.world.resources.annotate(timeline, annotations.rescue, decision);
-    }
-  }
-
-  async untilSafe(seconds = 240): Promise<void> {
-    expect(await this.world.within(seconds, () => this.world.resources.saysSafe), this.describe()).toBe(true);
-  }
-
-  /** After a crash of the pageserver, it and the computes get beyond all that was left. */
-  async expectToGoOn(kept: ReadonlyMap<Timeline, number>): Promise<void> {
-    const { world, pageserver } = this;
-    await world.pass(10);
-    expect(pageserver.checkpointTimeout).toBe('9m');
-    pageserver.crash();
-    await world.pass(30);
-    for (const [timeline, end] of kept) {
-      expect(this.computes.get(timeline)!.hasPanicked, `the compute of ${timeline.name} has panicked`).toBe(false);
-      expect(pageserver.of(timeline).memory, `${timeline.name} lacks WAL. ${this.describe()}`).toBeGreaterThanOrEqual(
-        end,
-      );
-    }
-    const before = this.timelines.map((timeline) => pageserver.of(timeline).memory);
-    await this.restartComputes(30);
-    for (const [at, timeline] of this.timelines.entries())
-      expect(pageserver.of(timeline).memory, `${timeline.name} does not go on`).toBeGreaterThan(before[at]!);
-    await this.untilSafe();
-  }
-
-  /** The most that a compute, a replica, remote storage or the pageserver's upload has of each timeline. */
-  whatIsLeft(): Map<Timeline, number> {
-    const left = (timeline: Timeline) => [
-      timeline.compute === undefined ? 0 : timeline.acknowledged.end,
-      Math.floor(timeline.remoteEnd!),
-      this.pageserver.of(timeline).uploaded,
-      ...this.world.inService.map((safekeeper) => Math.floor(safekeeper.replica(timeline)?.commit ?? 0)),
-    ];
-    return new Map(this.timelines.map((timeline) => [timeline, Math.max(...left(timeline))]));
-  }
-
-  describe(): string {
-    const { resources } = this.world;
-    const each = this.timelines.map(
-      (timeline) => `${resources.describe(timeline)} ${JSON.stringify(this.entryOf(timeline))}`,
-    );
-    return [resources.describe(), ...each].join('\n');
-  }
-}
-
-const hour = (setup: Partial<Setup>, script: (hour: Hour) => Promise<void>, seed = 1) =>
-  new Hour(setup, seed).play(script);
+// RESCUES=1000 plays that many histories, and RESCUES=0 only those that have found a fault.
 
 /** Each has found a fault. */
 const FOUND = [52, 121, 152, 163, 236];
@@ -141,7 +17,15 @@ test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (s
   const random = new Random(seed).fork();
   const generations = random.pick(['None', 'None', 'Everywhere'] as const);
   const isProtected = random.chance(0.6);
-  const setup = { ...TYPICAL, isProtected, generations, storageController: generations !== 'None' };
+  // Another stream, so that the other choices stay those under which their seeds are known.
+  const more = new Random(seed + 1e6).fork();
+  const setup = {
+    ...TYPICAL,
+    isProtected,
+    generations,
+    storageController: generations !== 'None',
+    gossips: more.chance(0.5),
+  };
   const [lost, how] = random.pick([
     [[1, 2, 3], 'Empty'],
     [[1, 2, 3], 'Empty'],
@@ -156,7 +40,9 @@ test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (s
       if (random.chance(0.5)) pageserver.upload();
       if (random.chance(0.4)) for (const { compute } of it.timelines) compute!.cutOffFrom = [1];
       await world.pass(random.between(1, 60));
-      await it.stopComputes(it.timelines.filter(() => random.chance(0.5)));
+      const stopped = it.timelines.filter(() => random.chance(0.5));
+      if (more.chance(0.5)) for (const timeline of stopped) world.neon.killComputeSilently(timeline);
+      await it.stopComputes(stopped);
       // A compute keeps its WAL only since its start.
       const mayCrash = (timeline: Timeline) => !timeline.compute || pageserver.of(timeline).uploaded > 1;
       it.strike(lost, how, () => random.chance(0.5) && it.timelines.every(mayCrash) && pageserver.crash());
@@ -168,12 +54,16 @@ test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (s
       );
       await world.pass(45);
       const crashChance = random.pick([0, 0.15]);
+      if (more.chance(0.25)) world.network.faults.late = 0.05;
+      if (more.chance(0.25)) world.rival.start();
+      world.time.after(90_000, () => world.rival.kill());
       for (let seconds = 0; seconds < 900 && !world.resources.saysSafe; seconds++) {
         if (seconds % 10 === 0) it.decide();
         if (seconds < 200 && random.chance(crashChance)) world.operator.start();
         await world.pass(1);
       }
-      await it.untilSafe(1);
+      world.network.faults.late = 0;
+      await it.untilSafe(60);
       await it.expectToGoOn(left);
     },
     seed,
@@ -181,7 +71,7 @@ test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (s
 });
 
 test('replicas behind the pageserver are never safe, also when a person forgets the loss', async () => {
-  await hour(TYPICAL, async (it) => {
+  await hour({ ...TYPICAL, isProtected: false }, async (it) => {
     const { world, timelines } = it;
     await it.stopComputes();
     it.strike([1, 2, 3], 'Snapshot');
@@ -205,11 +95,26 @@ test('replicas that a new compute fills past the pageserver are not safe, also f
     world.resources.deleteObject(timeline!);
     await world.pass(15);
     await it.untilPlanned();
-    pageserver.takesNoWal = true;
     world.operator.kill();
     await it.restartComputes(150);
     expect(it.computes.get(timeline!)!.end).toBeGreaterThan(pageserver.of(timeline!).memory);
     world.operator.start();
+    expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(false);
+    expect(it.entryOf(timeline!)?.survivor).toBeUndefined();
+  });
+});
+
+test('replicas that the old compute fills again are safe once the pageserver takes their WAL', async () => {
+  await hour({ ...TYPICAL, isProtected: false, timelines: 1 }, async (it) => {
+    const { world, pageserver } = it;
+    const { compute } = it.timelines[0]!;
+    world.backUp();
+    await world.pass(70);
+    compute!.cutOffFrom = [1, 2, 3];
+    it.strike([1, 2, 3], 'Snapshot');
+    await it.untilPlanned();
+    pageserver.takesNoWal = true;
+    compute!.cutOffFrom = [];
     expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(false);
     pageserver.takesNoWal = false;
     await it.untilSafe();
@@ -246,6 +151,7 @@ test('a decision counts only for its plan, with all that it gives up, and once',
     it.decide([first]);
     expect(await world.within(120, () => it.entryOf(first)?.phase === 'Done'), it.describe()).toBe(true);
     expect(world.neon.holdersOf(second)).not.toContain(2);
+    await world.pass(5);
     world.wipe(world.neon.safekeeper(2));
     await world.pass(120);
     expect(it.entryOf(first)).toMatchObject({ phase: 'Planned' });

@@ -31,6 +31,7 @@ export const PLAIN_SETUP: Setup = {
   storageController: false,
   generations: 'None',
   oldSafekeepers: false,
+  gossips: false,
   inventory: 'All',
   source: 'List',
   witnesses: 'All',

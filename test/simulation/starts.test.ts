@@ -24,8 +24,8 @@ async function writtenBranch(world: World, seconds = 45) {
 }
 
 function countFences(world: World) {
-  const counted = { fences: 0 };
-  world.neon.on('fence', () => void counted.fences++);
+  const counted = { terms: new Set<number>() };
+  world.neon.on('fence', (_timeline, term) => void counted.terms.add(term));
   return counted;
 }
 
@@ -59,14 +59,14 @@ test('without its witness it seals that branch, serves the rest, and is repaired
   });
 });
 
-test('a branch that was created while a safekeeper was down costs no fence', async () => {
+test('a branch that was created while a safekeeper was down costs one fence', async () => {
   await scenario(TYPICAL, async (world) => {
     const [second, counted] = [world.neon.safekeeper(2), countFences(world)];
     world.deletePod(second);
     const branch = await writtenBranch(world);
     world.restart(second);
     await world.within(10, () => second.isReachable);
-    expect([second.disk.has(branch), counted.fences]).toEqual([true, 0]);
+    expect([second.disk.has(branch), counted.terms.size]).toEqual([true, 1]);
     await heals(world);
   });
 });

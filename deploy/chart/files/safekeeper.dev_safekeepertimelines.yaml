@@ -219,11 +219,11 @@ spec:
               description: What the operator observed and did. Only the operator writes it.
               properties:
                 baseline:
-                  description: What all members last had together. It shows that a timeline was created again after all of its replicas
-                    had been lost. Growing WAL alone updates it once an hour at most.
+                  description: The record of the timeline's history, which outlives its replicas. A replica that contradicts it is hollow.
+                    Growing WAL alone updates it once an hour at most.
                   properties:
                     commitLsn:
-                      description: End of the WAL that every member knew to be committed.
+                      description: End of the WAL that every member knew to be committed; 0/0 until all were seen together.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
@@ -232,11 +232,58 @@ spec:
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
+                    highestCommitLsn:
+                      description: The furthest position that any member knew to be committed.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    highestCommitTerm:
+                      description: It was committed in this term at the latest.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
+                      type: string
+                    readAt:
+                      description: When that position was read as the furthest one.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    replacedBytes:
+                      description: "Set while nobody has accepted that Neon went on in this history by itself: the known commits that it
+                        replaced."
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    rescue:
+                      description: Id of the last rescue, which has chosen this history.
+                      maxLength: 64
+                      type: string
                     startLsn:
                       description: Start of its WAL.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
+                    terms:
+                      description: The last terms that wrote the WAL up to there.
+                      items:
+                        properties:
+                          lsn:
+                            description: Where its WAL begins.
+                            maxLength: 17
+                            pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                            type: string
+                          term:
+                            description: The term.
+                            maxLength: 20
+                            pattern: ^[0-9]+$
+                            type: string
+                        required:
+                          - term
+                          - lsn
+                        type: object
+                      maxItems: 4
+                      type: array
+                      x-kubernetes-list-type: atomic
                   required:
                     - startLsn
                     - commitLsn
@@ -870,6 +917,12 @@ spec:
                       type: string
                     walLostBytes:
                       description: Committed WAL that is known to be nowhere, unless a running compute has it.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    walReplacedBytes:
+                      description: The part of that before lsn, in whose place the timeline has other WAL. Absent without any.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0

@@ -37,7 +37,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
       })),
     }),
     expectRepairs: (outlooks) => expectRepairs(cluster, outlooks),
-    timelines: () => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines)),
+    timelines: (kept) => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines, kept)),
     isRestoring: (pod, id) => isRestoring(cluster, pod, id),
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
     clientAt: (url) => new SafekeeperClient({ http: cluster.connection.safekeepers, url }),

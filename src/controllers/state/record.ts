@@ -8,10 +8,9 @@ import {
   type Positions,
   type MemberFacts,
 } from '../../domain/replicas/timeline-facts.ts';
-import type { Term } from '../../domain/term.ts';
 import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
-import { packPositions, unpackPositions } from './packed-positions.ts';
+import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import { shared } from './shared.ts';
 
 /** What is stored of a timeline: in its object, or in its cluster's status. */
@@ -113,12 +112,9 @@ export class TimelineRecord implements JudgedTimeline {
     });
   }
 
-  /** A rescue has chosen where the timeline goes on. Only a replica with another history is still judged by its past. */
-  beginAnew(baseline: Baseline, foreignTerm: Term | undefined): void {
-    const { memberFacts, positions } = this;
-    const isKept = baseline.commitLsn > baseline.startLsn && foreignTerm !== undefined;
-    const kept = [...positions.replicas].filter(([, { commitLsn = 0n }]) => isKept && commitLsn <= baseline.commitLsn);
-    this.learn({ memberFacts: { ...memberFacts, hollow: [] }, positions: { baseline, replicas: new Map(kept) } });
+  /** A rescue has chosen where the timeline goes on. No replica is judged by its own past any more. */
+  beginAnew(baseline: Baseline): void {
+    this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: { baseline, replicas: new Map() } });
   }
 
   judge(verdict: TimelineVerdict, readAtMs: number): void {

@@ -1,15 +1,16 @@
 import { bounds } from '../../api/bounds.ts';
 import { parseTimelineStatus } from '../../api/parse.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import type { ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
-import type { Clock } from '../../base/clock.ts';
+import { toCount } from '../../api/rescue.ts';
+import type { BaselineEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
+import { type Clock, formatTimestamp } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
 import { parseSafekeeperId, type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import { type Generation, generation } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { parseTerm } from '../../domain/term.ts';
-import type { KnownPosition, MemberFacts } from '../../domain/replicas/timeline-facts.ts';
+import { type KnownPosition, type MemberFacts, migrateBaseline } from '../../domain/replicas/timeline-facts.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { lossEntry, parseLosses } from './losses.ts';
 import type { Facts } from './record.ts';
@@ -38,12 +39,10 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     hasMoved: replacement?.hasMoved ?? false,
     computeHasList: replacement?.computeHasList ?? false,
   };
-  const positions = {
-    baseline: parseBaseline(baseline?.startLsn, baseline?.commitLsn, baseline?.generation),
-    replicas: new Map(
-      replicas.flatMap((entry) => parseIds([entry.safekeeperId]).map((id) => [id, parsePosition(entry)] as const)),
-    ),
-  };
+  const known = new Map(
+    replicas.flatMap((entry) => parseIds([entry.safekeeperId]).map((id) => [id, parsePosition(entry)] as const)),
+  );
+  const positions = { baseline: baseline && parseBaseline(baseline, known.values()), replicas: known };
   const lost = replicas.filter(({ state, lostSince }) => lostSince !== undefined || state === 'Corrupt');
   return { memberFacts, positions, losses: parseLosses(lost, clock) };
 }
@@ -61,14 +60,22 @@ export function factEntries(
       isReady && memberFacts.holders.length === memberFacts.members.length ? undefined : entry(memberFacts.holders),
     deletedOn: entry(memberFacts.deletedOn),
     isDeletedAtController: memberFacts.isDeletedAtController || undefined,
-    baseline:
-      baseline === undefined
-        ? undefined
-        : {
-            startLsn: formatLsn(baseline.startLsn),
-            commitLsn: formatLsn(baseline.commitLsn),
-            generation: baseline.generation === 0 ? undefined : String(baseline.generation),
-          },
+    baseline: baseline && baselineEntry(baseline),
+  };
+}
+
+function baselineEntry(baseline: Baseline): BaselineEntry {
+  const { terms, readAtMs, rescue, replacedBytes } = baseline;
+  return {
+    startLsn: formatLsn(baseline.startLsn),
+    commitLsn: formatLsn(baseline.commitLsn),
+    generation: baseline.generation === 0 ? undefined : String(baseline.generation),
+    highestCommitLsn: formatLsn(baseline.endLsn),
+    highestCommitTerm: String(baseline.term),
+    terms: terms.length === 0 ? undefined : terms.map(({ term, lsn }) => ({ term: String(term), lsn: formatLsn(lsn) })),
+    readAt: readAtMs === 0 ? undefined : formatTimestamp(readAtMs),
+    rescue,
+    replacedBytes: replacedBytes === undefined ? undefined : toCount(replacedBytes),
   };
 }
 
@@ -105,10 +112,23 @@ export function idEntries(ids: readonly SafekeeperId[]): number[] | undefined {
     : ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.safekeeperCountMax);
 }
 
-export function parseBaseline(start = '', committed = '', configured?: string): Baseline | undefined {
-  const [startLsn, commitLsn] = [parseLsn(start), parseLsn(committed)];
+/** `replicas` stand in for what an earlier release did not store. */
+export function parseBaseline(entry: Partial<BaselineEntry>, replicas: Iterable<KnownPosition>): Baseline | undefined {
+  const [startLsn, commitLsn] = [parseLsn(entry.startLsn ?? ''), parseLsn(entry.commitLsn ?? '')];
   if (startLsn === undefined || commitLsn === undefined) return undefined;
-  return { startLsn, commitLsn, generation: parseGeneration(configured) };
+  const ofAll = { startLsn, commitLsn, generation: parseGeneration(entry.generation) };
+  const [endLsn, term] = [parseLsn(entry.highestCommitLsn ?? ''), parseTerm(entry.highestCommitTerm ?? '')];
+  if (endLsn === undefined || term === undefined) return migrateBaseline(ofAll, replicas);
+  const { terms = [], readAt = '', rescue, replacedBytes } = entry;
+  return {
+    ...ofAll,
+    endLsn,
+    term,
+    terms: terms.map((each) => ({ term: parseTerm(each.term) ?? term, lsn: parseLsn(each.lsn) ?? endLsn })),
+    readAtMs: Date.parse(readAt) || 0,
+    rescue,
+    replacedBytes: replacedBytes === undefined ? undefined : BigInt(replacedBytes),
+  };
 }
 
 function parseGeneration(text = '0'): Generation {

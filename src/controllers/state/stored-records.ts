@@ -14,7 +14,7 @@ import {
   type MemberFacts,
 } from '../../domain/replicas/timeline-facts.ts';
 import { lossEntry, type Losses, NO_LOSSES, parseLosses } from './losses.ts';
-import { packPositions, unpackPositions } from './packed-positions.ts';
+import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import type { Facts, TimelineRecord } from './record.ts';
 import { idEntries, parseBaseline, parseIds } from './stored-facts.ts';
 
@@ -46,8 +46,8 @@ export class StoredRecords {
         this.unclaimed.set(group.timelines.slice(at, at + FINGERPRINT_LENGTH), facts);
     }
     // All that earlier versions stored. It may name timelines that were deleted long ago.
-    for (const [key = '', start, committed] of baselines.map((entry) => entry.split(' '))) {
-      this.positions.set(key, { ...NO_POSITIONS, baseline: parseBaseline(start, committed) });
+    for (const [key = '', startLsn = '', commitLsn = ''] of baselines.map((entry) => entry.split(' '))) {
+      this.positions.set(key, { ...NO_POSITIONS, baseline: parseBaseline({ startLsn, commitLsn }, []) });
     }
     const lines = positions.map((entry) => entry.split(' '));
     for (const [key = '', ...packed] of lines) this.positions.set(key, unpackPositions(packed.join(' ')));

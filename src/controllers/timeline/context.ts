@@ -10,6 +10,7 @@ import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import type { ObjectKey } from '../../kube/object.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { TimelineRecord } from '../state/record.ts';
+import { parseBaseline } from '../state/stored-facts.ts';
 import { splitTimelineKey, timelineIdOf } from '../state/timeline-keys.ts';
 import { withOldDecisions } from './decisions.ts';
 import type { ReconcileContext } from './steps.ts';
@@ -31,6 +32,7 @@ export function contextOf(
   const own = spec === undefined ? recovery : effectiveRecovery(recovery, spec.recovery);
   const stored = storedStatus(objects);
   const rescue = rescueOf(stored.rescue);
+  followRescue(record, stored);
   // Its decision approves all its copies.
   const settings = isUnderWay(rescue) && own.mode === 'Propose' ? { ...own, mode: 'Automatic' as const } : own;
   const tracking = cluster.trackings.of(record, stored, clock);
@@ -52,6 +54,13 @@ export function contextOf(
     paused: describePause(pause, 'timeline') ?? cluster.paused,
     resumesAfterMs: endsAfterMs(pause, clock.wallTimeMs()),
   };
+}
+
+/** Another operator may have finished the rescue. What this one remembers is then of the history that was given up. */
+function followRescue(record: TimelineRecord, { baseline: entry, rescue }: SafekeeperTimelineStatus): void {
+  if (rescue === undefined || entry?.rescue !== rescue.id || record.positions.baseline?.rescue === rescue.id) return;
+  const baseline = parseBaseline(entry, []);
+  if (baseline !== undefined) record.beginAnew(baseline);
 }
 
 function recordOf(

@@ -16,7 +16,6 @@ import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
 import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
-import { parseTerm } from '../../domain/term.ts';
 import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
 import { withRepair } from './repair-outcome.ts';
@@ -39,9 +38,8 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
   const memberFacts = { ...learned, holders, ...replacement };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
-  record.learn({ memberFacts, losses, positions: learnPositions(record.positions, planned) });
-  if (rescuing?.baseline !== undefined)
-    record.beginAnew(rescuing.baseline, parseTerm(rescuing.entry?.foreignTerm ?? ''));
+  record.learn({ memberFacts, losses, positions: learnPositions(record.positions, planned, clock.wallTimeMs()) });
+  if (rescuing?.baseline !== undefined) record.beginAnew(rescuing.baseline);
 
   if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);

@@ -9,7 +9,6 @@ import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-mem
 import type { Ingested } from '../../domain/rescue/pageserver.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { withoutTraces } from '../../domain/rescue/seed.ts';
-import { parseTerm } from '../../domain/term.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { readProcess } from '../access/connection/safekeeper-handle.ts';
 import { isNamedNowhere } from '../../recovery/access/ownership.ts';
@@ -62,15 +61,12 @@ async function read(
 /** The stored plan says whether the pageserver has moved. Until a restarted operator has read it, that plan's position counts. */
 function lastIngested({ cluster, timeline, status: { rescue } }: ReconcileContext): Ingested | undefined {
   const read = cluster.pageservers?.positions.ingested(timeline);
-  if (cluster.pageservers === undefined || rescue?.phase !== 'Planned') return read;
-  const stored = parseLsn(rescue.pageserverLsn ?? '');
-  const ingested = read ?? (stored === undefined ? undefined : { lowestLsn: stored, highestLsn: stored });
-  const hasMoved = stored !== undefined && ingested !== undefined && ingested.lowestLsn > stored;
-  if (ingested === undefined || hasMoved || rescue.survivor !== undefined) return ingested;
-  return {
-    ...ingested,
-    shortfall: { writer: parseTerm(rescue.term ?? ''), absent: rescue.absent.map(toSafekeeperId) },
-  };
+  const lsn = parseLsn(rescue?.pageserverLsn ?? '');
+  const isOpen = rescue?.phase === 'Planned' || (rescue?.phase === 'Uploading' && rescue.isReplayed !== true);
+  if (cluster.pageservers === undefined || !isOpen || lsn === undefined) return read;
+  const ingested = read ?? { lowestLsn: lsn, highestLsn: lsn };
+  if (rescue.survivor !== undefined) return ingested;
+  return { ...ingested, shortfall: { lsn, absent: rescue.absent.map(toSafekeeperId) } };
 }
 
 /** A person has set the annotation reconcile-at. */

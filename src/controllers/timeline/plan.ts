@@ -4,7 +4,7 @@ import { NO_EVIDENCE } from '../../domain/observation.ts';
 import { NO_HISTORY, type PlanInput } from '../../domain/recovery/plan.ts';
 import { donorTurn } from '../../domain/recovery/recovery-intent.ts';
 import { type Planned, planRecovery } from '../../domain/recovery/recovery-plan.ts';
-import { historyOf } from '../../domain/replicas/timeline-facts.ts';
+import { recall } from '../../domain/replicas/timeline-facts.ts';
 import { movesOf } from '../state/replacements.ts';
 import { pendingDecisions } from './decisions.ts';
 import { mayBeUnreachable } from './migration.ts';
@@ -16,7 +16,7 @@ export function plan(observed: Observed): Decision {
   const { cluster, record, timeline, tracking, observation, clock } = observed;
   const input: PlanInput = {
     ...NO_HISTORY,
-    ...historyOf(record.memberFacts, record.positions),
+    ...recall(record.memberFacts, record.positions),
     observation,
     evidence: {
       ...NO_EVIDENCE,

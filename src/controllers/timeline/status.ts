@@ -20,7 +20,7 @@ import {
   stateOf,
 } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
-import { formatLsn } from '../../domain/lsn.ts';
+import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import type { Plan } from '../../domain/recovery/plan.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
@@ -134,9 +134,16 @@ export function needsStatusUpdate(
   isTransientProgress = false,
 ): boolean {
   return (
+    hasGivenUpCommits(before, after) ||
     JSON.stringify(significantFields(before, isTransientProgress)) !==
-    JSON.stringify(significantFields(after, isTransientProgress))
+      JSON.stringify(significantFields(after, isTransientProgress))
   );
+}
+
+/** The next operator would otherwise miss commits whose loss was accepted. */
+function hasGivenUpCommits(...statuses: [before: SafekeeperTimelineStatus, after: SafekeeperTimelineStatus]): boolean {
+  const [before, after] = statuses.map(({ baseline }) => parseLsn(baseline?.highestCommitLsn ?? ''));
+  return before !== undefined && after !== undefined && after < before;
 }
 
 function significantFields(status: SafekeeperTimelineStatus, isTransientProgress: boolean): unknown {
@@ -146,7 +153,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     status.redundancy,
     [status.members, status.holders, status.deletedOn, status.isDeletedAtController, status.remedy],
     // Absent in statuses of earlier versions, and 0/0 until a compute has written.
-    [status.baseline?.startLsn, status.baseline?.generation],
+    [status.baseline?.startLsn, status.baseline?.generation, status.baseline?.rescue, status.baseline?.replacedBytes],
     status.replicas?.map(({ safekeeperId, state, generation, lostSince, processStartedAt }) => [
       safekeeperId,
       state,

@@ -31,7 +31,7 @@ export interface PlanInput {
   readonly evidence: Evidence;
   readonly memory: RecoveryMemory;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
-  /** What all members are known to have had; undefined when they were never seen together. */
+  /** The record of the timeline's history; undefined when no replica was ever read. */
   readonly baseline: Baseline | undefined;
   /** The furthest commit that any replica is known to have had. It may be lost by now. */
   readonly committedLsn: Lsn;
@@ -52,11 +52,6 @@ export interface PlanInput {
    * grace period, because nothing can return to a locked data directory.
    */
   readonly ownRecipient: SafekeeperId | undefined;
-  /**
-   * The timeline may have been created while that safekeeper was down: its disk is in use and looks current. `Confirmed`: the
-   * operator has never seen it there either.
-   */
-  readonly newcomer?: 'Possible' | 'Confirmed' | undefined;
   /** Result of `donorTurn`. */
   readonly donorTurn: number;
   /** Why the whole cluster starts no recoveries, if so ("The storm brake" in docs/internals/safety.md). */
@@ -136,6 +131,12 @@ export interface SealRepair {
   readonly acceptedLoss: string | undefined;
 }
 
+/** Sets a replica's `peer_horizon_lsn` to this, which the next message of a living compute undoes. */
+export interface Probe {
+  readonly id: SafekeeperId;
+  readonly horizonLsn: Lsn;
+}
+
 /**
  * What to do about a timeline now. `message` says in one sentence what is wrong, what happens and what to do.
  */
@@ -155,6 +156,8 @@ export type Plan =
         | undefined;
       readonly untilMs: number;
       readonly repair?: SealRepair;
+      /** To be done before the next read. */
+      readonly probes?: readonly Probe[];
       readonly message: string;
     }
   /**
@@ -189,7 +192,7 @@ export type Plan =
     };
 
 /** A wait before the recovery of a lost replica. */
-export function wait(reason: WaitReason, untilMs: number, message: string): Plan {
+export function wait(reason: WaitReason, untilMs: number, message: string): Extract<Plan, { kind: 'Wait' }> {
   return { kind: 'Wait', reason, ready: 'ReplicaLost', stalled: undefined, untilMs, message };
 }
 

@@ -1,22 +1,27 @@
 import { createHash } from 'node:crypto';
 import type { SafekeeperId } from '../ids.ts';
-import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import { INVALID_LSN, maxLsn } from '../lsn.ts';
+import { soundEnd } from '../replicas/history.ts';
+import type { PlanInput } from './plan.ts';
 import { interruptedComputes, type Proposal, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import type { Replica } from '../replicas/replica-state.ts';
 
 const ID_HEX_DIGITS = 12;
 
-/**
- * The id depends on donor, recipient, members, generation and replica states, but not on LSNs, which always move.
- * `committedLsn` is the recorded one.
- */
-export function makeProposal(intent: RecoveryIntent, replicas: readonly Replica[], committedLsn: Lsn): Proposal {
+/** The id depends on donor, recipient, members, generation and replica states, but not on LSNs, which always move. */
+export function makeProposal(
+  intent: RecoveryIntent,
+  replicas: readonly Replica[],
+  { committedLsn, baseline }: Pick<PlanInput, 'committedLsn' | 'baseline'>,
+): Proposal {
   const { recipient, donor, forced, members, planned } = intent;
   const { generation } = members.membership;
   const reported = replicas.map(({ status }) =>
     maxLsn(status?.commitLsn ?? INVALID_LSN, status?.backupLsn ?? INVALID_LSN),
   );
-  const missing = reported.reduce(maxLsn, committedLsn) - planned.flushLsn;
+  const log = replicas.find(({ id }) => id === donor)?.status;
+  const missing =
+    reported.reduce(maxLsn, committedLsn) - (log === undefined ? planned.flushLsn : soundEnd(baseline, log));
   const bound = [
     forced ? 'force' : 'approve',
     `recipient=${recipient}`,

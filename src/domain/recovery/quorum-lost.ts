@@ -36,7 +36,8 @@ export function planWithoutDonor(
   // What would count if only their recorded positions were not higher.
   const older = witnessesOf(judgeReplicas(ids, observation, new Map(), evidence));
   if (older.length === replicas.length) {
-    if (baseline !== undefined && older.every(({ status }) => isCreatedAgain(status, baseline))) {
+    const isReplaced = baseline?.replacedBytes !== undefined;
+    if (baseline !== undefined && older.every(({ status }) => isReplaced || isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
         `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. ${RESCUE_ADVICE} If you delete this object instead, the current replicas are accepted as they are.`,

@@ -2,7 +2,7 @@ import { isElectionUnderWay } from './fence.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { compareLogEnds, type LogPosition } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
-import type { Answer, Observation } from '../observation.ts';
+import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
 
 /**
  * A restarting safekeeper may need this long to respond again, and the clocks of two operators may differ by as much.
@@ -13,8 +13,10 @@ export const GRACE_PERIOD_MIN_MS = 15_000;
 interface Position extends LogPosition {
   /** Monotonic time in ms since when its WAL has ended there. */
   readonly unmovedSinceMs: number;
-  /** The same for its commit_lsn. */
-  readonly committedSinceMs: number;
+  /** Since when a probe has been waiting for the compute's next message; undefined without one. */
+  readonly probedSinceMs: number | undefined;
+  /** Probes that the compute has answered since the replica's commit_lsn last moved. */
+  readonly heartbeats: number;
   /** Like the first, but since when others have also committed more than a segment beyond it; undefined when they have not. */
   readonly stuckSinceMs: number | undefined;
 }
@@ -73,17 +75,27 @@ export function answeredSince(memory: RecoveryMemory, id: SafekeeperId, sinceMs:
 }
 
 /** Only the needed part of the status, because it is kept for every timeline. */
-function positionOf(
-  { term, lastLogTerm, flushLsn, commitLsn }: LogPosition,
-  earlier: Position | undefined,
-  isBehind: boolean,
-  nowMs: number,
-): Position {
+function positionOf(status: ReplicaStatus, earlier: Position | undefined, isBehind: boolean, nowMs: number): Position {
+  const { term, lastLogTerm, flushLsn, commitLsn } = status;
   const unmoved = earlier?.flushLsn === flushLsn ? earlier : undefined;
   const unmovedSinceMs = unmoved?.unmovedSinceMs ?? nowMs;
   const stuckSinceMs = isBehind ? (unmoved?.stuckSinceMs ?? nowMs) : undefined;
-  const committedSinceMs = earlier?.commitLsn === commitLsn ? earlier.committedSinceMs : nowMs;
-  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, committedSinceMs, stuckSinceMs };
+  const probedSinceMs = isProbed(status) ? (earlier?.probedSinceMs ?? nowMs) : undefined;
+  const isAnswered = earlier?.probedSinceMs !== undefined && probedSinceMs === undefined;
+  const heartbeats = earlier?.commitLsn === commitLsn ? earlier.heartbeats + Number(isAnswered) : 0;
+  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, stuckSinceMs, probedSinceMs, heartbeats };
+}
+
+/** Records end at multiples of 8, so only a probe leaves an odd `peer_horizon_lsn`. */
+export function isProbed({ peerHorizonLsn }: Pick<ReplicaStatus, 'peerHorizonLsn'>): boolean {
+  return peerHorizonLsn % 2n === 1n;
+}
+
+/** The memory after a safekeeper has confirmed a probe, which its compute may answer before the next read. */
+export function rememberProbe(memory: RecoveryMemory, id: SafekeeperId, nowMs: number): RecoveryMemory {
+  const position = memory.positions.get(id);
+  if (position === undefined) return memory;
+  return { ...memory, positions: new Map(memory.positions).set(id, { ...position, probedSinceMs: nowMs }) };
 }
 
 function committedIn(observation: Observation): Lsn {
@@ -113,11 +125,6 @@ export function isStillMissing({ since }: RecoveryMemory, id: SafekeeperId): boo
 /** How long the replica's WAL has ended at the same position; 0 when that is not known. */
 export function unmovedForMs({ positions }: RecoveryMemory, id: SafekeeperId, nowMs: number): number {
   return nowMs - (positions.get(id)?.unmovedSinceMs ?? nowMs);
-}
-
-/** The same for the end of what it knows to be committed. */
-export function commitUnmovedForMs({ positions }: RecoveryMemory, id: SafekeeperId, nowMs: number): number {
-  return nowMs - (positions.get(id)?.committedSinceMs ?? nowMs);
 }
 
 function lostGround(before: LogPosition, now: LogPosition): boolean {

@@ -1,4 +1,13 @@
-import { judgeByBaseline, judgeByCommits } from '../replicas/baseline.ts';
+import {
+  type Baseline,
+  extendBaseline,
+  extendByCompute,
+  followPageserver,
+  judgeByBaseline,
+  withoutOldHorizons,
+} from '../replicas/baseline.ts';
+import { soundEnd } from '../replicas/history.ts';
+import { answersOf } from '../observation.ts';
 import { commitsWait } from './commits-wait.ts';
 import { planDeletion } from '../members/deletion.ts';
 import type { SafekeeperId } from '../ids.ts';
@@ -52,6 +61,8 @@ export interface Planned {
   /** Undefined when the members are not known. */
   readonly members: Members | undefined;
   readonly replicas: readonly Replica[];
+  /** The record of the timeline's history, with what this observation adds to it. */
+  readonly baseline: Baseline | undefined;
   /** The donor for a lost replica; undefined when none is lost, or no donor is left. */
   readonly donor: SafekeeperId | undefined;
   /** A configuration to deliver now, whatever the plan is. */
@@ -64,16 +75,20 @@ export interface Planned {
  * Applies all of docs/internals/safety.md to one timeline. A pure function: it neither reads nor waits, and equal input
  * gives equal plans.
  */
-export function planRecovery(input: PlanInput): Planned {
+export function planRecovery(given: PlanInput): Planned {
+  const statuses = answersOf(given.observation).map(({ status }) => status);
+  const input = { ...given, baseline: followPageserver(given.baseline, statuses, given.ingested) };
   const resolution = resolveMembers(input.observation, input.sources);
   if (resolution.kind === 'MembersUnknown' || resolution.kind === 'GenerationConflict') {
     const replicas = judgeAll(input);
     const remedy = resolution.kind === 'MembersUnknown' ? (resolution.remedy ?? 'NameMembers') : 'CorrectMembers';
     const plan = planDeletion(input, undefined, replicas) ?? blocked(resolution.kind, resolution.message, remedy);
-    return { plan, members: undefined, replicas, donor: undefined };
+    return { plan, members: undefined, replicas, baseline: input.baseline, donor: undefined };
   }
   const { members } = resolution;
-  const replicas = nameNotArrived(members, judgeMembers(input, members));
+  const judged = extendBaseline(input.baseline, judgeMembers(input, members), input.wallTimeMs);
+  const replicas = nameNotArrived(members, judged.replicas);
+  const baseline = extendByCompute(judged.baseline, statuses, input.ingested);
   // A proposal names one donor, which must not change while a person decides.
   const isAsking = input.policy.mode !== 'Automatic' || isQuorumLost(members, replicas);
   const donorTurn = isAsking ? 0 : input.donorTurn;
@@ -86,7 +101,7 @@ export function planRecovery(input: PlanInput): Planned {
   const isAnyLost = replicas.some(({ state }) => state === 'Lost');
   const donor = isAnyLost ? chooseDonor(witnessesOf(replicas), donorTurn)?.id : undefined;
   const missed = dueDelivery(input, members, replicas);
-  return { plan, members, replicas, donor, missed, commitsWait: isUrgent(input, members, replicas) };
+  return { plan, members, replicas, baseline, donor, missed, commitsWait: isUrgent(input, members, replicas) };
 }
 
 function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Replica[]): boolean {
@@ -95,19 +110,16 @@ function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Re
 
 /** A replica that once went back counts again when it has caught up, but not while another replica has to be copied. */
 function judgeMembers(input: PlanInput, members: Members): readonly Replica[] {
-  const { observation, recorded, evidence, baseline } = input;
+  const { recorded, evidence, baseline } = input;
+  const observation = withoutOldHorizons(baseline, input.observation);
   // During a change of members a majority of all of them means nothing.
   const ingested = members.sets.length === 1 ? input.ingested : undefined;
-  const judge = (records: typeof recorded) =>
-    judgeByPageserver(
-      ingested,
-      judgeByShortfall(
-        ingested,
-        records,
-        judgeByBaseline(baseline, stillHollow(input, judgeReplicas(members.all, observation, records, evidence))),
-      ),
-    );
-  const replicas = judgeByCommits(recorded, judge(recorded));
+  const judge = (records: typeof recorded) => {
+    const byPeers = stillHollow(input, judgeReplicas(members.all, observation, records, evidence));
+    const byHistory = judgeByBaseline(baseline, byPeers, members.sets[0] ?? []);
+    return judgeByPageserver(ingested, judgeByShortfall(ingested, records, byHistory));
+  };
+  const replicas = judge(recorded);
   if (replicas.some(({ state }) => state === 'Lost')) return replicas;
   const caughtUp = replicas
     .filter((replica) => probationMs(input, members, replicas, replica) <= 0)
@@ -176,7 +188,7 @@ function planLost(input: PlanInput, members: Members, replicas: readonly Replica
   const pull = (approvedBy: string | undefined): Plan =>
     interruption(input, members, replicas, lost) ?? { kind: 'Pull', intent, approvedBy };
   if (input.policy.mode === 'Automatic') return pull(undefined);
-  const proposal = makeProposal(intent, replicas, input.committedLsn);
+  const proposal = makeProposal(intent, replicas, input);
   if (input.decisions.approved === proposal.id) return pull(proposal.id);
   return {
     kind: 'Propose',
@@ -262,13 +274,14 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     return planWithoutDonor(input, replicas);
   }
   const { ingested } = input;
-  if (ingested !== undefined && !witnessesOf(replicas).some(({ status }) => reachesPageserver(status, ingested)))
+  const sound = witnessesOf(replicas).map(({ status }) => ({ ...status, flushLsn: soundEnd(input.baseline, status) }));
+  if (ingested !== undefined && !sound.some((status) => reachesPageserver(status, ingested)))
     return blocked(
       'QuorumLost',
       `No intact replica reaches the pageserver (${summary(replicas)}). ${RESCUE_ADVICE}`,
       'Rescue',
     );
-  const proposal = makeProposal(intent, replicas, input.committedLsn);
+  const proposal = makeProposal(intent, replicas, input);
   const { forced } = input.decisions;
   if (forced === proposal.id || isRescued(input, replicas)) {
     return (
@@ -349,5 +362,5 @@ function planUnsureMembers(input: PlanInput, members: Members, replicas: readonl
 
 function judgeAll(input: PlanInput): readonly Replica[] {
   const ids = [...input.observation.keys()].sort((a, b) => (a < b ? -1 : 1));
-  return judgeByBaseline(input.baseline, judgeReplicas(ids, input.observation, input.recorded, input.evidence));
+  return judgeByBaseline(input.baseline, judgeReplicas(ids, input.observation, input.recorded, input.evidence), []);
 }

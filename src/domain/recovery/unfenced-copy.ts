@@ -1,14 +1,21 @@
+import { lsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
 import type { ReplicaStatus } from '../observation.ts';
-import { isWitness, type Replica } from '../replicas/replica-state.ts';
+import { relate } from '../replicas/history.ts';
+import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { type Plan, type PlanInput, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
-import { commitUnmovedForMs } from './recovery-memory.ts';
+import { isProbed } from './recovery-memory.ts';
 
-// "Copies without a fence" in docs/internals/safety.md. Only a stopped safekeeper makes them, for itself.
+// "A compute's survivor" in docs/internals/safety.md. Only a stopped safekeeper makes this copy, for itself.
+//
+// A safekeeper lists a compute whose machine has died as streaming for ten minutes, so that proves nothing. A living one sends
+// a message every second, and each sets the replica's peer_horizon_lsn. So that is lowered by a byte, and has to come back.
 
-/** A survivor that still catches up reports a later commit within milliseconds. */
-const LEVEL_MS = 2_000;
+/** The broker may once bring back a value that the safekeeper has sent before the probe. */
+const HEARTBEATS_MIN = 3;
+const HEARTBEAT_TIMEOUT_MS = 5_000;
+const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
 
 /** `Copy` when the replica needs neither the witness bound nor a fence, a wait when it soon may, otherwise undefined. */
@@ -19,9 +26,12 @@ export function planUnfencedCopy(
   own: Replica,
 ): 'Copy' | Plan | undefined {
   if (members.sets.length > 1 || (members.former ?? []).length > 0) return undefined;
-  if (neverHadIt(input, replicas, own)) return 'Copy';
   if (!hasStreamingSurvivor(members, replicas)) return undefined;
-  const { observation, memory, nowMs } = input;
+  const { observation, memory, baseline, nowMs } = input;
+  const survivors = witnessesOf(replicas);
+  const heardOf = ({ id }: Witness) => memory.positions.get(id);
+  if (survivors.some((each) => nowMs - (heardOf(each)?.probedSinceMs ?? nowMs) >= HEARTBEAT_TIMEOUT_MS))
+    return undefined;
   // Two copies of the survivor would be a majority without it.
   const first = [...observation.values()].find(
     ({ id, answer }) =>
@@ -31,16 +41,24 @@ export function planUnfencedCopy(
     const message = `Safekeeper ${first.id} has lost the timeline, too, and gets its copy first.`;
     return wait('WaitingForWitnesses', nowMs + TURN_RECHECK_MS, message);
   }
-  const leftMs = LEVEL_MS - Math.min(...witnessesOf(replicas).map(({ id }) => commitUnmovedForMs(memory, id, nowMs)));
-  if (leftMs <= 0) return 'Copy';
-  return wait(
-    'WaitingForCompute',
-    nowMs + leftMs,
-    'Waiting until the compute has sent every commit to the last replica.',
-  );
+  // A compute sends its WAL before a heartbeat, and every commit would move the survivor's commit_lsn.
+  if (survivors.every((each) => (heardOf(each)?.heartbeats ?? 0) >= HEARTBEATS_MIN)) {
+    const hasAll = ({ status }: Witness) => baseline === undefined || relate(baseline, status).kind === 'Extension';
+    return survivors.every(hasAll) ? 'Copy' : undefined;
+  }
+  // Survivors tell each other their horizons, so all are probed at once.
+  const isDue = survivors.every(({ status }) => !isProbed(status));
+  return {
+    ...wait(
+      'WaitingForCompute',
+      nowMs + PROBE_RECHECK_MS,
+      'Waiting until the compute has shown that it lives, and has sent every commit to the last replica.',
+    ),
+    probes: isDue ? survivors.map(({ id, status }) => ({ id, horizonLsn: lsn(status.peerHorizonLsn - 1n) })) : [],
+  };
 }
 
-/** Whether the quorum is lost, but the compute that has every acknowledged commit still writes to all that are left. */
+/** Whether the quorum is lost, and all replicas that are left list the compute that wrote them. It may be dead all the same. */
 export function hasStreamingSurvivor(members: Members, replicas: readonly Replica[]): boolean {
   return (
     isQuorumLost(members, replicas) &&
@@ -49,19 +67,6 @@ export function hasStreamingSurvivor(members: Members, replicas: readonly Replic
   );
 }
 
-/**
- * Whether the timeline was created while this safekeeper was down, so that it has acknowledged nothing. A leader advances
- * peer_horizon_lsn once all members have acknowledged. That speaks for the current leader only if it streams to all others.
- */
-function neverHadIt({ newcomer }: PlanInput, replicas: readonly Replica[], own: Replica): boolean {
-  const witnesses = witnessesOf(replicas);
-  if (newcomer === undefined || witnesses.length === 0) return false;
-  if (witnesses.some(({ status }) => status.peerHorizonLsn > status.timelineStartLsn)) return false;
-  const others = replicas.filter((replica) => replica !== own);
-  if (others.every(isWitness)) return witnesses.every(({ status }) => followsLeader(status));
-  return newcomer === 'Confirmed' && others.every((other) => isWitness(other) || other.state === 'Unreachable');
-}
-
-function followsLeader({ compute, term, lastLogTerm }: ReplicaStatus): boolean {
-  return compute === 'Streaming' && lastLogTerm === term;
+function followsLeader({ compute, term, lastLogTerm, peerHorizonLsn }: ReplicaStatus): boolean {
+  return compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn > 0n;
 }

@@ -1,111 +1,198 @@
-import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
-import { type Generation, generation } from '../membership.ts';
-import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
-import { PAGE_HEADER_BYTES_MAX } from '../rescue/pageserver.ts';
-import { hasWal } from '../rescue/seed.ts';
+import { type Generation, generation, INVALID_GENERATION, witnessBound } from '../membership.ts';
+import type { Observation, ReplicaStatus } from '../observation.ts';
+import { hasFed, type Ingested } from '../rescue/pageserver.ts';
+import { beginsEarlier, beginsLater, hasWal, type History, historyOf, latestOf, type Log, relate } from './history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
-// Replicas are judged by their peers. When all of them lost their disks, and a compute has created the timeline again, they
-// agree with each other. Only what was known before shows that commits are missing.
+// Replicas that all went back in time, or that a compute has created again, agree with each other. Only what was read before
+// shows that commits are missing ("One history" in docs/internals/safety.md).
 
-/** What every member of a timeline had when all of them last had the timeline. */
-export interface Baseline {
-  /** Where the timeline's WAL begins, which never changes; 0 when that is not known. */
-  readonly startLsn: Lsn;
-  /** Every member knew the WAL to be committed up to here. */
+/** The one record of a timeline's history. It outlives its replicas. */
+export interface Baseline extends History {
+  /** Every member knew the WAL to be committed up to here, when all of them last had the timeline; 0 before that. */
   readonly commitLsn: Lsn;
-  /** Of their configuration; 0 without one, and when that is not known. */
+  /** Of their configuration at that time; 0 without one, and when that is not known. */
   readonly generation: Generation;
+  /** Wall time at which `endLsn` was last read as the furthest commit; 0 when that is not known. */
+  readonly readAtMs: number;
+  /** Id of the last rescue, which has chosen this history. */
+  readonly rescue?: string | undefined;
+  /** Set from when Neon has gone on in this history by itself until that is accepted: the known commits that it has replaced. */
+  readonly replacedBytes?: bigint | undefined;
+}
+
+/** The record of a log that nothing is known of but what it says itself. */
+export function baselineFrom(log: Log, readAtMs: number): Baseline {
+  return { ...historyOf(log), commitLsn: INVALID_LSN, generation: INVALID_GENERATION, readAtMs };
 }
 
 /**
- * `witnesses` are all members of a timeline. Replicas from before safekeepers knew the start may differ from one that a
- * compute has refilled.
+ * The record of the history that the pageserver follows. Neon may have gone on without the recorded one: a compute has begun
+ * the timeline again on empty replicas, or the pageserver has taken WAL that contradicts it. There is no way back from that.
  */
-export function baselineOf(witnesses: readonly Witness[]): Baseline | undefined {
-  const [first, ...others] = witnesses.map(({ status }) => status);
-  if (first === undefined) return undefined;
-  const { timelineStartLsn } = first;
-  const doAgree = others.every((other) => other.timelineStartLsn === timelineStartLsn);
-  const commitLsn = others.reduce((least, other) => minLsn(least, other.commitLsn), first.commitLsn);
-  const oldest = Math.min(...witnesses.map(({ status }) => status.membership.generation));
-  return { startLsn: doAgree ? timelineStartLsn : INVALID_LSN, commitLsn, generation: generation(oldest) };
+export function followPageserver(
+  known: Baseline | undefined,
+  logs: readonly Log[],
+  ingested: Ingested | undefined,
+): Baseline | undefined {
+  if (known === undefined) return undefined;
+  const related = logs.filter(hasWal).map((log) => ({ ...log, ...relate(known, log) }));
+  const sources = related.filter((log) => hasFed(log, ingested));
+  const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
+  const next = latestOf(related.filter((log) => beginsLater(log, known) || (isLeft && sources.includes(log))));
+  if (next === undefined) return known;
+  const replacedBytes = (known.replacedBytes ?? 0n) + known.endLsn - next.sharedLsn;
+  return { ...baselineFrom(next, known.readAtMs), generation: known.generation, rescue: known.rescue, replacedBytes };
 }
 
-/**
- * Makes witnesses hollow that end before the baseline, and all if none of them has it. While one has it, another may begin
- * later, because a compute has refilled it, or get its configuration again.
- */
-export function judgeByBaseline(baseline: Baseline | undefined, judged: readonly Replica[]): readonly Replica[] {
-  const replicas = judged.map(
-    (replica): Replica =>
-      isWitness(replica) && isSuperseded(replica.status, judged, baseline)
-        ? {
-            ...replica,
-            state: 'Hollow',
-            message: 'it is from before the timeline began again, and has another history',
-          }
-        : replica,
-  );
+/** Why a replica with this log must not vote, if the record shows that. */
+export function findContradiction(baseline: Baseline, log: Log): string | undefined {
+  const { kind, sharedLsn } = relate(baseline, log);
+  if (beginsLater(log, baseline)) return describeLaterStart(log, baseline);
+  if (beginsEarlier(log, baseline)) return 'it is from before the timeline began again, and has another history';
+  if (kind === 'Other')
+    return `it has another history from ${formatLsn(sharedLsn)} on, in place of WAL that was committed`;
+  if (sharedLsn >= baseline.commitLsn) return undefined;
+  return `its WAL ends at ${formatLsn(sharedLsn)}, though all members had committed WAL up to ${formatLsn(baseline.commitLsn)}`;
+}
+
+/** Makes witnesses hollow that contradict the record, alone or together. `voters` are the members that elect a leader. */
+export function judgeByBaseline(
+  baseline: Baseline | undefined,
+  replicas: readonly Replica[],
+  voters: readonly Replica['id'][],
+): readonly Replica[] {
   if (baseline === undefined) return replicas;
-  const hasAll = (replica: Replica) => isWitness(replica) && describeMissing(replica.status, baseline) === undefined;
-  const oneHasAll = replicas.some(hasAll);
+  const replaced =
+    baseline.replacedBytes === undefined
+      ? undefined
+      : 'a compute has begun another history on it, without the last commits of the one before';
+  const single = doubt(replicas, ({ status }) => findContradiction(baseline, status) ?? replaced);
+  // While one has it all, another may begin later, because a compute has refilled it, or get its configuration again.
+  const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
+  const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
+  // A majority had the furthest commit, so not all of these can merely lag.
+  const behind = judged.filter(
+    (each) => isWitness(each) && voters.includes(each.id) && relate(baseline, each.status).kind === 'Prefix',
+  );
+  if (voters.length === 0 || behind.length < witnessBound(voters.length)) return judged;
+  const message = `too few members have the WAL up to ${formatLsn(baseline.endLsn)}, which was committed`;
+  return doubt(judged, (witness) => (behind.includes(witness) ? message : undefined));
+}
+
+/**
+ * The record with what the witnesses have committed since, and the replicas as that judges them: witnesses may contradict each
+ * other behind its old end.
+ */
+export function extendBaseline(
+  known: Baseline | undefined,
+  replicas: readonly Replica[],
+  wallTimeMs: number,
+): { readonly baseline: Baseline | undefined; readonly replicas: readonly Replica[] } {
+  const logs = replicas.flatMap((replica) => (isWitness(replica) ? replica.status : []));
+  const latest = latestOf(logs);
+  if (latest === undefined) return { baseline: known, replicas };
+  const agreed = historyOf(latest);
+  const furthest = logs
+    .filter((log) => log.commitLsn > latest.commitLsn && relate(agreed, log).kind !== 'Other')
+    .reduce((far, log) => (log.commitLsn > far.commitLsn ? log : far), latest);
+  const read = baselineFrom(furthest, wallTimeMs);
+  if (known !== undefined && read.endLsn < known.endLsn) return { baseline: known, replicas };
+  const isNews = known === undefined || read.endLsn > known.endLsn || known.terms.length === 0;
+  const { endLsn, term, terms } = isNews ? read : known;
+  const startLsn = known === undefined || known.endLsn === INVALID_LSN ? read.startLsn : known.startLsn;
+  // A last replica does not show that there was no later commit.
+  const readAtMs = isNews || logs.length >= witnessBound(replicas.length) ? wallTimeMs : known.readAtMs;
+  const baseline = { ...(known ?? read), startLsn, endLsn, term, terms, readAtMs };
+  const isOther = ({ status }: Witness) => relate(baseline, status).kind === 'Other';
+  return {
+    baseline,
+    replicas: doubt(replicas, (each) => (isOther(each) ? findContradiction(baseline, each.status) : undefined)),
+  };
+}
+
+/**
+ * The record up to the pageserver's position, if a compute from before the loss says which terms wrote that. It writes its terms
+ * into every replica that it reaches. A compute that was elected on these replicas would have begun within their WAL.
+ */
+export function extendByCompute(
+  known: Baseline | undefined,
+  statuses: readonly ReplicaStatus[],
+  ingested: Ingested | undefined,
+): Baseline | undefined {
+  if (ingested === undefined || ingested.lowestLsn <= (known?.endLsn ?? INVALID_LSN)) return known;
+  const furthest = statuses.reduce((far, { flushLsn }) => maxLsn(far, flushLsn), INVALID_LSN);
+  const told = statuses.find(({ termHistory }) => (termHistory?.at(-1)?.lsn ?? INVALID_LSN) > furthest);
+  if (told === undefined || furthest >= ingested.lowestLsn) return known;
+  const log = { ...told, flushLsn: ingested.lowestLsn, commitLsn: ingested.lowestLsn, lastLogTerm: told.term };
+  if (known === undefined) return baselineFrom(log, 0);
+  return relate(known, log).kind === 'Extension' ? { ...known, ...historyOf(log), startLsn: known.startLsn } : known;
+}
+
+/**
+ * The record with what all members have. `witnesses` are all of them. Replicas from before safekeepers knew the start may
+ * differ from one that a compute has refilled.
+ */
+export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]): Baseline {
+  const statuses = witnesses.map(({ status }) => status);
+  const [startLsn = INVALID_LSN, other] = new Set(statuses.map(({ timelineStartLsn }) => timelineStartLsn));
+  return {
+    ...baseline,
+    startLsn: other === undefined ? startLsn : INVALID_LSN,
+    commitLsn: statuses.reduce((least, { commitLsn }) => minLsn(least, commitLsn), baseline.endLsn),
+    generation: generation(Math.min(...statuses.map(({ membership }) => membership.generation))),
+  };
+}
+
+/** The record after a person has accepted that the timeline goes on from this log. */
+export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: number): Baseline {
+  const next = baselineFrom(log, wallTimeMs);
+  if (known === undefined) return next;
+  const { generation, rescue } = known;
+  return { ...next, commitLsn: minLsn(known.commitLsn, next.endLsn), generation, rescue };
+}
+
+/**
+ * Safekeepers take each other's `peer_horizon_lsn` from the broker, also that of a disk from before a rescue. Where no replica of
+ * the new history reaches it, it is one of the old history.
+ */
+export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
+  if (baseline?.rescue === undefined) return observation;
+  const ends = [...observation.values()].flatMap(({ answer }) =>
+    answer.kind === 'Status' && relate(baseline, answer.status).kind !== 'Other' ? answer.status.flushLsn : [],
+  );
+  const furthest = ends.reduce(maxLsn, baseline.endLsn);
+  const clean = (status: ReplicaStatus) =>
+    status.peerHorizonLsn > furthest ? { ...status, peerHorizonLsn: INVALID_LSN } : status;
+  return new Map(
+    [...observation].map(([id, reading]) => {
+      const { answer, firstStatus } = reading;
+      if (answer.kind !== 'Status') return [id, reading];
+      const first = firstStatus === undefined ? undefined : clean(firstStatus);
+      return [id, { ...reading, firstStatus: first, answer: { ...answer, status: clean(answer.status) } }];
+    }),
+  );
+}
+
+function doubt(replicas: readonly Replica[], whyHollow: (witness: Witness) => string | undefined): readonly Replica[] {
   return replicas.map((replica) => {
-    if (!isWitness(replica) || (oneHasAll && replica.status.flushLsn >= baseline.commitLsn)) return replica;
-    return { ...replica, state: 'Hollow', message: describeMissing(replica.status, baseline) ?? '' };
+    const message = isWitness(replica) ? whyHollow(replica) : undefined;
+    return message === undefined ? replica : { ...replica, state: 'Hollow', message };
   });
 }
 
-/**
- * Makes all witnesses hollow if every member responds, and none has what one of them had committed before it went back. The
- * others then went back too, though not behind what was known of them.
- */
-export function judgeByCommits(
-  recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
-  replicas: readonly Replica[],
-): readonly Replica[] {
-  const committed = replicas.map(({ id }) => recorded.get(id)?.commitLsn ?? INVALID_LSN).reduce(maxLsn, INVALID_LSN);
-  if (replicas.some(({ status }) => status === undefined || status.flushLsn >= committed)) return replicas;
-  const message = `no member has the WAL up to ${formatLsn(committed)}, which was committed`;
-  return replicas.map((replica) => (isWitness(replica) ? { ...replica, state: 'Hollow', message } : replica));
-}
-
-/**
- * Whether the timeline has begun again without this replica, by a rescue or by a compute that found only empty ones. The
- * pageserver follows the new history, so nothing of the old one may be copied, however far it reaches.
- */
-export function isSuperseded(
-  old: ReplicaStatus,
-  replicas: readonly Replica[],
-  baseline: Baseline | undefined,
-): boolean {
-  const [own] = old.termHistory ?? [];
-  if (own === undefined || !hasWal(old)) return false;
-  const isLater = (startLsn: Lsn) => startLsn > maxLsn(own.lsn, old.timelineStartLsn) + PAGE_HEADER_BYTES_MAX;
-  const beginsAnother = (status: ReplicaStatus) => {
-    const [first] = status.termHistory ?? [];
-    if (first === undefined || !hasWal(status) || !isLater(first.lsn)) return false;
-    return old.termHistory?.some(({ term, lsn }) => term === first.term && lsn === first.lsn) !== true;
-  };
-  return (
-    isLater(baseline?.startLsn ?? INVALID_LSN) ||
-    replicas.some(({ status }) => status !== undefined && beginsAnother(status))
-  );
-}
-
 /** Whether a compute has created the timeline anew, with WAL that begins where a pageserver ended. */
-export function isCreatedAgain({ timelineStartLsn }: ReplicaStatus, { startLsn }: Baseline): boolean {
+export function isCreatedAgain({ timelineStartLsn }: Log, { startLsn }: Baseline): boolean {
   return startLsn !== INVALID_LSN && timelineStartLsn > startLsn;
 }
 
+function describeLaterStart({ timelineStartLsn }: Log, { startLsn }: Baseline): string {
+  return `it was created again: its WAL begins at ${formatLsn(timelineStartLsn)}, and that of the timeline at ${formatLsn(startLsn)}`;
+}
+
 function describeMissing(status: ReplicaStatus, baseline: Baseline): string | undefined {
-  if (isCreatedAgain(status, baseline)) {
-    return `it was created again: its WAL begins at ${formatLsn(status.timelineStartLsn)}, and that of the timeline at ${formatLsn(baseline.startLsn)}`;
-  }
-  if (status.flushLsn < baseline.commitLsn) {
-    return `its WAL ends at ${formatLsn(status.flushLsn)}, though all members had committed WAL up to ${formatLsn(baseline.commitLsn)}`;
-  }
+  if (isCreatedAgain(status, baseline)) return describeLaterStart(status, baseline);
   if (status.membership.generation >= baseline.generation) return undefined;
   return `its configuration has generation ${status.membership.generation}, though all members had ${baseline.generation}`;
 }

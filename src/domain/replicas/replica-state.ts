@@ -137,23 +137,12 @@ function regression(status: ReplicaStatus, before: RecordedReplica | undefined):
   if (before.commitLsn !== undefined && status.flushLsn < before.commitLsn) {
     return `its WAL ends at ${formatLsn(status.flushLsn)}, though it had committed WAL up to ${formatLsn(before.commitLsn)}`;
   }
-  if (isRewritten(status, before)) return `a compute has written other WAL in place of what it had committed`;
   if (before.generation !== status.membership.generation) return undefined;
   if (status.term < before.term) return `its term went back from ${before.term} to ${status.term}`;
   if (status.lastLogTerm === before.lastLogTerm && status.flushLsn < before.flushLsn) {
     return `its WAL went back from ${formatLsn(before.flushLsn)} to ${formatLsn(status.flushLsn)} in the same term`;
   }
   return undefined;
-}
-
-/** Whether a later term begins within what the replica had committed: it went back, and a compute has started there. */
-export function isRewritten(
-  { termHistory = [], flushLsn }: ReplicaStatus,
-  before: Pick<RecordedReplica, 'lastLogTerm' | 'commitLsn'> | undefined,
-): boolean {
-  if (before?.commitLsn === undefined) return false;
-  const { lastLogTerm, commitLsn } = before;
-  return termHistory.some(({ term, lsn }) => term > lastLogTerm && lsn < commitLsn && lsn < flushLsn);
 }
 
 export function statusOf(observation: Observation, id: SafekeeperId): ReplicaStatus | undefined {

@@ -1,6 +1,7 @@
 import type { SafekeeperId } from '../ids.ts';
 import type { Members } from '../members/members.ts';
 import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
+import { isProbed } from '../recovery/recovery-memory.ts';
 import { RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { hasStreamingSurvivor } from '../recovery/unfenced-copy.ts';
 import type { Replica } from './replica-state.ts';
@@ -32,15 +33,20 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
   };
 }
 
-/** Pods that could not reach each other have both sealed their replicas. The restart of one lets commits go on. */
+/**
+ * Pods that could not reach each other have both sealed their replicas. The restart of one lets commits go on, if its `restore`
+ * finds the compute alive. One that has left a probe unanswered is not asked again.
+ */
 export function planSealedBesideSurvivor(
   input: PlanInput,
   members: Members,
   replicas: readonly Replica[],
 ): Plan | undefined {
-  const [first] = hasStreamingSurvivor(members, replicas)
-    ? replicas.flatMap((each) => planSealed(input, each) ?? [])
-    : [];
+  const isSilent = replicas.some(({ status }) => status !== undefined && isProbed(status));
+  const [first] =
+    !isSilent && hasStreamingSurvivor(members, replicas)
+      ? replicas.flatMap((each) => planSealed(input, each) ?? [])
+      : [];
   return first;
 }
 

@@ -1,15 +1,17 @@
-import { type Baseline, baselineOf } from './baseline.ts';
+import { acceptLog, type Baseline, withAllMembers } from './baseline.ts';
+import { latestOf, PAGE_HEADER_BYTES_MAX } from './history.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
-import { INVALID_LSN, maxLsn } from '../lsn.ts';
+import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { INVALID_GENERATION } from '../membership.ts';
 import type { RecordedReplica } from '../observation.ts';
-import type { PlanInput } from '../recovery/plan.ts';
+import type { Plan, PlanInput } from '../recovery/plan.ts';
+import { isSurvivorDecision } from '../recovery/proposal.ts';
 import { witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
-import { type Ingested, PAGE_HEADER_BYTES_MAX } from '../rescue/pageserver.ts';
+import type { Ingested } from '../rescue/pageserver.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
-import { INITIAL_TERM } from '../term.ts';
+import { INITIAL_TERM, maxTerm, termAbove } from '../term.ts';
 
 // What is known of a timeline beyond its last observation. Safety depends on all of it, so it survives a restart.
 
@@ -71,12 +73,12 @@ const NO_WAL: RecordedReplica = {
 };
 
 /** The facts as the planner takes them. */
-export function historyOf(
+export function recall(
   { hollow }: MemberFacts,
   { baseline, replicas }: Positions,
 ): Pick<PlanInput, 'recorded' | 'baseline' | 'committedLsn'> {
   const recorded = new Map<SafekeeperId, RecordedReplica>();
-  let committedLsn = INVALID_LSN;
+  let committedLsn = baseline?.endLsn ?? INVALID_LSN;
   for (const [id, position] of replicas) {
     if ('term' in position) recorded.set(id, position);
     committedLsn = maxLsn(committedLsn, position.commitLsn ?? INVALID_LSN);
@@ -114,10 +116,16 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /** The positions after a judged observation. */
-export function learnPositions(before: Positions, { plan, replicas }: Planned): Positions {
+export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number): Positions {
+  const { plan, replicas } = planned;
+  const witnesses = witnessesOf(replicas);
+  const kept = isForced(plan) ? latestOf(witnesses.map(({ status }) => status)) : undefined;
+  const baseline = kept === undefined ? planned.baseline : acceptLog(planned.baseline, kept, wallTimeMs);
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
-    if (isGone(state)) return { commitLsn: known.commitLsn };
+    // Nobody expects of a member what was given up.
+    const isGivenUp = kept !== undefined && known.commitLsn !== undefined;
+    if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(known.commitLsn, kept.commitLsn) : known.commitLsn };
     // Otherwise a replica that went back would look healthy at its next read.
     if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
     const { membership, term, lastLogTerm, flushLsn, commitLsn } = status;
@@ -125,10 +133,32 @@ export function learnPositions(before: Positions, { plan, replicas }: Planned): 
   };
   // A timeline that was deleted may be created again on purpose.
   const isDeleted = replicas.some(({ state }) => state === 'Deleted') && replicas.every(({ state }) => isGone(state));
+  const isWhole = plan.kind === 'Settled' && baseline !== undefined;
   return {
-    baseline: plan.kind === 'Settled' ? baselineOf(witnessesOf(replicas)) : isDeleted ? undefined : before.baseline,
+    baseline: isDeleted ? undefined : isWhole ? withAllMembers(baseline, witnesses) : baseline,
     replicas: new Map(replicas.map((replica) => [replica.id, positionOf(replica)])),
   };
+}
+
+/** Whether a person has forced a donor. A rescue brings its own record. */
+function isForced(plan: Plan): boolean {
+  const isRepair = 'repair' in plan && plan.reason === 'ReplicaSealed';
+  const decision =
+    plan.kind === 'Pull' && plan.intent.forced ? plan.approvedBy : isRepair ? plan.repair?.acceptedLoss : undefined;
+  return decision !== undefined && !isSurvivorDecision(decision);
+}
+
+/** The record of an earlier release has no terms. What its replicas had committed is the most that is known. */
+export function migrateBaseline(
+  stored: Pick<Baseline, 'startLsn' | 'commitLsn' | 'generation'>,
+  replicas: Iterable<KnownPosition>,
+): Baseline {
+  const read = [...replicas].filter((position) => 'term' in position);
+  const endLsn = read.reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), stored.commitLsn);
+  // Without a replica no term is known to be too late.
+  const term =
+    read.length === 0 ? termAbove(INITIAL_TERM, 2n ** 64n) : read.map((each) => each.lastLogTerm).reduce(maxTerm);
+  return { ...stored, endLsn, term, terms: [], readAtMs: 0 };
 }
 
 /** Whether the replicas reached the pageserver's position when they were last read, so that they need not be read for it. */

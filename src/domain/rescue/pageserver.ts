@@ -2,8 +2,8 @@ import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn } from '../lsn.ts';
 import { witnessBound } from '../membership.ts';
 import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
-import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
-import type { Term } from '../term.ts';
+import { type Log, PAGE_HEADER_BYTES_MAX } from '../replicas/history.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
 
 // "The pageserver's position" in docs/internals/safety.md.
 
@@ -11,13 +11,13 @@ import type { Term } from '../term.ts';
 export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
-  /** Set while the pageserver has not moved since no replica reached it. */
+  /** Set from when no replica reached the pageserver, as long as the plan for that is stored. */
   readonly shortfall?: Shortfall | undefined;
 }
 
 export interface Shortfall {
-  /** No later term has written the pageserver's WAL. Undefined when no compute has shown that. */
-  readonly writer: Term | undefined;
+  /** The pageserver's position at that time. */
+  readonly lsn: Lsn;
   /** Members that did not say what they have. */
   readonly absent: readonly SafekeeperId[];
 }
@@ -40,36 +40,33 @@ export type PageserverAnswer =
   | { readonly kind: 'NoTimeline' }
   | { readonly kind: 'Unknown'; readonly problem: string };
 
-/** A compute begins a timeline behind the header of a WAL page, and the pageserver before it. */
-export const PAGE_HEADER_BYTES_MAX = 40n;
-
 /** Whether the pageserver can go on from this replica, and a compute start on it. */
 export function reachesPageserver(status: ReplicaStatus, ingested: Ingested): boolean {
   return describeMisfit(status, ingested) === undefined;
 }
 
+/** Whether the pageserver has taken WAL from this log since the shortfall. It takes only WAL that continues its own. */
+export function hasFed({ commitLsn }: Log, ingested: Ingested | undefined): boolean {
+  return (
+    ingested?.shortfall !== undefined && ingested.lowestLsn > ingested.shortfall.lsn && commitLsn >= ingested.lowestLsn
+  );
+}
+
 /**
- * Whether the replica was filled past the pageserver, which has taken none of that. A new compute may have started on it, without
- * the rows in between. Only the pageserver can tell that from a refill by the old one.
+ * Whether the replica was filled past the pageserver, which has taken none of that. A majority that has lost its votes can give a
+ * new compute the very term of the old one, so no record tells that from a refill by the old one. Only the pageserver can.
  */
-export function isUnproven(
+export function awaitsPageserver(
   { id, status }: Replica,
   recorded: ReadonlyMap<SafekeeperId, RecordedReplica>,
   ingested: Ingested | undefined,
 ): boolean {
   if (status === undefined || ingested?.shortfall === undefined) return false;
   const { lowestLsn, highestLsn, shortfall } = ingested;
-  if (hasLaterWriter(status, ingested)) return status.flushLsn > highestLsn;
   // The pageserver takes only what is committed.
-  if (status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
+  if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
   // It may have been created and filled between two reads. A disk that has come back needs no compute.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
-}
-
-/** Whether a term that came after the pageserver's WAL begins within it. */
-export function hasLaterWriter(status: ReplicaStatus, ingested: Ingested | undefined): boolean {
-  const writer = ingested?.shortfall?.writer;
-  return writer !== undefined && isRewritten(status, { lastLogTerm: writer, commitLsn: ingested?.lowestLsn });
 }
 
 /** Makes those witnesses hollow. */
@@ -80,7 +77,9 @@ export function judgeByShortfall(
 ): readonly Replica[] {
   const message = 'a compute has filled it again, and the pageserver has taken none of that WAL';
   return replicas.map((replica) =>
-    isWitness(replica) && isUnproven(replica, recorded, ingested) ? { ...replica, state: 'Hollow', message } : replica,
+    isWitness(replica) && awaitsPageserver(replica, recorded, ingested)
+      ? { ...replica, state: 'Hollow', message }
+      : replica,
   );
 }
 

@@ -1,20 +1,20 @@
 import { createHash } from 'node:crypto';
 import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
-import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
 import { areMajority, type Membership } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
-import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
+import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import { gracePeriodOf } from '../recovery/recovery-rules.ts';
-import { isSuperseded } from '../replicas/baseline.ts';
-import { isRewritten, isWitness, type Replica } from '../replicas/replica-state.ts';
+import { beginsEarlier, hasWal, relate, soundEnd } from '../replicas/history.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
-import { hasLaterWriter, isUnproven, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
-import { hasWal, isRelay, SEGMENT_BYTES } from './seed.ts';
+import { awaitsPageserver, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import { isBeyond, isRelay, SEGMENT_BYTES } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
 
@@ -67,8 +67,8 @@ export interface RescuePlan {
   readonly hasCompute: boolean;
   /** See {@link foreignTermOf}. */
   readonly foreignTerm: Term | undefined;
-  /** See {@link Shortfall.writer}. */
-  readonly writer?: Term | undefined;
+  /** Known commits before `lsn`, in whose place the timeline has other WAL. */
+  readonly replacedBytes: bigint;
   /** Members that may have more. A person has to give them up. */
   readonly absent: readonly SafekeeperId[];
   /** Members whose outdated WAL can only be deleted. A person has to allow that. */
@@ -83,6 +83,8 @@ export interface RescueDecision {
   readonly deletesOutdated: boolean;
 }
 
+/** A compute that has more WAL sends some within this time. */
+export const REFILL_STALL_MS = 5_000;
 const ID_HEX_DIGITS = 12;
 const RESCUED: ReadonlySet<string> = new Set([
   'QuorumLost',
@@ -105,14 +107,19 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
 
 /** A pure function. `salt` is the last decision that was handled, so that it fits no later loss. */
 export function planRescue(input: RescueInput, salt = ''): RescuePlan {
-  const { replicas, pageserver, remoteLsn, members, managed } = input;
+  const { replicas, pageserver, remoteLsn, members, managed, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
+  const foreignTerm = foreignTermOf(input);
   const known = replicas.flatMap(({ status }) =>
-    status === undefined || !hasWal(status) || isForeign(input, status) ? [] : status.commitLsn,
+    status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? status.commitLsn : [],
   );
-  const committedLsn = [input.committedLsn, input.baseline?.commitLsn ?? INVALID_LSN, ...known].reduce(maxLsn);
-  const best = bestReplica(input);
+  // What the replicas had before the history was replaced is counted in replacedBytes.
+  const recorded = baseline?.replacedBytes === undefined ? input.committedLsn : INVALID_LSN;
+  const committedLsn = [recorded, baseline?.endLsn ?? INVALID_LSN, ...known].reduce(maxLsn);
+  const best = bestReplica(input, foreignTerm);
   const survivor = best === undefined || mayRemoteHaveMore(input, best.flushLsn, committedLsn) ? undefined : best;
+  const tailBytes =
+    best === undefined ? 0n : minLsn(committedLsn, best.flushLsn) - minLsn(committedLsn, soundEnd(baseline, best));
   const plan = {
     survivor: survivor?.id,
     lsn: survivor?.flushLsn ?? position?.lowestLsn ?? INVALID_LSN,
@@ -120,8 +127,8 @@ export function planRescue(input: RescueInput, salt = ''): RescuePlan {
     pageserverLsn: position?.highestLsn,
     remoteLsn,
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
-    foreignTerm: foreignTermOf(input),
-    writer: survivor === undefined ? writerOf(input) : undefined,
+    foreignTerm,
+    replacedBytes: (baseline?.replacedBytes ?? 0n) + (survivor === undefined ? 0n : tailBytes),
     absent: replicas.flatMap((replica) => (isUnheard(replica) || replica.state === 'Corrupt' ? replica.id : [])),
     deletes: replicas.flatMap(({ id, status }) =>
       survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
@@ -145,9 +152,10 @@ export function planRescue(input: RescueInput, salt = ''): RescuePlan {
 }
 
 /** Committed WAL that is known to be nowhere, unless a running compute has it. */
-export function lostBytesOf({ committedLsn, lsn, remoteLsn }: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'remoteLsn'>) {
+export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'remoteLsn' | 'replacedBytes'>): bigint {
+  const { committedLsn, lsn, remoteLsn, replacedBytes } = plan;
   const kept = maxLsn(lsn, remoteLsn ?? INVALID_LSN);
-  return committedLsn > kept ? committedLsn - kept : 0n;
+  return replacedBytes + (committedLsn > kept ? committedLsn - kept : 0n);
 }
 
 /** Whether the person has decided on exactly this plan, and on all that it gives up. */
@@ -169,7 +177,7 @@ export function needsNobody(input: RescueInput, plan: RescuePlan): boolean {
     plan.pageserverLsn !== undefined &&
     plan.foreignTerm === undefined &&
     plan.absent.length + plan.deletes.length === 0 &&
-    plan.committedLsn <= plan.lsn &&
+    lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&
     // A pageserver that gets WAL without any replica here gets it from other safekeepers.
     (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
     replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
@@ -194,13 +202,18 @@ export function parseDecision(text: string): RescueDecision {
  * The most advanced replica from which the timeline can go on. What the operator remembers does not count against it: it may
  * be the most that still exists. Without a pageserver nothing shows that, so it has to be a witness.
  */
-function bestReplica(input: RescueInput) {
+function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
   const { replicas, pageserver, baseline, recorded, ingested } = input;
   const usable = replicas.flatMap((replica) => {
     const { id, state, status } = replica;
-    if (status === undefined || state === 'Damaged' || isForeign(input, status, id) || isRelay(status)) return [];
-    if (isSuperseded(status, replicas, baseline) || isUnproven(replica, recorded, ingested)) return [];
-    const fits = pageserver.kind === 'Position' ? reachesPageserver(status, pageserver) : isWitness(replica);
+    if (status === undefined || state === 'Damaged' || isRelay(status) || awaitsPageserver(replica, recorded, ingested))
+      return [];
+    const flushLsn = soundEnd(baseline, status);
+    // Terms in which nothing was written do no harm.
+    const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
+    if (isOther || (status.lastLogTerm === foreignTerm && !isWitness(replica))) return [];
+    const fits =
+      pageserver.kind === 'Position' ? reachesPageserver({ ...status, flushLsn }, pageserver) : isWitness(replica);
     return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
   });
   return mostAdvanced(usable)[0];
@@ -217,33 +230,36 @@ function mayRemoteHaveMore({ pageserver, remoteLsn }: RescueInput, endLsn: Lsn, 
   return endLsn <= pageserver.lowestLsn && committedLsn / size > endLsn / size;
 }
 
-/** The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. */
+/**
+ * The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. The record shows
+ * that, unless it is too old. Then the compute does, by having nothing more to send where the pageserver has more.
+ */
 export function foreignTermOf(input: RescueInput): Term | undefined {
-  return input.replicas.find(({ id, status }) => status !== undefined && isForeign(input, status, id))?.status
-    ?.lastLogTerm;
+  const { baseline, replicas } = input;
+  const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
+  const contradicts = (log: ReplicaStatus) =>
+    baseline !== undefined &&
+    relate(baseline, log).kind === 'Other' &&
+    soundEnd(baseline, log) < log.flushLsn &&
+    !beginsEarlier(log, baseline);
+  return logs.find((log) => contradicts(log) || endsBeforePageserver(input, log))?.lastLogTerm;
 }
 
-/** The first compute that shows itself counts, because each later one begins where that has ended, or is foreign. */
-function writerOf(input: RescueInput): Term | undefined {
-  const shown = input.replicas.flatMap(({ id, status }) => {
-    if (status === undefined) return [];
-    return isForeign(input, status, id) ? ((status.lastLogTerm - 1n) as Term) : showsCompute(status) ? status.term : [];
-  });
-  const known = input.ingested?.shortfall?.writer;
-  return [...shown, ...(known === undefined ? [] : [known])].sort((a, b) => (a < b ? -1 : 1))[0];
-}
-
-function isForeign(input: RescueInput, status: ReplicaStatus, id?: SafekeeperId): boolean {
-  const { pageserver, recorded, ingested, replicas } = input;
-  if (id !== undefined && isRewritten(status, recorded.get(id))) return true;
-  if (hasLaterWriter(status, ingested)) return true;
+function endsBeforePageserver(
+  input: RescueInput,
+  { compute, term, lastLogTerm, peerHorizonLsn, flushLsn }: ReplicaStatus,
+): boolean {
+  const { pageserver, ingested, replicas, memory, nowMs } = input;
   // A compute that refills a replica tells it that all members once had more.
-  const isLevelWithCompute =
-    status.compute === 'Streaming' && status.lastLogTerm === status.term && status.peerHorizonLsn <= status.flushLsn;
-  if (pageserver.kind !== 'Position' || !hasWal(status) || !isLevelWithCompute) return false;
+  const isLevel = compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn <= flushLsn;
+  if (pageserver.kind !== 'Position' || !isLevel) return false;
   // A newer position than the replicas' reads may be ahead of any busy timeline.
   const { highestLsn } = ingested ?? pageserver;
-  return replicas.every((each) => each.status?.lastLogTerm !== status.lastLogTerm || each.status.flushLsn < highestLsn);
+  return replicas.every(
+    ({ id, status }) =>
+      status?.lastLogTerm !== term ||
+      (status.flushLsn < highestLsn && unmovedForMs(memory, id, nowMs) >= REFILL_STALL_MS),
+  );
 }
 
 /** Whether a compute has written its history to the replica since the loss: it is connected, or has created the replica. */
@@ -266,8 +282,8 @@ function refusalOf(input: RescueInput, plan: Omit<RescuePlan, 'id' | 'refusal'>)
   if (pageserver.kind === 'NotConfigured') return 'PageserverNotNamed';
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const end = maxLsn(pageserver.highestLsn, plan.remoteLsn ?? INVALID_LSN);
-  const isCutOff = ({ id, status }: Replica) =>
-    status !== undefined && hasWal(status) && status.flushLsn > end && !isForeign(input, status, id);
+  const isCutOff = ({ status }: Replica) =>
+    status !== undefined && isBeyond(status, { lsn: end, foreignTerm: plan.foreignTerm }, input.baseline);
   if (replicas.some(isCutOff)) return 'WalBehindGap';
   // Remote WAL may still change the position.
   return plan.remoteLsn === INVALID_LSN ? refusalOfPosition(pageserver, plan.hasCompute) : undefined;

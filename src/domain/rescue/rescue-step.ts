@@ -5,8 +5,8 @@ import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { isWitness } from '../replicas/replica-state.ts';
 import { INITIAL_TERM } from '../term.ts';
-import type { PageserverPosition } from './pageserver.ts';
-import { refusalOfPosition, type RescueInput } from './rescue-plan.ts';
+import { hasFed, type PageserverPosition } from './pageserver.ts';
+import { REFILL_STALL_MS, refusalOfPosition, type RescueInput } from './rescue-plan.ts';
 import {
   awaitsCompute,
   hasWaited,
@@ -18,13 +18,13 @@ import {
   type RescuePhase,
   type RescueStep,
 } from './rescue.ts';
-import { hasGoneOn, hasWal, isBeyond, isRelay, isSeed, type Seed, SEGMENT_BYTES } from './seed.ts';
+import { hasWal } from '../replicas/history.ts';
+import { hasGoneOn, isBeyond, isRelay, isSeed, type Seed, SEGMENT_BYTES } from './seed.ts';
 import { findCompute, learnWriter, name, resume } from './take-over.ts';
 
 // The next step of a rescue that was decided ("A rescue" in docs/internals/safety.md). Each follows from what is observed now
 // and from what the status has stored, so another operator goes on where one has crashed.
 
-const REFILL_STALL_MS = 5_000;
 const REPLAY_STALL_MS = 10_000;
 /** The last record in remote storage is cut off. A pageserver that stops further from the end may only be slow. */
 const LONG_RECORD_BYTES = 128n * 1024n;
@@ -96,7 +96,7 @@ function copySurvivor(input: RescueInput, rescue: Rescue, survivorId: Safekeeper
 
 /** Goes on at the pageserver's position: upload, replay remote WAL, upload again, plant the seeds. */
 function beginAgain(input: RescueInput, rescue: Rescue, position: PageserverPosition): RescueStep {
-  const { remoteLsn, memory, nowMs } = input;
+  const { remoteLsn, baseline, memory, nowMs } = input;
   const enter = (phase: RescuePhase, more: Partial<Rescue> = {}) => noteOf(input, rescue, phase, more);
   const present = presentOf(input, rescue);
   const silent = present.find(({ answer }) => answer?.kind !== 'Status' && answer?.kind !== 'NotFound');
@@ -110,13 +110,10 @@ function beginAgain(input: RescueInput, rescue: Rescue, position: PageserverPosi
   }
   const end = maxLsn(position.highestLsn, rescue.isReplayed ? INVALID_LSN : (rescue.remoteLsn ?? INVALID_LSN));
   // A disk has come back, or a compute has refilled a replica: there is a better plan.
-  if (statuses.some(({ status }) => isBeyond(status, { ...rescue, lsn: end }))) return enter('Abandoned');
-  // The pageserver follows the compute that the plan took for a foreign one.
-  const isFollowed = ({ status }: (typeof statuses)[number]) =>
-    status.lastLogTerm === rescue.foreignTerm && status.flushLsn > (rescue.pageserverLsn ?? rescue.lsn);
-  const hasMoved = position.lowestLsn > (rescue.pageserverLsn ?? rescue.lsn);
-  if (rescue.phase === 'Uploading' && !rescue.isReplayed && hasMoved && statuses.some(isFollowed))
-    return enter('Abandoned');
+  if (statuses.some(({ status }) => isBeyond(status, { ...rescue, lsn: end }, baseline))) return enter('Abandoned');
+  const isSource = ({ status }: (typeof statuses)[number]) =>
+    status.lastLogTerm === rescue.foreignTerm && hasFed(status, input.ingested);
+  if (statuses.some(isSource)) return enter('Abandoned');
   const growing = statuses.find(
     ({ id, status }) =>
       hasWal(status) && status.lastLogTerm !== rescue.foreignTerm && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS,
@@ -137,7 +134,7 @@ function beginAgain(input: RescueInput, rescue: Rescue, position: PageserverPosi
 
   // Outdated replicas that stay in a majority could elect a compute.
   const outdated = statuses.find(
-    ({ id, status }) => !input.managed.includes(id) && !isSeed(status, seed) && !isBeyond(status, seed),
+    ({ id, status }) => !input.managed.includes(id) && !isSeed(status, seed) && !isBeyond(status, seed, baseline),
   );
   if (outdated !== undefined) return remove(rescue, outdated);
   // A compute must find no place for an empty replica: it could be elected beside the relay, or when a borrowed generation has
@@ -148,7 +145,7 @@ function beginAgain(input: RescueInput, rescue: Rescue, position: PageserverPosi
   if (mustClose && open !== undefined)
     return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
   // One replica is no majority, so that no compute starts before the position is final.
-  const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed));
+  const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, baseline));
   const first = candidates.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? candidates[0];
   if (first === undefined) return enter('Abandoned');
   if (rescue.phase === 'Replaying') return plant(input, rescue, first, seed) ?? replay(input, rescue, position, first);

@@ -4,7 +4,7 @@ import { NO_MEMBERSHIP } from '../membership.ts';
 import { answersOf } from '../observation.ts';
 import { survivorDecision } from '../recovery/proposal.ts';
 import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
-import type { Baseline } from '../replicas/baseline.ts';
+import { acceptLog, type Baseline } from '../replicas/baseline.ts';
 import { statusOf } from '../replicas/replica-state.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from './rescue-plan.ts';
@@ -110,22 +110,24 @@ export function acceptanceOf({ id, survivor }: Rescue): string {
 }
 
 /**
- * What all members must have from this phase on, in place of all that was remembered of them; undefined when that stays. With
- * it, replicas that lack commits of the survivor cannot pass for witnesses.
+ * The record from this phase on, in place of all that was remembered; undefined when that stays. With it, replicas that lack
+ * commits of the survivor cannot pass for witnesses.
  */
 export function baselineAfter(
-  { observation, pageserver, membership }: RescueInput,
+  { observation, pageserver, membership, baseline, wallTimeMs }: RescueInput,
   rescue: Rescue,
 ): Baseline | undefined {
   const status = rescue.survivor === undefined ? undefined : statusOf(observation, rescue.survivor);
   if (rescue.phase === 'Copying' && status !== undefined) {
     const commitLsn = maxLsn(status.commitLsn, pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN);
-    return { startLsn: status.timelineStartLsn, commitLsn, generation: status.membership.generation };
+    const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
+    return { ...accepted, commitLsn: accepted.endLsn, generation: status.membership.generation, rescue: rescue.id };
   }
   if (rescue.phase !== 'Done' || rescue.survivor !== undefined) return undefined;
-  const [seeded] = answersOf(observation).filter((each) => each.status.timelineStartLsn === rescue.lsn);
+  const { id, lsn, term } = rescue;
+  const [seeded] = answersOf(observation).filter((each) => each.status.timelineStartLsn === lsn);
   const { generation } = seeded?.status.membership ?? membership ?? NO_MEMBERSHIP;
-  return { startLsn: rescue.lsn, commitLsn: rescue.lsn, generation };
+  return { startLsn: lsn, commitLsn: lsn, endLsn: lsn, term, terms: [], generation, readAtMs: wallTimeMs, rescue: id };
 }
 
 export function noteOf(

@@ -2,6 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, type Lsn } from '../lsn.ts';
 import { generation, type Membership, NO_MEMBERSHIP } from '../membership.ts';
 import type { Answer, Observation, ReplicaStatus } from '../observation.ts';
+import { hasWal, type History, relate, soundEnd } from '../replicas/history.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 
 // "A rescue" in docs/internals/safety.md. A seed is a replica without WAL at the pageserver's position.
@@ -35,10 +36,6 @@ export function writerOf({ relayUntilLsn, term }: Seed): Term {
   return relayUntilLsn === undefined ? term : INITIAL_TERM;
 }
 
-export function hasWal({ flushLsn, timelineStartLsn, lastLogTerm }: ReplicaStatus): boolean {
-  return flushLsn > timelineStartLsn && lastLogTerm > INITIAL_TERM;
-}
-
 export function isRelay(status: ReplicaStatus): boolean {
   return status.flushLsn > status.timelineStartLsn && !hasWal(status);
 }
@@ -55,8 +52,13 @@ export function hasGoneOn(status: ReplicaStatus, { lsn }: Pick<Seed, 'lsn'>): bo
 }
 
 /** Whether the replica has WAL of the timeline that the seed would cut off. */
-export function isBeyond(status: ReplicaStatus, { lsn, foreignTerm }: Pick<Seed, 'lsn' | 'foreignTerm'>): boolean {
-  return hasWal(status) && status.flushLsn > lsn && status.lastLogTerm !== foreignTerm;
+export function isBeyond(
+  status: ReplicaStatus,
+  { lsn, foreignTerm }: Pick<Seed, 'lsn' | 'foreignTerm'>,
+  history: History | undefined,
+): boolean {
+  const isOther = history !== undefined && relate(history, status).kind === 'Other';
+  return hasWal(status) && !isOther && soundEnd(history, status) > lsn && status.lastLogTerm !== foreignTerm;
 }
 
 /**
@@ -67,6 +69,7 @@ export function objectionToSeed(
   seed: Seed,
   own: { readonly id: SafekeeperId; readonly status: ReplicaStatus | undefined },
   peers: Observation,
+  history: History | undefined,
 ): { readonly isFinal: boolean; readonly message: string } | undefined {
   const statuses = new Map([[own.id, own.status]]);
   for (const { id, answer } of peers.values()) {
@@ -77,7 +80,8 @@ export function objectionToSeed(
   }
   const end = { ...seed, lsn: seed.relayUntilLsn ?? seed.lsn };
   for (const [id, status] of statuses) {
-    const hasMore = status !== undefined && (isBeyond(status, id === own.id ? seed : end) || hasGoneOn(status, seed));
+    const hasMore =
+      status !== undefined && (isBeyond(status, id === own.id ? seed : end, history) || hasGoneOn(status, seed));
     if (hasMore) return { isFinal: true, message: `safekeeper ${id} has the timeline from ${formatLsn(seed.lsn)} on` };
   }
   return undefined;

@@ -8,7 +8,8 @@ import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { foreignTermOf, refusalOfPosition, type RescueInput, showsCompute } from './rescue-plan.ts';
 import { type ComputeState, hasWaited, KNOCK_MS, noteOf, presentOf, type Rescue, type RescueStep } from './rescue.ts';
-import { hasGoneOn, hasWal, isSeed } from './seed.ts';
+import { hasWal } from '../replicas/history.ts';
+import { hasGoneOn, isSeed } from './seed.ts';
 
 // How a compute that has outlived the replicas goes on with the seeds.
 
@@ -88,6 +89,7 @@ export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue>
   const writers = [
     ...statuses.map(({ termHistory, lastLogTerm }) => termHistory?.at(-1)?.term ?? lastLogTerm),
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
+    ...(input.baseline?.terms ?? []).map(({ term }) => term),
   ];
   const guess = writers.filter((each) => each !== foreignTerm).reduce(maxTerm, rescue.term);
   const hasCompute =

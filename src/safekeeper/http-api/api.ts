@@ -138,6 +138,18 @@ export function parseNodeStatus(text: string): NodeStatus {
   return parseResponse(nodeStatusSchema, 'node status', text);
 }
 
+const patchedHorizon = record((field) =>
+  field(
+    'new_control_file',
+    record((inner) => inner('peer_horizon_lsn', lsn)),
+  ),
+);
+
+/** `PATCH …/control_file`. */
+export function parsePatchedHorizon(body: string): Lsn {
+  return decodeResponse(patchedHorizon, 'patched control file', body);
+}
+
 /** `POST …/term_bump`. */
 export interface TermBump {
   readonly previousTerm: Term;

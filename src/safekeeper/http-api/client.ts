@@ -3,7 +3,7 @@ import { describeError, Failure } from '../../base/failure.ts';
 import { limits } from '../../base/limits.ts';
 import { printable } from '../../base/text.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
-import { formatLsn } from '../../domain/lsn.ts';
+import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import type { Membership } from '../../domain/membership.ts';
 import type { ProcessStart } from '../../domain/observation.ts';
 import type { Term, TermHistory } from '../../domain/term.ts';
@@ -18,6 +18,7 @@ import {
   parseErrorMessage,
   parseFilesystemUsage,
   parseNodeStatus,
+  parsePatchedHorizon,
   parseTermBump,
   parseTimelineStatus,
   parseUtilization,
@@ -202,6 +203,13 @@ export class SafekeeperClient {
     await this.patch(timeline, updates, signal);
   }
 
+  /** Sets `peer_horizon_lsn`, which the next message of a compute raises again. Throws unless the response confirms it. */
+  async setPeerHorizon(timeline: TenantTimelineId, lsn: Lsn, signal: AbortSignal): Promise<void> {
+    const body = await this.patch(timeline, { peer_horizon_lsn: formatLsn(lsn) }, signal);
+    if (parsePatchedHorizon(body) !== lsn)
+      throw new Failure('UnexpectedAnswer', `${this.url} has not changed its peer_horizon_lsn`);
+  }
+
   /** Undefined when the safekeeper does not have the timeline or this API. */
   async walPlacement(timeline: TenantTimelineId, signal: AbortSignal): Promise<WalPlacement | undefined> {
     const response = await this.answer(
@@ -239,9 +247,9 @@ export class SafekeeperClient {
     );
   }
 
-  private async patch(timeline: TenantTimelineId, updates: object, signal: AbortSignal): Promise<void> {
+  private async patch(timeline: TenantTimelineId, updates: object, signal: AbortSignal): Promise<string> {
     const body = { updates, apply_fields: Object.keys(updates) };
-    await this.body({ method: 'PATCH', path: `${timelinePath(timeline)}/control_file`, body }, signal);
+    return await this.body({ method: 'PATCH', path: `${timelinePath(timeline)}/control_file`, body }, signal);
   }
 
   private async *list<Batch>(

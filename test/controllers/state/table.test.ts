@@ -3,7 +3,7 @@ import { bounds } from '../../../src/api/bounds.ts';
 import { clusterStatusSchema } from '../../../src/api/cluster-status.ts';
 import { takeCensus } from '../../../src/controllers/cluster/census.ts';
 import { Brake } from '../../../src/controllers/state/brake.ts';
-import { packPositions, unpackPositions } from '../../../src/controllers/state/packed-positions.ts';
+import { packPositions, unpackPositions } from '../../../src/api/packed-positions.ts';
 import { TimelineTable } from '../../../src/controllers/state/table.ts';
 import { NO_MEMBER_FACTS } from '../../../src/domain/replicas/timeline-facts.ts';
 import { id, ids } from '../../support/domain/observations.ts';
@@ -127,9 +127,13 @@ test('a cluster counts as emptied only when every safekeeper has sent an empty l
 });
 
 test('positions are read as they were written, and malformed ones are left out', () => {
-  expect(packPositions(unpackPositions('10:20'))).toBe('10:20:0');
-  const line = '10:20:3 1:20:ffffffffffffffff:5:4:1 2:1f';
+  const line = '10:20:3:28:5:6b2f0000:272ae12853ba:1:4:10:5:18 1:20:ffffffffffffffff:5:4:1 2:1f';
   expect(packPositions(unpackPositions(line))).toBe(line);
+  expect(unpackPositions(line).baseline).toMatchObject({ endLsn: 0x28n, rescue: '272ae12853b9', replacedBytes: 0n });
+  // As earlier releases wrote them.
+  expect(unpackPositions('10:20').baseline).toMatchObject({ startLsn: 0x10n, commitLsn: 0x20n, endLsn: 0x20n });
+  const { baseline } = unpackPositions('10:20:3 1:24:30:5:4:1 2:1f');
+  expect(baseline).toMatchObject({ commitLsn: 0x20n, generation: 3, endLsn: 0x24n, terms: [], readAtMs: 0 });
   expect(packPositions(unpackPositions('x 1:-1 2:10000000000000000 3:1:1:1:1:100000000 :'))).toBe('- 3:1');
 });
 

@@ -115,7 +115,9 @@ test.each(['UnderReplicated', 'None'])(
     await world.pass(60);
     const { status } = await world.untilCluster('the same alarm', (skc) => reasonsOf(skc) === QUORUM_LOST);
     expect(status?.timelines).toMatchObject({ total: 2, redundant: 1, blocked: 1 });
+    // They lack what the new compute has committed, and the pageserver has.
     replace(world, 2, whole);
-    await world.untilCluster('the old disks are back', isReady);
+    await world.pass(60);
+    await world.untilCluster('the old disks are no cure', (skc) => reasonsOf(skc) === QUORUM_LOST);
   },
 );

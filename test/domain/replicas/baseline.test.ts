@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { baselineOf } from '../../../src/domain/replicas/baseline.ts';
+import { withAllMembers } from '../../../src/domain/replicas/baseline.ts';
 import { lsn } from '../../../src/domain/lsn.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
+import { learnPositions } from '../../../src/domain/replicas/timeline-facts.ts';
 import type { Witness } from '../../../src/domain/replicas/replica-state.ts';
 import {
   configuration,
@@ -12,9 +13,11 @@ import {
   SILENT,
   type StatusValues,
   statusOf,
+  WALL_MS,
 } from '../../support/domain/observations.ts';
+import { changed, position, recordOf, situation, written } from '../../support/domain/rescues.ts';
 
-const baseline = { startLsn: lsn(1n), commitLsn: lsn(800n), generation: 0 };
+const baseline = recordOf(written(800, [3, 1]), { commitLsn: lsn(800n) });
 /** A replica whose timeline begins at `startLsn`. */
 const since = (startLsn: number, values: StatusValues = {}) =>
   ({ kind: 'Status', status: { ...statusOf(values), timelineStartLsn: lsn(BigInt(startLsn)) } }) as const;
@@ -68,12 +71,88 @@ test('a baseline is what all members have', () => {
     status: statusOf(values),
     message: '',
   });
-  expect(baselineOf([witness(1, { commitLsn: 900 }), witness(2, { commitLsn: 850 })])).toEqual({
-    startLsn: lsn(1n),
-    commitLsn: lsn(850n),
+  const record = recordOf(written(900, [3, 1]));
+  expect(withAllMembers(record, [witness(1, { commitLsn: 900 }), witness(2, { commitLsn: 850 })])).toMatchObject({
+    startLsn: 1n,
+    commitLsn: 850n,
+    endLsn: 900n,
     generation: 0,
   });
-  expect(baselineOf([])).toBeUndefined();
   const refilled = { ...witness(3, {}), status: since(500).status };
-  expect(baselineOf([witness(1, {}), refilled])).toMatchObject({ startLsn: 0n });
+  expect(withAllMembers(record, [witness(1, {}), refilled])).toMatchObject({ startLsn: 0n });
+});
+
+const LEVEL = written(1_000, [3, 1], [4, 800]);
+const BEHIND = written(900, [3, 1], [4, 800]);
+const RECORD = recordOf(LEVEL, { commitLsn: 800n, readAtMs: 5 });
+
+test.each([
+  ['one may lag', [LEVEL, LEVEL, BEHIND], 'Present,Present,Present'],
+  ['a last replica may lag', [LOST, LOST, BEHIND], 'Lost,Lost,Present'],
+  ['two cannot both lag', [LEVEL, BEHIND, BEHIND], 'Present,Hollow,Hollow'],
+  ['also beside a lost one', [LOST, BEHIND, BEHIND], 'Lost,Hollow,Hollow'],
+  [
+    'a tail that was never committed is no harm',
+    [LEVEL, LEVEL, changed(written(5_000, [3, 1]), { commitLsn: 800n })],
+    'Present,Present,Present',
+  ],
+  [
+    'a later term within the commits is',
+    [LEVEL, LEVEL, written(5_000, [3, 1], [4, 800], [5, 900])],
+    'Present,Present,Hollow',
+  ],
+  [
+    'two leaders behind its end cannot both be right',
+    [written(2_000, [3, 1], [4, 800]), LOST, written(1_500, [3, 1], [4, 800], [5, 1_200])],
+    'Hollow,Lost,Present',
+  ],
+])('the furthest commit: %s', (_name, [first, second, third], states) => {
+  expect(statesOf({ 1: first!, 2: second!, 3: third! }, RECORD)).toBe(states);
+});
+
+test('the record grows with the witnesses, outlives them, and says when it was read', () => {
+  const after = (answers: Parameters<typeof planInput>[0]) =>
+    planRecovery(planInput(answers, { baseline: RECORD })).baseline;
+  const later = written(2_000, [3, 1], [4, 800], [6, 1_000], [7, 1_000]);
+  expect(after({ 1: LEVEL, 2: later, 3: SILENT })).toMatchObject({
+    endLsn: 2_000n,
+    term: 7n,
+    terms: [{ term: 3n }, { term: 4n }, { term: 7n, lsn: 1_000n }],
+    readAtMs: WALL_MS,
+  });
+  expect(after({ 1: LOST, 2: LOST, 3: LOST })).toEqual(RECORD);
+  expect(after({ 1: LOST, 2: LOST, 3: LEVEL })).toEqual(RECORD);
+  expect(after({ 1: LOST, 2: LOST, 3: written(5_000, [3, 1], [5, 700]) })).toEqual(RECORD);
+});
+
+test('it follows another history only once the pageserver has taken that, and keeps the loss', () => {
+  const other = written(5_000, [3, 1], [4, 800], [5, 900]);
+  const at = (pageserverLsn: bigint) => {
+    const pageserver = position(pageserverLsn, { shortfall: { lsn: 900n, absent: [] } });
+    return situation({ 1: other, 2: other, 3: other }, { baseline: RECORD, pageserver });
+  };
+  expect(at(900n)).toMatchObject({ planned: { baseline: RECORD }, plan: { survivor: undefined, foreignTerm: 5n } });
+  expect(at(5_000n)).toMatchObject({
+    planned: { plan: { reason: 'QuorumLost' }, baseline: { endLsn: 5_000n, replacedBytes: 100n } },
+    plan: { survivor: 1n, foreignTerm: undefined, replacedBytes: 100n },
+  });
+});
+
+test('only an accepted loss takes it back', () => {
+  const answers = { 1: LOST, 2: LOST, 3: BEHIND };
+  const before = { baseline: RECORD, replicas: new Map([[id(1), { commitLsn: lsn(1_000n) }]]) };
+  const asked = planRecovery(planInput(answers, { baseline: RECORD }));
+  expect(learnPositions(before, asked, 0).baseline).toEqual(RECORD);
+  const decisions = { approved: undefined, forced: asked.plan.proposal.id };
+  const after = learnPositions(before, planRecovery(planInput(answers, { baseline: RECORD, decisions })), 0);
+  expect([after.baseline?.endLsn, after.replicas.get(id(1))]).toEqual([900n, { commitLsn: 900n }]);
+});
+
+test('the horizon of a disk from before a rescue makes no seed hollow', () => {
+  const seed = changed(written(1_000, [3, 1_000]), { peerHorizonLsn: 4_000n });
+  const record = recordOf(seed, { commitLsn: 1_000n });
+  expect(statesOf({ 1: seed, 2: seed, 3: seed }, { ...record, rescue: '0123456789ab' })).toBe(
+    'Present,Present,Present',
+  );
+  expect(statesOf({ 1: seed, 2: seed, 3: seed }, record)).toBe('Hollow,Hollow,Hollow');
 });

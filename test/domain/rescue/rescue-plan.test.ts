@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
+import { EMPTY_MEMORY } from '../../../src/domain/recovery/recovery-memory.ts';
 import {
   formatDecision,
   isDecided,
@@ -7,8 +8,18 @@ import {
   needsRescue,
   parseDecision,
 } from '../../../src/domain/rescue/rescue-plan.ts';
-import { CORRUPT, LOST, SILENT, statusOf } from '../../support/domain/observations.ts';
-import { ALL_LOST, type Answers, at, from, position, situation, written } from '../../support/domain/rescues.ts';
+import { CORRUPT, LOST, NOW_MS, SILENT, statusOf } from '../../support/domain/observations.ts';
+import {
+  ALL_LOST,
+  type Answers,
+  at,
+  changed,
+  from,
+  position,
+  recordOf,
+  situation,
+  written,
+} from '../../support/domain/rescues.ts';
 
 test.each<[string, Answers, string]>([
   ['all reach it', { 1: at(1_000), 2: at(1_000), 3: at(1_200) }, 'Present Present Present'],
@@ -57,15 +68,49 @@ test.each<[string, Answers, object, object]>([
   expect(situation(answers, changes).plan).toMatchObject({ ...expected, refusal: undefined });
 });
 
+test('a compute that is still sending WAL is not taken for one without it', () => {
+  const each = at(800, { compute: 'Streaming' });
+  const { plan } = situation({ 1: each, 2: each, 3: LOST }, { sinceMs: NOW_MS, memory: EMPTY_MEMORY });
+  expect(plan.foreignTerm).toBeUndefined();
+});
+
 test('a replica that another compute has written past the pageserver is no survivor', () => {
-  const termHistory = [
-    { term: 3n, lsn: 1n },
-    { term: 4n, lsn: 800n },
-  ];
-  const status = { ...statusOf({ term: 4, lastLogTerm: 4, flushLsn: 1_500 }), termHistory };
-  const recorded = new Map([[1n, { ...statusOf({ commitLsn: 1_000 }), generation: 0 }]]);
-  const { plan } = situation({ ...ALL_LOST, 1: { kind: 'Status', status } as Answer }, { recorded });
+  const baseline = recordOf(written(1_000, [3, 1]));
+  const { plan } = situation({ ...ALL_LOST, 1: written(1_500, [3, 1], [4, 800]) }, { baseline });
   expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, lsn: 1_000n, refusal: undefined });
+});
+
+describe('a survivor with a tail that a later term has replaced', () => {
+  const baseline = recordOf(written(1_000, [3, 1], [4, 800]));
+  const answers = { ...ALL_LOST, 1: changed(written(5_000, [3, 1]), { commitLsn: 790n }) };
+
+  test('is neither copied nor proposed once the pageserver has passed the fork', () => {
+    const { planned, plan, needsNobody } = situation(answers, { baseline });
+    expect(planned.plan).toMatchObject({ reason: 'QuorumLost', proposal: undefined });
+    expect(plan).toMatchObject({ survivor: undefined, lsn: 1_000n, foreignTerm: undefined, refusal: undefined });
+    expect(needsNobody).toBe(true);
+  });
+
+  test('before that is copied only with the loss of what the later term has committed', () => {
+    const { planned, plan, needsNobody } = situation(answers, {
+      baseline,
+      pageserver: position(700n),
+      committedLsn: 1_000n,
+    });
+    expect(planned.plan).toMatchObject({ proposal: { walLostBytes: 200n } });
+    expect([plan.survivor, lostBytesOf(plan), needsNobody]).toEqual([1n, 200n, false]);
+  });
+});
+
+test.each([1_200, 9_000])('a known loss stays when a new compute has written up to %i', (end) => {
+  const each = written(end, [1, 1_000]);
+  const changes = {
+    baseline: recordOf(written(1_500, [3, 1])),
+    committedLsn: 1_500n,
+    pageserver: position(BigInt(end)),
+  };
+  const { plan, needsNobody } = situation({ 1: each, 2: each, 3: each }, changes);
+  expect([plan.survivor, lostBytesOf(plan), needsNobody]).toEqual([1n, 500n, false]);
 });
 
 describe('hollow replicas that are filled past the pageserver', () => {
@@ -75,9 +120,12 @@ describe('hollow replicas that are filled past the pageserver', () => {
     isHollow: true,
   };
   const recorded = new Map([1n, 2n, 3n].map((id) => [id, hollow]));
-  const filled = (ingested: object) => {
+  const filled = (ingested: object, baseline?: object) => {
     const each = written(1_500, [2, 100], [4, 100]);
-    return situation({ 1: each, 2: each, 3: each }, { recorded, ingested: { ...position(1_000n), ...ingested } });
+    return situation(
+      { 1: each, 2: each, 3: each },
+      { recorded, baseline, ingested: { ...position(1_000n), ...ingested } },
+    );
   };
 
   test('count once the pageserver has moved', () => {
@@ -85,14 +133,17 @@ describe('hollow replicas that are filled past the pageserver', () => {
   });
 
   test('are neither safe nor a survivor before that', () => {
-    const { planned, plan } = filled({ shortfall: { writer: undefined, absent: [] } });
+    const { planned, plan } = filled({ shortfall: { lsn: 1_000n, absent: [] } });
     expect(planned.plan).toMatchObject({ reason: 'QuorumLost' });
     expect(plan).toMatchObject({ survivor: undefined, foreignTerm: undefined, refusal: 'WalBehindGap' });
   });
 
   test('have another history if a compute with an earlier term has shown itself', () => {
-    const { plan } = filled({ shortfall: { writer: 3n, absent: [] } });
-    expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, writer: 3n, refusal: undefined });
+    const empty = changed(written(100, [2, 100], [3, 600]), { lastLogTerm: 2n });
+    const { baseline } = situation({ 1: empty, 2: empty, 3: empty }).planned;
+    expect(baseline).toMatchObject({ endLsn: 1_000n, term: 3n });
+    const { plan } = filled({ shortfall: { lsn: 1_000n, absent: [] } }, baseline);
+    expect(plan).toMatchObject({ survivor: undefined, foreignTerm: 4n, refusal: undefined });
   });
 });
 
@@ -101,7 +152,7 @@ test.each([
   ['lost, and its disk is back', {}, [], 2n],
   ['away, and a compute writes to it', { compute: 'Streaming' }, [2n], 2n],
 ])('before the pageserver moves, of a replica that was %s', (_name, more, absent, survivor) => {
-  const ingested = { ...position(1_000n), shortfall: { writer: undefined, absent } };
+  const ingested = { ...position(1_000n), shortfall: { lsn: 1_000n, absent } };
   expect(situation({ ...ALL_LOST, 2: at(1_500, more) }, { ingested }).plan.survivor).toBe(survivor);
 });
 
@@ -151,7 +202,7 @@ describe('a disk from before the timeline began again', () => {
   const OLD = written(2_000, [2, 100], [5, 500]);
   const NEW = written(1_500, [2, 1_000]);
   const pageserver = position(1_400n);
-  const baselineAt = (startLsn: bigint) => ({ startLsn, commitLsn: startLsn, generation: 0 });
+  const baselineAt = (start: bigint) => recordOf(written(Number(start), [2, Number(start)]), { commitLsn: start });
 
   test.each([
     ['after a rescue', baselineAt(1_000n)],
@@ -164,18 +215,19 @@ describe('a disk from before the timeline began again', () => {
     expect(plan.survivor).toBe(1n);
   });
 
-  test('is no survivor after Neon has gone on by itself, and a person decides', () => {
+  test('is no survivor after Neon has gone on by itself, and its commits are a known loss', () => {
     const found = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline: baselineAt(100n) });
     expect(found).toMatchObject({
       planned: { plan: { reason: 'QuorumLost' } },
       plan: { survivor: 1n },
-      needsNobody: false,
     });
+    const seen = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline: recordOf(OLD) });
+    expect([seen.plan.survivor, lostBytesOf(seen.plan), seen.needsNobody]).toEqual([1n, 1_000n, false]);
   });
 
-  test('is refused as the last replica', () => {
+  test('is not copied as the last replica', () => {
     const { plan } = situation({ ...ALL_LOST, 3: OLD }, { pageserver, baseline: baselineAt(1_000n) });
-    expect(plan).toMatchObject({ survivor: undefined, refusal: 'WalBehindGap' });
+    expect(plan).toMatchObject({ survivor: undefined, lsn: 1_400n, foreignTerm: undefined, refusal: undefined });
   });
 
   test('is not one that merely begins earlier than a refilled replica of the same history', () => {

@@ -4,14 +4,13 @@ import type { Answer } from '../../../src/domain/observation.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
 import { beginRescue } from '../../../src/domain/rescue/rescue.ts';
 import { LOST, NOW_MS, SILENT, WALL_MS } from '../../support/domain/observations.ts';
-import { ALL_LOST, type Answers, position, situation, written } from '../../support/domain/rescues.ts';
+import { ALL_LOST, type Answers, changed, position, situation, written } from '../../support/domain/rescues.ts';
 
 const SEGMENT = 16 << 20;
 const EXCLUDED: Answer = { kind: 'NotFound', isExcluded: true };
 const SEALED: Answer = { kind: 'NotFound', seal: 'Managed' };
 const REPLAYING = { phase: 'Replaying', remoteLsn: BigInt(SEGMENT) };
 
-const changed = (answer, more: object) => ({ ...answer, status: { ...answer.status, ...more } }) as Answer;
 const relay = (more = {}) => changed(written(SEGMENT, [0, 1_000]), more);
 
 /** Of a rescue that began at 1,000 with all replicas lost, and has been in its phase for two minutes. */
@@ -92,8 +91,9 @@ test.each([
 
 test('a rescue is abandoned if the pageserver takes the WAL of a compute that it calls foreign', () => {
   const each = written(2_000, [3, 100]);
+  const pageserverAt = (lsn: bigint) => position(lsn, { isUploaded: false, shortfall: { lsn: 1_000n, absent: [] } });
   const step = (lsn: bigint) =>
-    stepAt({ 1: each, 2: each, 3: each }, { foreignTerm: 3n }, { pageserver: position(lsn, { isUploaded: false }) });
+    stepAt({ 1: each, 2: each, 3: each }, { foreignTerm: 3n }, { pageserver: pageserverAt(lsn) });
   expect(step(1_000n)).toEqual({ kind: 'Hurry' });
   expect(step(2_000n)).toMatchObject({ rescue: { phase: 'Abandoned' } });
 });

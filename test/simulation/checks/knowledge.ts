@@ -85,6 +85,11 @@ export class Knowledge {
     return this.spells.seconds(name);
   }
 
+  /** The position that `restore` has to know: the operator tells it what it has read, through the API server. */
+  told(timeline: Timeline): number {
+    return this.isWatching && !this.world.rival.isRunning ? this.of(timeline).committed : 0;
+  }
+
   noteFence(timeline: Timeline, term: number): void {
     const known = this.of(timeline);
     if (term < known.highestFence && !this.haveClocksAgreed) known.areFencesInOrder = false;

@@ -23,7 +23,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   const assuming = premisesOfCalm(world, knowledge);
   const restoring = world.inService.find((each) => world.isInitializing(each));
   if (restoring !== undefined) {
-    if (!neon.liveTimelines.every((timeline) => canHeal(world, knowledge, timeline))) return;
+    if (!neon.liveTimelines.every((timeline) => canHeal(world, timeline))) return;
     // It has no memory, and no --members here.
     // Beside fewer than three, a new pod may be a member that nobody has seen, so it waits for a person.
     const hasUnseen = world.protection && world.setup.safekeepers < Math.min(3, neon.safekeepers.length);
@@ -39,15 +39,19 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
     return yield { kind: 'restore does not end', detail: `safekeeper ${restoring.id}`, assuming: premises };
   }
 
+  const isSealed = (timeline: Timeline) => world.inService.some(({ seals }) => seals.has(timeline));
   for (const timeline of neon.liveTimelines.filter(
-    (each) => canHeal(world, knowledge, each) && !isStillHollow(world, knowledge, each),
+    (each) => canHeal(world, each) && !isStillHollow(world, knowledge, each),
   )) {
     const found = (kind: string): Finding => ({
       kind,
       detail: `${describeReplicas(world, timeline)}; ${resources.describe(timeline)}`,
       assuming: {
         ...(resources.status.state === 'StormBrake' && assuming),
-        'Members were seen': knowledge.knowsMembers(timeline),
+        // A seal is lifted by a restart, which any other timeline of that safekeeper has to allow.
+        'Members were seen': (isSealed(timeline) ? neon.liveTimelines : [timeline]).every((each) =>
+          knowledge.knowsMembers(each),
+        ),
         'Clocks agree': knowledge.of(timeline).areFencesInOrder,
       },
     });
@@ -62,27 +66,30 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
 }
 
 /** The product never overwrites a replica, restarts an unprotected pod, accepts a loss, or takes back a migration to members that are mostly gone. */
-function canHeal(world: World, knowledge: Knowledge, timeline: Timeline): boolean {
+function canHeal(world: World, timeline: Timeline): boolean {
   const { newMembers } = timeline.membership;
   return (
     (newMembers === undefined || isMajority(newMembers, (id) => !world.retired.has(id))) &&
     hasEnoughWitnesses(world, timeline) &&
     !waitsForCompute(world, timeline) &&
-    world.inService.every((each) => !each.seals.has(timeline) || mayBeRestarted(world, knowledge, each.id)) &&
+    world.inService.every((each) => !each.seals.has(timeline) || mayBeRestarted(world, each.id)) &&
     !timeline.computeList
       .concat(timeline.members)
       .some((id) => !world.retired.has(id) && hasGoneBack(world, timeline, id))
   );
 }
 
-/** Not while a timeline that waits for a person has unknown members, or needs it to outvote a bad or empty replica. */
-function mayBeRestarted(world: World, knowledge: Knowledge, id: number): boolean {
-  const isOpen = (each: Timeline) =>
-    each.members.some(
-      (other) => !witnessesOf(world, each).includes(other) && !world.neon.safekeeper(other).seals.has(each),
-    );
+/**
+ * Not while the restart would leave a timeline to replicas that vote without their history. One that has lost its quorum in
+ * any other way excuses only its own seals.
+ */
+function mayBeRestarted(world: World, id: number): boolean {
+  const mayVote = (each: Timeline, other: number) =>
+    !witnessesOf(world, each).includes(other) && !world.neon.safekeeper(other).seals.has(each);
   const isNeeded = (each: Timeline) =>
-    !isAbsent(world, each, id) && (!knowledge.knowsMembers(each) || (!hasEnoughWitnesses(world, each) && isOpen(each)));
+    witnessesOf(world, each).includes(id) &&
+    !hasEnoughWitnesses(world, each) &&
+    each.members.some((other) => mayVote(each, other));
   return world.protection !== undefined && !world.neon.liveTimelines.some(isNeeded);
 }
 

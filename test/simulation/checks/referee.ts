@@ -3,6 +3,7 @@ import { type Finding, Findings } from './findings.ts';
 import { Knowledge } from './knowledge.ts';
 import { isStillHollow, unfinishedWork } from './liveness.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
+import type { RescueChecks } from './rescues.ts';
 import { Safety } from './safety.ts';
 import { hasEnoughWitnesses } from './truth.ts';
 
@@ -17,9 +18,11 @@ export class Referee {
   private readonly knowledge: Knowledge;
   private readonly safety: Safety;
   private readonly reports: Reports;
+  private readonly rescues: RescueChecks | undefined;
 
-  constructor(world: World) {
+  constructor(world: World, rescues?: RescueChecks) {
     this.world = world;
+    this.rescues = rescues;
     this.findings = new Findings(world.trace);
     this.knowledge = new Knowledge(world);
     this.safety = new Safety(world, this.knowledge);
@@ -61,6 +64,7 @@ export class Referee {
   private check(): void {
     this.knowledge.update();
     this.safety.update();
+    this.findings.add(this.rescues?.check(this.knowledge) ?? []);
     this.findings.add(this.reports.check());
     this.findings.add(this.world.bugs.splice(0).map((detail) => ({ kind: 'an unexpected error', detail })));
   }
@@ -79,7 +83,9 @@ export class Referee {
       counts.copies++;
       findings.add(safety.ofCopy(copy));
     });
-    neon.on('exclusion', (timeline, safekeeper) => findings.add(safety.ofExclusion(timeline, safekeeper)));
+    neon.on('exclusion', (timeline, safekeeper) =>
+      findings.add((this.rescues ?? safety).ofExclusion(timeline, safekeeper)),
+    );
     neon.on('restored', (safekeeper, heard) => findings.add(safety.ofRestoredStart(safekeeper, heard)));
     neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));
     network.observers.add(() => counts.requests++);

@@ -82,7 +82,8 @@ export class Safety {
     if (by === 'operator' && hasLasted(`${timeline.name} may not go to ${recipient.id}`))
       yield { kind: 'a copy ignores a pause or the mode', detail };
     this.storm.update();
-    if (by === 'operator' && this.storm.isKnown) yield { kind: 'a copy ignores the storm brake', detail };
+    const isDecided = world.resources.objectOf(timeline)?.status?.rescue?.phase === 'Copying';
+    if (by === 'operator' && this.storm.isKnown && !isDecided) yield { kind: 'a copy ignores the storm brake', detail };
     if (timeline.isDeleted) {
       const wasSeen =
         hasLasted(`${timeline.name} shows its deletion`) ||
@@ -135,7 +136,9 @@ export class Safety {
       if (!isOwed || !lacksCommits || seals.has(timeline) || (!replica && timeline.membership.generation > 0)) continue;
       const replicas = heard.flatMap((peer) => (timeline.members.includes(peer.id) && peer.replica(timeline)) || []);
       const isListed = replicas.length > 0 && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S);
-      const isShown = (end: number) => replicas.some(({ horizon, log }) => horizon > end || (end === 0 && log.end > 0));
+      const read = world.protection === undefined ? 0 : knowledge.told(timeline);
+      const isShown = (end: number) =>
+        end < read || replicas.some(({ horizon, log }) => horizon > end || (end === 0 && log.end > 0));
       const assuming = {
         'No vote without history': !this.ordered.has(disk),
         'A timeline was seen': isListed || (world.protection !== undefined && knowledge.of(timeline).exists),
@@ -170,7 +173,8 @@ export class Safety {
 
   private premisesOf({ by, timeline, recipient }: Copy): Premises {
     const { world, knowledge } = this;
-    const known = by === 'operator' && !world.rival.isRunning ? knowledge.of(timeline).committed : 0;
+    const read = by === 'operator' ? knowledge.of(timeline).committed : world.protection ? knowledge.told(timeline) : 0;
+    const known = world.rival.isRunning ? 0 : read;
     const others = allOf(timeline.membership).filter((id) => id !== recipient.id);
     const hasWal = others.some(
       (id) => world.neon.isReachable(id) && world.neon.safekeeper(id).replica(timeline)?.log.end,

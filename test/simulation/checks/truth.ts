@@ -36,7 +36,11 @@ export function hasAllData(world: World, timeline: Timeline): boolean {
 }
 
 export function isHealthy(world: World, timeline: Timeline): boolean {
-  const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0;
+  // A dead compute looks like an idle one that does not reach a member which has started since.
+  const isListedByAll =
+    timeline.deadConnections.size === 0 ||
+    timeline.members.every((id) => timeline.connectionsTo(world.neon.safekeeper(id)).length > 0);
+  const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0 && isListedByAll;
   return isConnected && hasAllData(world, timeline) && timeline.members.every(world.neon.isReachable);
 }
 

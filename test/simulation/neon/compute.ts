@@ -8,24 +8,29 @@ interface Leader {
   readonly term: number;
   readonly membership: Membership;
   log: Log;
+  /** What all members have had. Every message has it, also a heartbeat. */
+  horizon: number;
   /** The last position that each member has acknowledged. It goes on counting when that member loses its disk. */
   readonly acks: Map<number, number>;
 }
 
-interface Connection {
+export interface Connection {
   readonly process: Process;
   readonly replica: Replica;
   status: 'Voting' | 'Streaming';
 }
 
-/** Records that Postgres writes ahead of the last commit, and that a safekeeper takes at once. */
-const UNCOMMITTED_MAX = 6;
+/** Records that a safekeeper takes at once. */
 const BATCH_MAX = 60;
 
 /** A Postgres that writes all the time, and its walproposer (pgxn/neon/walproposer.c). */
 export class Compute {
   /** Safekeepers that it cannot reach, though others may. */
   cutOffFrom: readonly number[] = [];
+  /** Safekeepers whose connection stays open, but delivers nothing. */
+  delayedTo: readonly number[] = [];
+  /** Records that Postgres writes ahead of the last commit. A long transaction has many. */
+  uncommittedMax = 6;
   leader: Leader | undefined;
   /** Each one after the first is a pause of commits. */
   elections = 0;
@@ -103,7 +108,8 @@ export class Compute {
       replica.term = term;
     }
     this.elections++;
-    this.leader = { term, membership, log, acks: new Map() };
+    const horizon = Math.max(...replicas.map((replica) => replica.horizon));
+    this.leader = { term, membership, log, horizon, acks: new Map() };
   }
 
   /** The log of the new leader; undefined when the compute does not survive the election. */
@@ -125,21 +131,23 @@ export class Compute {
 
   private stream(leader: Leader): void {
     const { log, term, acks } = leader;
-    const limit = Math.max(this.timeline.acknowledged.end, log.history.at(-1)!.start) + UNCOMMITTED_MAX;
+    const limit = Math.max(this.timeline.acknowledged.end, log.history.at(-1)!.start) + this.uncommittedMax;
     if (log.end < limit) leader.log = prefixOf(log, log.end + 1);
     for (const [id, connection] of this.connections) {
-      if (this.neon.random.chance(0.25)) continue;
+      if (this.neon.random.chance(0.25) || this.delayedTo.includes(id)) continue;
       const { replica } = connection;
       replica.term = term;
       const from = this.streamFrom(replica, log);
       if (from === undefined) continue;
       replica.log = prefixOf(log, Math.min(leader.log.end, from + BATCH_MAX));
+      replica.horizon = Math.max(replica.horizon, leader.horizon);
       connection.status = 'Streaming';
       acks.set(id, replica.log.end);
     }
   }
 
-  private commit({ membership, log, acks }: Leader): void {
+  private commit(leader: Leader): void {
+    const { membership, log, acks } = leader;
     const { timeline } = this;
     const acksOf = (set: readonly number[]) => set.map((id) => acks.get(id) ?? 0).sort((a, b) => b - a);
     const commit = Math.min(...setsOf(membership).map((set) => acksOf(set)[set.length >> 1]!));
@@ -150,11 +158,11 @@ export class Compute {
       const promise = timeline.promiseOf(id);
       promise.stored = Math.max(promise.stored, Math.min(ack, commit));
     }
-    const horizon = Math.min(commit, ...acksOf(timeline.computeList));
-    for (const { replica, status } of this.connections.values()) {
-      if (status !== 'Streaming') continue;
+    leader.horizon = Math.max(leader.horizon, Math.min(commit, ...acksOf(timeline.computeList)));
+    for (const [id, { replica, status }] of this.connections) {
+      if (status !== 'Streaming' || this.delayedTo.includes(id)) continue;
       replica.commit = Math.max(replica.commit, Math.min(commit, replica.log.end));
-      replica.horizon = Math.max(replica.horizon, horizon);
+      replica.horizon = Math.max(replica.horizon, leader.horizon);
     }
   }
 }

@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import type { Random } from '../machine/random.ts';
 import type { Time } from '../machine/time.ts';
 import { Compute } from './compute.ts';
+import { lastTermOf } from './log.ts';
 import { NO_MEMBERSHIP } from './membership.ts';
 import { type Replica, Safekeeper } from './safekeeper.ts';
 import { Timeline } from './timeline.ts';
@@ -11,6 +12,10 @@ export interface NeonOptions {
   readonly generations: 'None' | 'Everywhere' | 'OnSafekeepers';
   /** From before June 2025: they never say "deleted", and a pull overrides a deletion. */
   readonly oldSafekeepers: boolean;
+  /** From before release-9129, as the old ones are, too: no generation gets past a tombstone. */
+  readonly oldTombstones?: boolean;
+  /** Safekeepers hear each other's positions through the broker, and their own. */
+  readonly gossips?: boolean;
 }
 
 /** A replica on its way to a safekeeper. */
@@ -40,6 +45,10 @@ interface Events {
   ordered: [Safekeeper];
   commitsLost: [Timeline, voters: readonly number[]];
 }
+
+/** Of a safekeeper's WAL service. */
+const READ_TIMEOUT_MS = 10 * 60_000;
+const BROKER_DELAY_MS = 300;
 
 /** Safekeepers, computes, and the control plane that creates and deletes timelines. */
 export class Neon extends EventEmitter<Events> {
@@ -113,6 +122,14 @@ export class Neon extends EventEmitter<Events> {
     if (!timeline.hasLostCommits) timeline.compute = new Compute(this, timeline);
   }
 
+  /** Its machine dies without closing a socket. */
+  killComputeSilently(timeline: Timeline): void {
+    const dead = new Map(timeline.compute?.connections);
+    timeline.compute = undefined;
+    timeline.deadConnections = dead;
+    this.time.after(READ_TIMEOUT_MS, () => dead.clear());
+  }
+
   setComputeList(timeline: Timeline, list: readonly number[]): void {
     if (list.join() !== timeline.computeList.join()) timeline.compute?.restart();
     timeline.computeList = list;
@@ -150,10 +167,26 @@ export class Neon extends EventEmitter<Events> {
     }
   }
 
+  /** `record_safekeeper_info` takes a horizon from anybody, whatever history that has. */
+  private gossip(timeline: Timeline): void {
+    const online = () =>
+      this.safekeepers.flatMap((each) => (each.process && each.partition !== 'All' && each.replica(timeline)) || []);
+    const sent = online().map(({ horizon, commit, log }) => ({ horizon, commit, term: lastTermOf(log) }));
+    this.time.after(BROKER_DELAY_MS, () => {
+      for (const replica of online().filter(({ log }) => log.history.length > 0))
+        for (const { horizon, commit, term } of sent) {
+          replica.horizon = Math.max(replica.horizon, horizon);
+          if (term === lastTermOf(replica.log))
+            replica.commit = Math.max(replica.commit, Math.min(commit, replica.log.end));
+        }
+    });
+  }
+
   private tick(): void {
     for (const timeline of this.timelines) {
       this.deliverRemovals(timeline);
       timeline.compute?.reconnect();
+      if (this.options.gossips) this.gossip(timeline);
     }
     this.advance();
   }

@@ -1,5 +1,7 @@
 import { json, type Network, NO_ROUTE, type Server } from '../machine/network.ts';
+import { type Author, authorAt, type Log } from './log.ts';
 import type { Neon } from './neon.ts';
+import type { Replica } from './safekeeper.ts';
 import { TENANT_ID, type Timeline } from './timeline.ts';
 import { bytesAt, formatPosition, refusal, SEGMENT_BYTES, positionAt } from './wire.ts';
 
@@ -8,15 +10,26 @@ export const PAGESERVER_URL = 'http://pageserver.invalid:9898';
 /** Of Neon: `compaction_period`, at the end of which layers are flushed. */
 const HOUSEKEEPING_MS = 20_000;
 
+interface Position {
+  memory: number;
+  uploaded: number;
+  /** For each record up to `memory`, the first at index 1. */
+  readonly authors: Array<object | undefined>;
+}
+
 /** One pageserver with one tenant. It uploads only when it is hurried: by itself it would after ten minutes. */
 export class Pageserver {
   isDown = false;
-  /** As in front of another history. */
+  /** As without a broker. */
   takesNoWal = false;
+  /** Whether safekeepers upload their whole segments. */
+  hasRemoteStorage = true;
+  /** Timelines of which it has taken WAL that does not continue its own. */
+  readonly corrupted = new Set<Timeline>();
   /** The tenant's own `checkpoint_timeout`. */
   checkpointTimeout: string | undefined = '9m';
   private readonly neon: Neon;
-  private readonly positions = new Map<Timeline, { memory: number; uploaded: number }>();
+  private readonly positions = new Map<Timeline, Position>();
 
   /** It responds at {@link PAGESERVER_URL}. */
   constructor({ neon, network }: { readonly neon: Neon; readonly network: Network }) {
@@ -27,9 +40,23 @@ export class Pageserver {
     neon.time.every(HOUSEKEEPING_MS, () => this.checkpointTimeout?.startsWith('1s') && this.upload());
   }
 
-  of(timeline: Timeline) {
-    if (!this.positions.has(timeline)) this.positions.set(timeline, { memory: 1, uploaded: 1 });
+  of(timeline: Timeline): Position {
+    if (!this.positions.has(timeline)) {
+      this.positions.set(timeline, {
+        memory: 1,
+        uploaded: 1,
+        authors: [undefined, authorAt(timeline.acknowledged, 1)],
+      });
+      timeline.ingested = (position) => this.of(timeline).authors[position];
+    }
     return this.positions.get(timeline)!;
+  }
+
+  /** Whether the replica has other records than it. Histories that have parted never meet again. */
+  contradicts(timeline: Timeline, { log, start = 0 }: Replica): boolean {
+    const { memory, authors } = this.of(timeline);
+    const end = Math.floor(Math.min(memory, log.end));
+    return end > start && authorAt(log, end) !== authors[end];
   }
 
   upload(): void {
@@ -70,14 +97,34 @@ export class Pageserver {
   /** Committed records, from a replica that begins early enough. Safekeepers upload whole segments of them. */
   private ingest(): void {
     for (const timeline of this.isDown || this.takesNoWal ? [] : this.neon.liveTimelines) {
-      const position = this.of(timeline);
-      for (const safekeeper of this.neon.safekeepers.filter(({ isReachable }) => isReachable)) {
-        const { commit = 0, start = 0, log } = safekeeper.replica(timeline) ?? {};
-        if (start <= position.memory) position.memory = Math.max(position.memory, Math.floor(commit));
+      for (const replica of this.neon.safekeepers.flatMap(
+        (each) => (each.isReachable && each.replica(timeline)) || [],
+      )) {
+        const { commit, log } = replica;
+        const isRelay = log.history.at(-1)?.term === 0;
+        replica.isRead = commit > this.of(timeline).memory;
+        this.take(timeline, replica, isRelay ? (timeline.remoteLog ?? log) : log);
         const whole = positionAt(bytesAt(commit) - (bytesAt(commit) % SEGMENT_BYTES));
-        if (timeline.remoteEnd !== undefined && log?.history.at(-1)?.term)
-          timeline.remoteEnd = Math.max(timeline.remoteEnd, whole);
+        if (
+          timeline.remoteEnd === undefined ||
+          !this.hasRemoteStorage ||
+          isRelay ||
+          whole <= Math.max(timeline.remoteEnd, replica.start ?? 0)
+        )
+          continue;
+        Object.assign(timeline, { remoteEnd: whole, remoteLog: log });
       }
     }
+  }
+
+  /** It knows no terms. In the middle of another history it finds no record, but where a replica begins it takes any. */
+  private take(timeline: Timeline, { commit, start = 0 }: Replica, log: Log): void {
+    const position = this.of(timeline);
+    const { memory, authors } = position;
+    if (start > memory || commit < memory + 1 || (start < memory && authorAt(log, memory) !== authors[memory])) return;
+    const next = authorAt(log, memory + 1) as Partial<Author>;
+    if (next !== authors[memory] && 'previous' in next && next.previous !== authors[memory])
+      this.corrupted.add(timeline);
+    while (position.memory + 1 <= commit) authors[++position.memory] = authorAt(log, position.memory);
   }
 }

@@ -1,5 +1,5 @@
 import { Compute } from './compute.ts';
-import { continueIn, compareLogs, lastTermOf, type Log, prefixOf } from './log.ts';
+import { type Author, authorAt, continueIn, compareLogs, lastTermOf, type Log, prefixOf } from './log.ts';
 import type { Replica } from './safekeeper.ts';
 
 /**
@@ -10,6 +10,7 @@ export class Postgres extends Compute {
   hasPanicked = false;
   /** The end of its WAL. */
   end = 0;
+  private author: Author | undefined;
   private startedAt: number | undefined;
   private lastElected: number | undefined;
 
@@ -24,9 +25,11 @@ export class Postgres extends Compute {
       return undefined;
     }
     this.startedAt ??= best.end;
+    // Without WAL on its voters it has only the pageserver's base backup.
+    this.author ??= { previous: authorAt(best, best.end) ?? this.timeline.ingested?.(best.end) };
     this.lastElected = term;
     this.end = Math.max(this.end, best.end);
-    return prefixOf(continueIn(term, best), this.end);
+    return prefixOf(continueIn(term, best, this.author), this.end);
   }
 
   /** By the terms' numbers, as the walproposer compares them. A safekeeper never cuts committed WAL. */

@@ -64,6 +64,11 @@ export class SafekeeperApi {
     }
   };
 
+  /** Until release-9129 a tombstone has no generation, and a pull no configuration. */
+  private get isBeforeGenerations(): boolean {
+    return this.neon.options.oldSafekeepers || this.neon.options.oldTombstones === true;
+  }
+
   private get loaded(): Array<[Timeline, Replica]> {
     return [...this.safekeeper.disk].filter(([, { isCorrupt }]) => !isCorrupt);
   }
@@ -84,7 +89,7 @@ export class SafekeeperApi {
     }
     switch (action) {
       case 'status':
-        return json(statusJson(timeline, safekeeper.id, replica));
+        return json(statusJson(timeline, safekeeper, replica));
       case 'term_bump':
         return this.bumpTerm(timeline, replica, JSON.parse(body).term ?? replica.term + 1);
       case 'membership':
@@ -114,11 +119,12 @@ export class SafekeeperApi {
     return json(null);
   }
 
-  private patch(replica: Replica, { mconf, acceptor_state: votes }): Response {
+  private patch(replica: Replica, { mconf, acceptor_state: votes, peer_horizon_lsn: horizon }): Response {
+    if (horizon) replica.horizon = parsePosition(horizon);
     if (mconf) replica.membership = parseMembership(mconf);
     const history = votes?.term_history.map(({ term, lsn }) => ({ term, start: parsePosition(lsn) }));
     if (votes) Object.assign(replica, { term: votes.term, log: { ...replica.log, history } });
-    return json({});
+    return json({ new_control_file: positionsOf(replica) });
   }
 
   private saysDeleted(timeline: Timeline, generation?: number): boolean {
@@ -127,7 +133,7 @@ export class SafekeeperApi {
 
   private dump(only: string | null): Response {
     const chosen = this.loaded.filter(([{ id }]) => id === (only ?? id));
-    const timelines = chosen.map(([timeline, replica]) => dumpJson(timeline, this.safekeeper.id, replica));
+    const timelines = chosen.map(([timeline, replica]) => dumpJson(timeline, this.safekeeper, replica));
     return json({ timelines, timelines_count: this.loaded.length, config: { workdir: '/data' } });
   }
 
@@ -173,17 +179,16 @@ export class SafekeeperApi {
       return refusal(409, `Conflict: ${what}, current: ${describeMembership(current)}`);
     }
     neon.emit('exclusion', timeline, safekeeper);
-    return json({ dir_existed: safekeeper.remove(timeline, membership.generation) });
+    return json({
+      dir_existed: safekeeper.remove(timeline, this.isBeforeGenerations ? Infinity : membership.generation),
+    });
   }
 
   /** From the first of `http_hosts`: the product never leaves the choice to the safekeeper. */
   private async pull(request: Request): Promise<Reply> {
     const { neon, safekeeper: recipient } = this;
-    const {
-      timeline_id,
-      http_hosts: [host],
-      mconf,
-    } = JSON.parse(request.body ?? '');
+    const { timeline_id, http_hosts: hosts, ...rest } = JSON.parse(request.body ?? '');
+    const [host, mconf] = [hosts[0], this.isBeforeGenerations ? undefined : rest.mconf];
     const timeline = neon.timeline(timeline_id)!;
     const membership = mconf ? parseMembership(mconf) : NO_MEMBERSHIP;
     const name = `Timeline ${TENANT_ID}/${timeline.id}`;

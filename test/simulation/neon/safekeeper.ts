@@ -19,6 +19,8 @@ export interface Replica {
   damage?: { readonly atMs: number; readonly position: number };
   /** It was created for a rescue, and no compute has greeted it. */
   isUnmet?: true;
+  /** The pageserver streams from it. */
+  isRead?: boolean;
   /** Its control file cannot be loaded. */
   isCorrupt?: boolean;
 }
@@ -28,6 +30,8 @@ export type Disk = Map<Timeline, Replica>;
 /** What `restore` keeps on a disk beside the replicas. */
 interface Marks {
   readonly seals: Set<Timeline>;
+  /** The replica that went there last. */
+  readonly quarantine: Disk;
   isUnfinished: boolean;
   isOrdered: boolean;
 }
@@ -35,7 +39,8 @@ interface Marks {
 const marks = new WeakMap<Disk, Marks>();
 
 export function marksOf(disk: Disk): Marks {
-  if (!marks.has(disk)) marks.set(disk, { seals: new Set(), isUnfinished: false, isOrdered: false });
+  if (!marks.has(disk))
+    marks.set(disk, { seals: new Set(), quarantine: new Map(), isUnfinished: false, isOrdered: false });
   return marks.get(disk)!;
 }
 
@@ -58,7 +63,11 @@ export function seedReplica(term: number, start: number, end: number, membership
 
 export function snapshotOf(disk: Disk): Disk {
   const copy = new Map([...disk].map(([timeline, replica]) => [timeline, { ...replica }]));
-  marks.set(copy, { ...marksOf(disk), seals: new Set(marksOf(disk).seals) });
+  marks.set(copy, {
+    ...marksOf(disk),
+    seals: new Set(marksOf(disk).seals),
+    quarantine: new Map(marksOf(disk).quarantine),
+  });
   return copy;
 }
 

@@ -1,6 +1,7 @@
-import type { Compute } from './compute.ts';
+import type { Compute, Connection } from './compute.ts';
 import { commonLength, type Log } from './log.ts';
 import type { Membership } from './membership.ts';
+import type { Safekeeper } from './safekeeper.ts';
 
 export const TENANT_ID = '1'.repeat(32);
 
@@ -17,12 +18,18 @@ export class Timeline {
   /** `neon.safekeepers` of its computes. */
   computeList: readonly number[];
   compute: Compute | undefined;
+  /** The connections of a compute whose machine has died, until the safekeepers' read timeout. */
+  deadConnections = new Map<number, Connection>();
   /** What clients were told is committed. */
   acknowledged: Log = { history: [{ term: 1, start: 0 }], end: 1 };
   /** For each safekeeper: how much of that was counted as stored there, and the last term in which it has voted. */
   readonly promises = new Map<number, { stored: number; term: number }>();
   /** End of the whole segments in remote storage; undefined without one. */
   remoteEnd: number | undefined;
+  /** Whose bytes these segments have. */
+  remoteLog: Log | undefined;
+  /** The author of the pageserver's record that ends there, if there is a pageserver. */
+  ingested: ((position: number) => object | undefined) | undefined;
   deletedAtMs: number | undefined;
   /** Safekeepers on which the control plane still has to delete or exclude it. */
   readonly pendingRemovals = new Set<number>();
@@ -42,6 +49,12 @@ export class Timeline {
 
   get isDeleted(): boolean {
     return this.deletedAtMs !== undefined;
+  }
+
+  /** As the safekeeper lists them. */
+  connectionsTo({ id, process }: Pick<Safekeeper, 'id' | 'process'>): Connection[] {
+    const dead = this.deadConnections.get(id);
+    return [dead?.process === process && dead, this.compute?.connections.get(id)].flatMap((each) => each || []);
   }
 
   promiseOf(id: number): { stored: number; term: number } {

@@ -2,7 +2,7 @@ import { parseLsn } from '../../../src/domain/lsn.ts';
 import { json, type Response } from '../machine/network.ts';
 import { lastTermOf } from './log.ts';
 import type { Membership } from './membership.ts';
-import type { Replica } from './safekeeper.ts';
+import type { Replica, Safekeeper } from './safekeeper.ts';
 import { TENANT_ID, type Timeline } from './timeline.ts';
 
 // The JSON of Neon's HTTP APIs. recorded-responses.test.ts compares it with that of real safekeepers.
@@ -11,6 +11,8 @@ export const SEGMENT_BYTES = 2 ** 24;
 const RECORD_BYTES = 2 ** 16;
 const START_BYTES = SEGMENT_BYTES + 40;
 const SERVER = { pg_version: 170005, system_id: 1, wal_seg_size: SEGMENT_BYTES };
+
+type Host = Pick<Safekeeper, 'id' | 'process'>;
 
 export interface WireMembership {
   readonly generation: number;
@@ -57,10 +59,9 @@ export function describeMembership({ generation, members, newMembers }: Membersh
   return `gen=${generation}, members=${set(members)}, new_members=${newMembers ? set(newMembers) : 'none'}`;
 }
 
-export function statusJson(timeline: Timeline, id: number, replica: Replica) {
+export function statusJson(timeline: Timeline, safekeeper: Host, replica: Replica) {
   const { term, log, membership } = replica;
   const connections = timeline.compute?.connections;
-  const connection = connections?.get(id);
   const term_history = log.history.map((entry) => ({ term: entry.term, lsn: lsn(bytesAt(entry.start)) }));
   return {
     ...idsOf(timeline),
@@ -70,12 +71,12 @@ export function statusJson(timeline: Timeline, id: number, replica: Replica) {
     ...positionsOf(replica),
     // The broker tells only of replicas that are active.
     peers: [...(connections ?? [])].map(([peer, active]) => peerJson(peer, active.replica)),
-    walsenders: [],
-    walreceivers: connection === undefined ? [] : [{ conn_id: 1, status: connection.status }],
+    walsenders: replica.isRead ? [{}] : [],
+    walreceivers: timeline.connectionsTo(safekeeper).map(({ status }, at) => ({ conn_id: at + 1, status })),
   };
 }
 
-export function dumpJson(timeline: Timeline, id: number, replica: Replica) {
+export function dumpJson(timeline: Timeline, safekeeper: Host, replica: Replica) {
   const { flush_lsn, ...stored } = positionsOf(replica);
   const { commit_lsn, backup_lsn, peer_horizon_lsn, remote_consistent_lsn } = stored;
   return {
@@ -90,7 +91,7 @@ export function dumpJson(timeline: Timeline, id: number, replica: Replica) {
       creation_ts: { secs_since_epoch: Math.floor((replica.createdAtMs ?? 0) / 1_000), nanos_since_epoch: 0 },
     },
     memory: {
-      num_computes: timeline.compute?.connections.has(id) ? 1 : 0,
+      num_computes: timeline.connectionsTo(safekeeper).length,
       last_removed_segno: 0,
       mem_state: { commit_lsn, backup_lsn, peer_horizon_lsn, remote_consistent_lsn },
       flush_lsn,

@@ -5,6 +5,7 @@ import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from
 import { writerOf } from '../../../src/domain/rescue/seed.ts';
 import { looksHollow } from '../../../src/domain/start/peer-hints.ts';
 import type { HttpClient } from '../../../src/http/client.ts';
+import { toReplicaStatus } from '../../../src/recovery/access/safekeeper-access.ts';
 import type { Faults } from '../../../src/restore/disk-check.ts';
 import { followRoster, type FollowRosterOptions } from '../../../src/restore/follow-roster.ts';
 import { RefillProof } from '../../../src/restore/pod/pod-proof.ts';
@@ -203,6 +204,18 @@ export class Restore {
       hasId: async () => directories().length > 0,
       claim: async () => undefined,
       membershipOf: async (id) => safekeeper.replica(timelineOf(id)) && statusOf(timelineOf(id), safekeeper).membership,
+      statusOf: async (id) =>
+        safekeeper.replica(timelineOf(id)) && toReplicaStatus(statusOf(timelineOf(id), safekeeper)),
+      findSetAside: async (_map, id) => {
+        const [timeline, replica] = [timelineOf(id), marks.quarantine.get(timelineOf(id))];
+        if (replica === undefined || replica.isCorrupt) return undefined;
+        const putBack = async () => {
+          if (replica.damage !== undefined) return false;
+          await change(() => (marks.quarantine.delete(timeline), safekeeper.install(timeline, replica)));
+          return true;
+        };
+        return { status: toReplicaStatus(statusOf(timeline, safekeeper, replica)), putBack };
+      },
       findFaults: async (peers) => {
         const faults: Faults = new Map();
         for (const timeline of directories()) {
@@ -231,7 +244,13 @@ export class Restore {
         return undefined;
       },
       setAside: async (id) => (await change(() => disk.delete(timelineOf(id))), 'quarantine'),
-      seal: (id) => change(() => (disk.delete(timelineOf(id)), marks.seals.add(timelineOf(id)))),
+      seal: (id) =>
+        change(() => {
+          const timeline = timelineOf(id);
+          if (disk.has(timeline)) marks.quarantine.set(timeline, disk.get(timeline)!);
+          disk.delete(timeline);
+          marks.seals.add(timeline);
+        }),
       unseal: (id) => change(() => marks.seals.delete(timelineOf(id))),
       removeLeftovers: async () => undefined,
       markUnfinished: () => change(() => (marks.isUnfinished = true)),
@@ -286,8 +305,8 @@ function idOf({ id }: Timeline): TenantTimelineId {
   return { tenantId: TENANT_ID, timelineId: id } as TenantTimelineId;
 }
 
-function statusOf(timeline: Timeline, safekeeper: Safekeeper) {
-  return parseTimelineStatus(JSON.stringify(statusJson(timeline, safekeeper.id, safekeeper.disk.get(timeline)!)));
+function statusOf(timeline: Timeline, safekeeper: Safekeeper, replica = safekeeper.disk.get(timeline)!) {
+  return parseTimelineStatus(JSON.stringify(statusJson(timeline, safekeeper, replica)));
 }
 
 /** As much of a loaded data directory as `restore` reads. Its replicas have no WAL files, like offloaded ones. */

@@ -13,7 +13,7 @@ export function endOutages(world: World): void {
   Object.assign(world.clockErrorsMs, { operator: 0, restore: 0 });
   world.resources.edit({ paused: false, auth: null, recovery: { mode: 'Automatic' } });
   for (const safekeeper of world.inService) bringBack(world, safekeeper);
-  for (const { compute } of neon.timelines) if (compute) compute.cutOffFrom = [];
+  for (const { compute } of neon.timelines) if (compute) Object.assign(compute, { cutOffFrom: [], delayedTo: [] });
   for (const timeline of neon.timelines)
     if (world.resources.objectOf(timeline)?.spec.paused) world.resources.editObject(timeline, { paused: false });
   world.rival.kill();

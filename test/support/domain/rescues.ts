@@ -1,6 +1,7 @@
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
+import { baselineFrom } from '../../../src/domain/replicas/baseline.ts';
 import { needsNobody, planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
 import { ids, LOST, planInput, present, statusOf } from './observations.ts';
 
@@ -21,9 +22,9 @@ export function position(lowestLsn: bigint, more = {}) {
 export function situation(answers: Answers, { pageserver = position(1_000n), ...changes } = {}) {
   const input = planInput(answers, { ingested: pageserver.kind === 'Position' ? pageserver : undefined, ...changes });
   const planned = planRecovery(input);
-  const { members, replicas } = planned;
+  const { members, replicas, baseline } = planned;
   const usual = { positionUnmovedMs: 60_000, remoteLsn: 0n, membership: NO_MEMBERSHIP, managed: ids(1, 2, 3) };
-  const rescueInput = { ...usual, ...input, members, replicas, pageserver } as RescueInput;
+  const rescueInput = { ...usual, ...input, members, replicas, baseline, pageserver } as RescueInput;
   const plan = planRescue(rescueInput);
   return { input: rescueInput, planned, plan, needsNobody: needsNobody(rescueInput, plan) };
 }
@@ -35,3 +36,10 @@ export function written(flushLsn: number, ...terms: Array<[term: number, lsn: nu
   const status = statusOf({ term, lastLogTerm: term, flushLsn, commitLsn: flushLsn });
   return { kind: 'Status', status: { ...status, termHistory, timelineStartLsn: termHistory[0]!.lsn } } as Answer;
 }
+
+/** The record of an operator that has read this replica. */
+export function recordOf(answer: Answer, more = {}) {
+  return { ...baselineFrom((answer as Extract<Answer, { kind: 'Status' }>).status, 0), ...more };
+}
+
+export const changed = (answer, more: object) => ({ ...answer, status: { ...answer.status, ...more } }) as Answer;

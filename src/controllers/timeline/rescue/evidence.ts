@@ -5,7 +5,7 @@ import type { Members } from '../../../domain/members/members.ts';
 import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { answersOf, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
-import { hasWal } from '../../../domain/rescue/seed.ts';
+import { hasWal } from '../../../domain/replicas/history.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import type { Observed } from '../steps.ts';
@@ -76,7 +76,7 @@ export async function findMembership(
 ): Promise<Membership | undefined> {
   const { baseline } = record.positions;
   const known = Math.max(members.membership.generation, baseline?.generation ?? 0) as Membership['generation'];
-  if (known === 0 && baseline !== undefined) return NO_MEMBERSHIP;
+  if (known === 0 && (baseline?.commitLsn ?? INVALID_LSN) !== INVALID_LSN) return NO_MEMBERSHIP;
   const url = cluster.spec.storageController?.url;
   const controller =
     url === undefined ? undefined : new StorageControllerClient({ http: cluster.connection.storageController, url });

@@ -250,6 +250,7 @@ async function inputOf(
     ...input,
     members,
     replicas: planned.replicas,
+    baseline: planned.baseline,
     pageserver,
     positionUnmovedMs: unmovedMs,
     remoteLsn,

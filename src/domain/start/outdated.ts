@@ -1,0 +1,36 @@
+import type { SafekeeperId } from '../ids.ts';
+import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
+import { answersOf, type Observation } from '../observation.ts';
+import { type Baseline, findContradiction } from '../replicas/baseline.ts';
+import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../replicas/history.ts';
+import type { Positions } from '../replicas/timeline-facts.ts';
+import type { Seed } from '../rescue/seed.ts';
+
+// What the operator's record says of the replicas of a stopped safekeeper ("One history" in docs/internals/safety.md).
+
+/** Why the replica must not vote, if the record shows that. No peer has to respond for it, or can speak for the replica. */
+export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: Positions): string | undefined {
+  // A roster may be older than a rescue, or than a compute that has begun the timeline again. The pageserver follows these.
+  if (baseline === undefined || beginsLater(own, baseline)) return undefined;
+  const { commitLsn = INVALID_LSN } = replicas.get(id) ?? {};
+  // What a member had of a history that was replaced says nothing about the new one.
+  const hasLost = baseline.replacedBytes === undefined && own.flushLsn < commitLsn && own.flushLsn < baseline.endLsn;
+  return (
+    findContradiction(baseline, own) ??
+    (hasLost
+      ? `its WAL ends at ${formatLsn(own.flushLsn)}, though it had committed WAL up to ${formatLsn(commitLsn)}`
+      : undefined)
+  );
+}
+
+/**
+ * Whether a replica that was sealed as outdated is the most that is left after an accepted loss: it has more of the history than
+ * the seed and than every peer, and no peer has gone on without it.
+ */
+export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
+  if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;
+  if (own.flushLsn <= maxLsn(seed?.lsn ?? INVALID_LSN, seed?.relayUntilLsn ?? INVALID_LSN)) return false;
+  const whole = historyOf({ ...own, commitLsn: own.flushLsn });
+  const logs = answersOf(peers).flatMap(({ status }) => (hasWal(status) ? status : []));
+  return (seed !== undefined || logs.length > 0) && logs.every((log) => relate(whole, log).kind === 'Prefix');
+}

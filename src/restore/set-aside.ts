@@ -1,0 +1,95 @@
+import { join } from 'node:path';
+import { limits } from '../base/limits.ts';
+import { QUARANTINE_DIRECTORY_NAME } from '../disk/data-directory.ts';
+import { openInDirectory } from '../disk/directory-reads.ts';
+import { explainDiskFailures } from '../disk/disk-failure.ts';
+import { readSmallFile } from '../disk/durable.ts';
+import type { FileSystem } from '../disk/file-system.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
+import type { Lsn } from '../domain/lsn.ts';
+import type { ReplicaStatus } from '../domain/observation.ts';
+import type { ControlFile } from '../safekeeper/control-file/control-file.ts';
+import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file/control-file-codec.ts';
+import { install } from '../transfer/timelines/install.ts';
+import { findWalEndOnDisk } from '../transfer/timelines/timeline.ts';
+import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import { ownStatus } from './own-replica.ts';
+import { replaceReplica } from './quarantine.ts';
+import { ReplicaCheck } from './replica-check.ts';
+
+// Reads a replica from its files, also one in quarantine, and puts that one back.
+
+/** A replica in quarantine. */
+export interface SetAside {
+  readonly status: ReplicaStatus;
+  /** Puts it in the place of the seal. False, and nothing is changed, if one of its committed records is damaged. */
+  putBack(): Promise<boolean>;
+}
+
+/** Undefined when it cannot be read. */
+export async function readControlFile(files: FileSystem, directory: string): Promise<ControlFile | undefined> {
+  try {
+    const bytes = await readSmallFile(files, join(directory, CONTROL_FILE_NAME), limits.controlFileBytesMax);
+    return bytes === undefined ? undefined : decodeControlFile(bytes);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Undefined when it cannot be read. If it knows `reachedLsn` to be committed, its WAL is not read, and that counts as its end. */
+export async function readReplica(
+  files: FileSystem,
+  directory: string,
+  reachedLsn: Lsn | undefined,
+  signal: AbortSignal,
+) {
+  const controlFile = await readControlFile(files, directory);
+  if (controlFile === undefined) return undefined;
+  if (reachedLsn !== undefined && controlFile.commitLsn >= reachedLsn)
+    return { controlFile, flushLsn: controlFile.commitLsn };
+  const flushLsn = await findWalEndOnDisk(files, directory, controlFile, signal).catch(() => undefined);
+  signal.throwIfAborted();
+  return flushLsn === undefined ? undefined : { controlFile, flushLsn };
+}
+
+/** The replica of the timeline that went into quarantine last. */
+export async function findSetAside(
+  map: TimelineMap,
+  id: TenantTimelineId,
+  signal: AbortSignal,
+): Promise<SetAside | undefined> {
+  const { files, dataDirectory } = map;
+  const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
+  const entries = await files.list(parent).catch(() => []);
+  const names = entries.map(({ name }) => name).filter((name) => name.startsWith(`${id.tenantId}_${id.timelineId}_`));
+  const last = names.sort().at(-1);
+  const path = join(parent, last ?? '');
+  const replica = last === undefined ? undefined : await readReplica(files, path, undefined, signal);
+  if (replica === undefined || formatTenantTimelineId(replica.controlFile) !== formatTenantTimelineId(id))
+    return undefined;
+  const moveBack = async () => {
+    const claim = map.markCreation(id, { generation: replica.controlFile.membership.generation, ignore: false });
+    if (claim.kind !== 'Marked') return;
+    using mark = claim.mark;
+    await install(map, mark, { ...replica, path });
+  };
+  return {
+    status: ownStatus(replica),
+    async putBack() {
+      const buffer = Buffer.allocUnsafeSlow(Math.max(limits.controlFileBytesMax, limits.walSegmentSizeMin) + 1);
+      const check = new ReplicaCheck({
+        id,
+        source: openInDirectory(files, path),
+        buffer,
+        hasTime: async () => true,
+        signal,
+      });
+      for (const depth of ['Ends', 'Segments', 'Records'] as const)
+        if ((await check.find(depth, undefined)) !== undefined) return false;
+      await explainDiskFailures('a replica cannot be put back from quarantine', () =>
+        replaceReplica(map, id, moveBack),
+      );
+      return true;
+    },
+  };
+}

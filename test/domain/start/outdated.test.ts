@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { hasMoreThanIsLeft, whyOutdated } from '../../../src/domain/start/outdated.ts';
+import { id, LOST, observe } from '../../support/domain/observations.ts';
+import { changed, recordOf, written } from '../../support/domain/rescues.ts';
+
+const baseline = recordOf(written(1_000, [3, 100], [4, 500]), { commitLsn: 600n });
+const upTo = (end: number) => written(end, [3, 100], [4, 500]);
+
+test.each([
+  ['it has all', upTo(1_000), 1, false],
+  ['it lags, as it did', upTo(700), 2, false],
+  ['it lacks what it had committed', upTo(700), 1, true],
+  ['it lacks what all had', upTo(550), 3, true],
+  ['its length is that of a tail', changed(written(5_000, [3, 100]), { commitLsn: 500n }), 3, true],
+  ['it has another history', written(5_000, [3, 100], [4, 500], [5, 900]), 1, true],
+  ['it is from before the history', written(5_000, [9, 8]), 3, true],
+  ['it has begun again since', written(900, [1, 800]), 1, false],
+])('a replica is outdated or not: %s', (_name, answer, member, isOutdated) => {
+  const replicas = new Map([
+    [id(1), { commitLsn: 1_000n }],
+    [id(2), { commitLsn: 700n }],
+  ]);
+  expect(whyOutdated(answer.status, id(member), { baseline, replicas }) !== undefined).toBe(isOutdated);
+});
+
+test.each([
+  ['more than the seed', upTo(550), { lsn: 520n }, LOST, true],
+  ['no more than the seed', upTo(550), { lsn: 550n }, LOST, false],
+  ['no more than the relay', upTo(550), { lsn: 520n, relayUntilLsn: 800n }, LOST, false],
+  ['more than the survivor', upTo(550), undefined, upTo(530), true],
+  ['less than the survivor', upTo(550), undefined, upTo(560), false],
+  ['more than a survivor that has gone on', upTo(550), undefined, written(540, [3, 100], [4, 500], [9, 530]), false],
+  ['nothing to compare with', upTo(550), undefined, LOST, false],
+  ['another history', written(5_000, [3, 100], [5, 400]), { lsn: 300n }, LOST, false],
+])('a sealed replica comes back from quarantine or not: %s', (_name, own, seed, peer, isPutBack) => {
+  expect(hasMoreThanIsLeft(own.status, baseline, seed, observe({ 1: peer, 2: LOST }))).toBe(isPutBack);
+});
