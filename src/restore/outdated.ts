@@ -15,7 +15,7 @@ export async function addOutdated(options: Options, faults: Faults, signal: Abor
     const { baseline } = positions;
     if (baseline === undefined || (faults.get(key)?.state ?? 'Doubted') !== 'Doubted') continue;
     const status = await own.statusOf(id, baseline.endLsn, signal);
-    const problem = status && whyOutdated(status, ownId, positions);
+    const problem = status === undefined ? undefined : whyOutdated(status, ownId, positions);
     if (problem === undefined) continue;
     faults.set(key, { id, reason: faults.get(key)?.reason ?? 'ReplicaHollow', state: 'Unfit', problem });
     log.warn({ tenant: id.tenantId, timeline: id.timelineId, reason: 'ReplicaHollow', problem }, 'bad replica found');

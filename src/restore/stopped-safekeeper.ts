@@ -115,7 +115,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
     membershipOf: async (id) => (await readControlFile(files, directoryOf(id)))?.membership,
     async statusOf(id, reachedLsn, signal) {
       const replica = await readReplica(files, directoryOf(id), reachedLsn, signal);
-      return replica && ownStatus(replica);
+      return replica === undefined ? undefined : ownStatus(replica);
     },
     findSetAside,
     findFaults: async (peers, signal) => await checkDisk(options, await timelineIds(), peers, signal),

@@ -239,7 +239,8 @@ export class TimelineRestore implements AsyncDisposable {
     const isAccused = this.context.faults.has(formatTenantTimelineId(this.known));
     if (isAccused || mayBeHollow(present, this.known)) {
       const { positions } = this.context.told.timelines.get(formatTenantTimelineId(this.known)) ?? {};
-      const outdated = positions && whyOutdated(ownStatus(present), map.safekeeperId, positions);
+      const outdated =
+        positions === undefined ? undefined : whyOutdated(ownStatus(present), map.safekeeperId, positions);
       const hollow =
         outdated === undefined
           ? await this.recovery.hollowness(ownStatus(present), isAccused, signal)

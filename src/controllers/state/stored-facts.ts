@@ -42,7 +42,10 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
   const known = new Map(
     replicas.flatMap((entry) => parseIds([entry.safekeeperId]).map((id) => [id, parsePosition(entry)] as const)),
   );
-  const positions = { baseline: baseline && parseBaseline(baseline, known.values()), replicas: known };
+  const positions = {
+    baseline: baseline === undefined ? undefined : parseBaseline(baseline, known.values()),
+    replicas: known,
+  };
   const lost = replicas.filter(({ state, lostSince }) => lostSince !== undefined || state === 'Corrupt');
   return { memberFacts, positions, losses: parseLosses(lost, clock) };
 }
@@ -60,7 +63,7 @@ export function factEntries(
       isReady && memberFacts.holders.length === memberFacts.members.length ? undefined : entry(memberFacts.holders),
     deletedOn: entry(memberFacts.deletedOn),
     isDeletedAtController: memberFacts.isDeletedAtController || undefined,
-    baseline: baseline && baselineEntry(baseline),
+    baseline: baseline === undefined ? undefined : baselineEntry(baseline),
   };
 }
 
