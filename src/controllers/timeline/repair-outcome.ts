@@ -1,6 +1,7 @@
 import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import { blocked } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { repairTarget } from '../../domain/replicas/repair.ts';
 import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
@@ -82,8 +83,9 @@ function afterLastingFailure(
   const message =
     `The replica of safekeeper ${id} cannot be restored.${quote(failure)} A restart alone does not help. ` +
     `Remove the cause, and run "kubectl safekeepers repair ${id}".`;
-  if (outcome.kind === 'Wait') return { ...outcome, stalled: outcome.stalled ?? outcome.reason, message };
-  return outcome.kind === 'Blocked' ? { ...outcome, message } : undefined;
+  if (outcome.kind === 'Wait' && outcome.reason === 'ReplicaSealed')
+    return blocked('ReplicaSealed', message, 'RestartSafekeeper');
+  return outcome.kind === 'Blocked' || outcome.kind === 'Wait' ? { ...outcome, message } : undefined;
 }
 
 function quote({ reason, message }: RestoreFailure): string {

@@ -188,7 +188,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl safekeepers check'],
   },
   ReplicaSealed: {
-    todo: 'In a protected cluster nothing: the operator restarts the pod, and `restore` replaces the seal. Otherwise restart the safekeeper with `restore`.',
+    todo: 'If its message says why `restore` has failed, remove that cause; then restart the safekeeper with `restore`, which replaces the seal. In a protected cluster the operator restarts the pod, unless the message says that it does not.',
     commands: ['kubectl safekeepers repair ID'],
   },
   ReplicaStuck: {
