@@ -3,12 +3,13 @@ import { setImmediate } from 'node:timers/promises';
 import { describeError, errorCode } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { openBlocking } from '../disk/blocking-directory.ts';
+import type { FileSystem } from '../disk/file-system.ts';
 import { isSeal } from '../disk/seal.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import { allocateWalBuffers } from '../safekeeper/wal/verify-wal.ts';
 import { readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
-import { inspectInTime } from './record-check.ts';
+import { inspectInTime, type RecordCheckOptions } from './record-check.ts';
 import { type Fault, faultAmong, ReplicaCheck } from './replica-check.ts';
 import type { RestoreOptions } from './restore-options.ts';
 
@@ -45,20 +46,8 @@ export async function checkDisk(
     return clock.monotonicMs() < endMs;
   };
   const faults: Faults = new Map();
-  const buffer = Buffer.allocUnsafeSlow(Math.max(limits.controlFileBytesMax, limits.walSegmentSizeMin) + 1);
   const safekeeperId = await readSafekeeperId(files, dataDirectory, undefined).catch(() => undefined);
-  const buffers = allocateWalBuffers();
-  const check = async (id: TenantTimelineId, directory: string, depth: (typeof DEPTHS)[number]) => {
-    // A safekeeper follows links.
-    const replica = { id, source: openBlocking(directory, true), hasTime, signal };
-    if (depth !== 'Records')
-      return await new ReplicaCheck({ ...replica, buffer }).find(depth, peers.get(formatTenantTimelineId(id)));
-    const findings = await inspectInTime({ ...replica, files, directory, safekeeperId, buffers });
-    return faultAmong(
-      findings.filter(({ kind }) => !SEEN_BEFORE.has(kind)),
-      checkTimeoutMs === Infinity,
-    );
-  };
+  const check = checkerFor({ files, safekeeperId, isThorough: checkTimeoutMs === Infinity, hasTime, signal });
   // Each start begins elsewhere, so that a large disk is covered over time.
   const first = Math.floor(clock.wallTimeMs()) % ids.length;
   const open = new Set([...ids.slice(first), ...ids.slice(0, first)]);
@@ -70,7 +59,7 @@ export async function checkDisk(
       const names = { tenant: id.tenantId, timeline: id.timelineId };
       let fault: Fault | undefined;
       try {
-        fault = await check(id, directory, depth);
+        fault = await check(id, directory, depth, peers.get(key));
         if (fault === undefined) continue;
       } catch (error) {
         signal.throwIfAborted();
@@ -88,4 +77,37 @@ export async function checkDisk(
     }
   }
   return faults;
+}
+
+/** Whether the replica in a directory has all its committed records, however long it takes to read them. */
+export async function isIntact(
+  files: FileSystem,
+  id: TenantTimelineId,
+  directory: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const check = checkerFor({ files, safekeeperId: undefined, isThorough: false, hasTime: async () => true, signal });
+  for (const depth of DEPTHS) if ((await check(id, directory, depth)) !== undefined) return false;
+  return true;
+}
+
+interface CheckerOptions extends Pick<RecordCheckOptions, 'files' | 'safekeeperId' | 'hasTime' | 'signal'> {
+  /** See {@link faultAmong}. */
+  readonly isThorough: boolean;
+}
+
+/** Checks one replica after another, each to one depth. */
+function checkerFor(options: CheckerOptions) {
+  const buffer = Buffer.allocUnsafeSlow(Math.max(limits.controlFileBytesMax, limits.walSegmentSizeMin) + 1);
+  const buffers = allocateWalBuffers();
+  return async (id: TenantTimelineId, directory: string, depth: (typeof DEPTHS)[number], peers?: PeerPositions) => {
+    // A safekeeper follows links.
+    const replica = { ...options, id, source: openBlocking(directory, true) };
+    if (depth !== 'Records') return await new ReplicaCheck({ ...replica, buffer }).find(depth, peers);
+    const findings = await inspectInTime({ ...replica, directory, buffers });
+    return faultAmong(
+      findings.filter(({ kind }) => !SEEN_BEFORE.has(kind)),
+      options.isThorough,
+    );
+  };
 }

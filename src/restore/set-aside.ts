@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { limits } from '../base/limits.ts';
 import { QUARANTINE_DIRECTORY_NAME } from '../disk/data-directory.ts';
-import { openInDirectory } from '../disk/directory-reads.ts';
 import { explainDiskFailures } from '../disk/disk-failure.ts';
 import { readSmallFile } from '../disk/durable.ts';
 import type { FileSystem } from '../disk/file-system.ts';
@@ -13,9 +12,9 @@ import { CONTROL_FILE_NAME, decodeControlFile } from '../safekeeper/control-file
 import { install } from '../transfer/timelines/install.ts';
 import { findWalEndOnDisk } from '../transfer/timelines/timeline.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
+import { isIntact } from './disk-check.ts';
 import { ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
-import { ReplicaCheck } from './replica-check.ts';
 
 // Reads a replica from its files, also one in quarantine, and puts that one back.
 
@@ -76,16 +75,7 @@ export async function findSetAside(
   return {
     status: ownStatus(replica),
     async putBack() {
-      const buffer = Buffer.allocUnsafeSlow(Math.max(limits.controlFileBytesMax, limits.walSegmentSizeMin) + 1);
-      const check = new ReplicaCheck({
-        id,
-        source: openInDirectory(files, path),
-        buffer,
-        hasTime: async () => true,
-        signal,
-      });
-      for (const depth of ['Ends', 'Segments', 'Records'] as const)
-        if ((await check.find(depth, undefined)) !== undefined) return false;
+      if (!(await isIntact(files, id, path, signal))) return false;
       await explainDiskFailures('a replica cannot be put back from quarantine', () =>
         replaceReplica(map, id, moveBack),
       );
