@@ -125,6 +125,7 @@ export const seedSchema = z
   .object({
     lsn: lsn().describe('Where it begins.'),
     relayUntilLsn: lsn().describe('Set if it serves the WAL up to here from remote storage.').optional(),
+    isProbe: flag().describe('Set if the restore container looks for later WAL in remote storage first.').optional(),
     term: decimal().describe('Term of the compute that has written last.'),
     foreignTerm: foreignTerm(),
     pgVersion: whole(1, 99).describe('Major version of Postgres.'),
@@ -206,6 +207,7 @@ export function seedEntry(seed: Seed): SeedEntry {
   return {
     lsn: formatLsn(seed.lsn),
     relayUntilLsn: optionalLsn(seed.relayUntilLsn),
+    isProbe: seed.isProbe === true || undefined,
     term: String(seed.term),
     foreignTerm: seed.foreignTerm?.toString(),
     pgVersion: seed.pgVersion,
@@ -220,6 +222,7 @@ export function seedOf(entry: SeedEntry): Seed {
   return {
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
     relayUntilLsn: parseLsn(entry.relayUntilLsn ?? ''),
+    isProbe: entry.isProbe,
     term: parseTerm(entry.term) ?? INITIAL_TERM,
     foreignTerm: parseTerm(entry.foreignTerm ?? ''),
     pgVersion: entry.pgVersion,

@@ -15,6 +15,13 @@ export type RestoreReport = z.output<typeof reportSchema>;
 /** Raise it when a container that is left as it was protects less than today's. `check` then prints its patch. */
 export const CONTAINER_REVISION = 1;
 
+/**
+ * The variable with the safekeeper's `--remote-storage`, and the prefix of those that the container has from the safekeeper's.
+ * Only a rescue reads them. As a flag, or under their own names, they would change every start.
+ */
+export const STORAGE_VARIABLE = 'RESCUE_REMOTE_STORAGE';
+export const INHERITED_PREFIX = 'RESCUE_ENV_';
+
 const peerSchema = z.object({
   /** Absent for a pod that has never reported one. */
   id: safekeeperId().optional(),

@@ -24,6 +24,7 @@ import { describeDeparted, exitCodeOf, summaryJson, summaryLines } from './resto
 import { followRoster } from '../restore/follow-roster.ts';
 import { BY_FLAGS, type Placement } from '../restore/placement.ts';
 import { stoppedSafekeeper } from '../restore/stopped-safekeeper.ts';
+import { inheritedStorage } from '../restore/pod/inherited-storage.ts';
 import { isInPod, PodReport } from '../restore/pod/pod-report.ts';
 import { prepareVolume } from '../restore/pod/pod-volume.ts';
 import { startCommand } from '../restore/pod/start-command.ts';
@@ -138,6 +139,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       diskUsage: nodeDiskUsage,
       http,
       remoteStorage,
+      findRemoteTail: inheritedStorage(process.env),
       tally,
       random: randomName,
       ...common,

@@ -132,7 +132,7 @@ function lastOf(
  * Leaves out uploads from before the timeline was lost and created again. Nobody deletes them, and their terms say
  * nothing about the new log.
  */
-function withoutStale(partials: readonly PartialUpload[]): PartialUpload[] {
+export function withoutStale(partials: readonly PartialUpload[]): PartialUpload[] {
   const current = partials.filter((partial) => !partials.some((other) => supersedes(other, partial)));
   return current.length > 0 ? current : [...partials];
 }

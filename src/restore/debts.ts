@@ -2,7 +2,7 @@ import { mapBounded } from '../base/concurrency.ts';
 import type { Logger } from '../base/log.ts';
 import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
-import { isLasting, type RestoreFailure } from '../domain/start/restore-failure.ts';
+import { isLasting, REMOTE_WAL_UNREADABLE, type RestoreFailure } from '../domain/start/restore-failure.ts';
 import { type Circumstances, type Debt, isWorthWaiting, mustSeal, type OwnState } from '../domain/start/start-rule.ts';
 import type { Stop, TimelineOutcome } from './outcome.ts';
 import type { Told } from './restore-options.ts';
@@ -64,11 +64,12 @@ export class Debts {
     return [...this.open].filter(([key, debt]) => isWorthWaiting(debt, holderCount, timelines.has(key))).length;
   }
 
-  /** Why some are left: by a lasting reason if there is one, otherwise by the first. */
+  /** Why some are left: by what holds up a rescue, then by a lasting reason, otherwise by the first. */
   failure(stopped: Stop | undefined): RestoreFailure | undefined {
     const all = [...this.open.values()];
     const causes = all.flatMap(({ refusal, why }) => (refusal === undefined ? [] : { reason: refusal, message: why }));
-    const cause = stopped ?? causes.find(isLasting) ?? causes[0];
+    const cause =
+      stopped ?? causes.find(({ reason }) => reason === REMOTE_WAL_UNREADABLE) ?? causes.find(isLasting) ?? causes[0];
     if (cause === undefined) return undefined;
     const affected = all.filter(({ refusal }) => stopped !== undefined || refusal === cause.reason);
     return { ...cause, count: affected.length, timelines: affected.map(({ id }) => id.timelineId) };

@@ -14,6 +14,7 @@ import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { Faults } from './disk-check.ts';
 import type { KnownTimeline } from './inventory.ts';
+import type { FindRemoteTail } from './remote-tail.ts';
 import type { Told } from './restore-options.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
@@ -50,6 +51,7 @@ export interface RestoreContext {
   readonly quarantinedTerms: ReadonlyMap<string, Term>;
   readonly transfers: TransferRegistry;
   readonly remoteStorage: RemoteStorage | undefined;
+  readonly findRemoteTail?: FindRemoteTail | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }

@@ -14,6 +14,7 @@ import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
 import type { StorageControllerClient } from '../safekeeper/storage-controller.ts';
 import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { PeerServerAddress } from './peer-server.ts';
+import type { FindRemoteTail } from './remote-tail.ts';
 import type { Tally } from './tally.ts';
 
 /** What the operator knows of one timeline. */
@@ -102,6 +103,8 @@ export interface RestoreOptions {
   /** For requests to other safekeepers. The caller closes it. */
   readonly http: HttpClient;
   readonly remoteStorage: RemoteStorage | undefined;
+  /** Reads the safekeeper's own remote storage for a rescue; undefined where that is not known. */
+  readonly findRemoteTail?: FindRemoteTail | undefined;
   /** Counts running copies. */
   readonly transfers: TransferRegistry;
   readonly tally: Tally;

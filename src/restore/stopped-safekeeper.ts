@@ -15,7 +15,7 @@ import type { PeerPositions } from '../domain/start/peer-hints.ts';
 import type { Term } from '../domain/term.ts';
 import { copyCommitted } from '../transfer/recipient/committed-prefix.ts';
 import { pullFrom } from '../transfer/recipient/pull.ts';
-import { createTimeline } from '../transfer/timelines/create-timeline.ts';
+import { createTimeline, type SegmentFile } from '../transfer/timelines/create-timeline.ts';
 import { claimDataDirectory, readSafekeeperId } from '../transfer/timelines/safekeeper-identity.ts';
 import { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import {
@@ -68,7 +68,7 @@ export interface StoppedSafekeeper {
   readonly pull: typeof pullFrom;
   readonly copyAhead: typeof copyCommitted;
   /** What is there goes to quarantine; returns its path. */
-  plant(map: TimelineMap, id: TenantTimelineId, seed: Seed): Promise<string | undefined>;
+  plant(map: TimelineMap, id: TenantTimelineId, seed: Seed, lastSegment?: SegmentFile): Promise<string | undefined>;
   /** The timeline's replica that went to quarantine last, if that can be read. */
   findSetAside(map: TimelineMap, id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
   /** Moves a replica to quarantine, and returns its new path. */
@@ -125,10 +125,10 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
     }),
     pull: pullFrom,
     copyAhead: copyCommitted,
-    plant: (map, id, seed) =>
+    plant: (map, id, seed, lastSegment) =>
       explainDiskFailures('the seed of a rescue cannot be written', async () => {
-        const create = () =>
-          createTimeline(map, { ...id, ...seedSettings(seed).server, ...seedSettings(seed), term: writerOf(seed) });
+        const settings = { ...seedSettings(seed).server, ...seedSettings(seed), term: writerOf(seed), lastSegment };
+        const create = () => createTimeline(map, { ...id, ...settings });
         if ((await files.status(directoryOf(id))) !== undefined) return await replaceReplica(map, id, create);
         await create();
         return undefined;

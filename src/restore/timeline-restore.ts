@@ -16,10 +16,13 @@ import { knownMembers } from '../domain/members/known-members.ts';
 import type { SpaceEvidence } from '../domain/observation.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
 import { hasMoreThanIsLeft, whyOutdated } from '../domain/start/outdated.ts';
-import { isSeed, objectionToSeed } from '../domain/rescue/seed.ts';
+import type { Baseline } from '../domain/replicas/baseline.ts';
+import { isRelayFrom, isSeed, objectionToSeed, type Seed } from '../domain/rescue/seed.ts';
+import { REMOTE_WAL_UNREADABLE } from '../domain/start/restore-failure.ts';
 import type { TimelineOutcome } from './outcome.ts';
 import { mayBeHollow, ownStatus } from './own-replica.ts';
 import { replaceReplica } from './quarantine.ts';
+import type { RemoteTail } from './remote-tail.ts';
 import type { RestoreContext } from './restore-context.ts';
 
 /** State of a timeline's restore after a step. */
@@ -134,15 +137,15 @@ export class TimelineRestore implements AsyncDisposable {
 
   /** Undefined unless a rescue wants a seed here, and the timeline has not gone on without it. */
   private async plant(signal: AbortSignal): Promise<Step | undefined> {
-    const { map, own, claimDirectory, log } = this.context;
+    const { map, log } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
     const told = this.context.told.timelines.get(formatTenantTimelineId(id));
     if (told?.seed === undefined) return undefined;
     const { seed } = told;
     const present = this.present();
     const status = present === undefined ? undefined : ownStatus(present);
-    if (status !== undefined && isSeed(status, seed))
-      return ended({ kind: 'Restored', ...PLANTED, flushLsn: seed.lsn });
+    if (status !== undefined && (isSeed(status, seed) || (seed.isProbe === true && isRelayFrom(status, seed))))
+      return ended({ kind: 'Restored', ...PLANTED, flushLsn: status.flushLsn });
     const objection = objectionToSeed(
       seed,
       { id: map.safekeeperId, status },
@@ -154,8 +157,28 @@ export class TimelineRestore implements AsyncDisposable {
       log.info({ tenant: id.tenantId, timeline: id.timelineId, problem: objection.message }, 'no seed is planted');
       return undefined;
     }
+    return ended(await this.probeAndPlant(seed, told.positions.baseline, signal));
+  }
+
+  /** Storage that fails has not said that it has nothing, so nothing is planted then. */
+  private async probeAndPlant(
+    seed: Seed,
+    baseline: Baseline | undefined,
+    signal: AbortSignal,
+  ): Promise<TimelineOutcome> {
+    const { map, own, claimDirectory, findRemoteTail } = this.context;
+    const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
+    let tail: RemoteTail | undefined;
+    try {
+      if (seed.isProbe === true) tail = await findRemoteTail?.(id, seed, baseline, signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      return { kind: 'Failed', reason: REMOTE_WAL_UNREADABLE, message: `${describeError(error)}.` };
+    }
     await claimDirectory();
-    return ended({ kind: 'Restored', ...PLANTED, flushLsn: seed.lsn, setAside: await own.plant(map, id, seed) });
+    const relayUntilLsn = tail?.endLsn ?? seed.relayUntilLsn;
+    const setAside = await own.plant(map, id, { ...seed, relayUntilLsn }, tail?.lastSegment);
+    return { kind: 'Restored', ...PLANTED, flushLsn: relayUntilLsn ?? seed.lsn, setAside };
   }
 
   /** Undefined unless there is a replica that stays. */

@@ -1373,6 +1373,9 @@ spec:
                                       maxItems: 32
                                       type: array
                                       x-kubernetes-list-type: atomic
+                                    isProbe:
+                                      description: Set if the restore container looks for later WAL in remote storage first.
+                                      type: boolean
                                     lsn:
                                       description: Where it begins.
                                       maxLength: 17

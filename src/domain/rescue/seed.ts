@@ -14,6 +14,8 @@ export interface Seed {
   readonly lsn: Lsn;
   /** Makes it a relay: it claims the WAL up to here, and its safekeeper serves that from remote storage. */
   readonly relayUntilLsn: Lsn | undefined;
+  /** `restore` lists remote storage first, and plants a relay instead if it finds later WAL there. */
+  readonly isProbe?: boolean | undefined;
   /** Of the compute that has written last, as far as that is known. The seed names it as its writer, and no higher one. */
   readonly term: Term;
   /** Of a compute that has started on outdated replicas, and written another history there. */
@@ -44,6 +46,11 @@ export function isRelay(status: ReplicaStatus): boolean {
 export function isSeed(status: ReplicaStatus, { lsn, relayUntilLsn }: Pick<Seed, 'lsn' | 'relayUntilLsn'>): boolean {
   const { timelineStartLsn, flushLsn, termHistory = [] } = status;
   return timelineStartLsn === lsn && flushLsn === (relayUntilLsn ?? lsn) && termHistory.length <= 1 && !hasWal(status);
+}
+
+/** Whether the replica is a relay that begins at the seed, however far it reaches. */
+export function isRelayFrom(status: ReplicaStatus, { lsn }: Pick<Seed, 'lsn'>): boolean {
+  return isRelay(status) && isSeed(status, { lsn, relayUntilLsn: status.flushLsn });
 }
 
 /** Whether a compute was elected on the seed. */

@@ -7,6 +7,9 @@ export interface RestoreFailure {
   readonly timelines: readonly string[];
 }
 
+/** A rescue has asked for the WAL in remote storage, which could not be read. */
+export const REMOTE_WAL_UNREADABLE = 'RemoteWalUnreadable';
+
 /** They lie in the program or its settings. Peers that are away, a full disk or a broken copy may be different next time. */
 const LASTING: ReadonlySet<string> = new Set([
   'PostgresVersionUnknown',

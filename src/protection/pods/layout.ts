@@ -21,7 +21,7 @@ export interface LayoutProblem {
 /** The program with a flag behind it. */
 const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
 
-function commandOf({ command = [], args = [] }: Container): string {
+export function commandOf({ command = [], args = [] }: Container): string {
   return [...command, ...args].join(' ');
 }
 
@@ -54,12 +54,15 @@ export function flagValue(container: Container, flag: string): string | undefine
   const value = written?.replaceAll(/\$(?:\(\w+\)|\{\w+\}|\w+)/g, (reference) => {
     const name = reference.replaceAll(/\W/g, '');
     // Kubernetes expands $(NAME) before any script runs.
-    const isAssigned =
-      !reference.startsWith('$(') &&
-      new RegExp(`${name}=|(^|[\\s;])(\\.|source|eval|read) `).test(commandOf(container));
+    const isAssigned = !reference.startsWith('$(') && mayAssign(container, name);
     return (isAssigned ? undefined : container.env?.findLast((each) => each.name === name)?.value) ?? reference;
   });
   return value === undefined || /[$`\\]|^$/.test(value) ? undefined : value;
+}
+
+/** Whether the container's script may give the variable another value. */
+export function mayAssign(container: Container, name: string): boolean {
+  return new RegExp(`${name}=|(^|[\\s;])(\\.|source|eval|read) `).test(commandOf(container));
 }
 
 export function declaredId(pod: Pod): number | undefined {

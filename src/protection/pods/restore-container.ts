@@ -5,6 +5,7 @@ import type { ClusterView } from './cluster-view.ts';
 import { layoutOf, learnedFor } from './identities.ts';
 import { type LayoutProblem, subPathVariables } from './layout.ts';
 import type { Container, Pod, SecurityContext, Volume } from './pod.ts';
+import { storageAccessOf } from './storage-access.ts';
 
 /** What a pod gets, from the webhook or from a printed patch. */
 export interface Injection {
@@ -31,6 +32,7 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
   const fields = { POD_NAME: 'metadata.name', POD_NAMESPACE: 'metadata.namespace', POD_IP: 'status.podIP' };
   const inherited = main.env?.filter((each) => subPathVariables(mount).includes(each.name)) ?? [];
   const own = Object.entries(fields).map(([key, fieldPath]) => ({ name: key, valueFrom: { fieldRef: { fieldPath } } }));
+  const storage = storageAccessOf(main);
   const container: Container = {
     name,
     image,
@@ -47,8 +49,14 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
       ...inherited,
       ...own.filter((each) => inherited.every((other) => other.name !== each.name)),
       ...(isTaken ? [{ name: 'CONTAINER_NAME', value: name }] : []),
+      ...(storage?.env ?? []),
     ],
-    volumeMounts: [mount, { name: VOLUME, mountPath: MOUNT_PATH, readOnly: true }],
+    ...(storage?.envFrom === undefined ? {} : { envFrom: storage.envFrom }),
+    volumeMounts: [
+      mount,
+      { name: VOLUME, mountPath: MOUNT_PATH, readOnly: true },
+      ...(storage?.mounts.filter(({ mountPath }) => mountPath !== mount.mountPath) ?? []),
+    ],
     // Those of the safekeeper pass the same quotas and policies, and reserve nothing more.
     resources: main.resources ?? {},
     securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),

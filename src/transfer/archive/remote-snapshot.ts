@@ -253,7 +253,7 @@ function behindHeader(boundaryLsn: Lsn, walSegmentSize: number): Lsn {
 }
 
 /** The uploaded segments as a source of WAL. */
-class UploadedObjects implements WalSource {
+export class UploadedObjects implements WalSource {
   private readonly storage: RemoteStorage;
   private readonly id: TenantTimelineId;
   private readonly wal: UploadedWal;

@@ -14,6 +14,11 @@ import { install } from './install.ts';
 import type { Timeline } from './timeline.ts';
 import type { TimelineMap } from './timeline-map.ts';
 
+export interface SegmentFile {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+}
+
 export interface CreateTimelineRequest extends TenantTimelineId {
   readonly membership: Membership;
   /** `server_version_num`, for example 150020. */
@@ -26,6 +31,8 @@ export interface CreateTimelineRequest extends TenantTimelineId {
   readonly commitLsn: Lsn | undefined;
   /** The term in which its log counts as written; by default none. */
   readonly term?: Term;
+  /** The file of the segment in which it ends; by default none. */
+  readonly lastSegment?: SegmentFile | undefined;
 }
 
 export type CreateTimelineOutcome =
@@ -51,6 +58,9 @@ export async function createTimeline(map: TimelineMap, request: CreateTimelineRe
   const timeline = await explainDiskFailures('the timeline cannot be created', async () => {
     await using temp = await map.createTempDirectory(id);
     await writeFileDurably(map.files, join(temp.path, CONTROL_FILE_NAME), encodeControlFile(controlFile));
+    const { lastSegment } = request;
+    if (lastSegment !== undefined)
+      await writeFileDurably(map.files, join(temp.path, lastSegment.name), lastSegment.bytes);
     return await install(map, mark, { path: temp.path, controlFile, flushLsn: controlFile.commitLsn });
   });
   return { kind: 'Created', timeline };

@@ -1,0 +1,108 @@
+import { INHERITED_PREFIX, STORAGE_VARIABLE } from '../../api/roster.ts';
+import { commandOf, mayAssign, mountOf } from './layout.ts';
+import type { Container, VolumeMount } from './pod.ts';
+
+/** What another container of the pod needs to read the safekeeper's remote storage. */
+export interface StorageAccess {
+  readonly env: Variable[];
+  readonly envFrom?: Container['envFrom'];
+  readonly mounts: VolumeMount[];
+}
+
+type Variable = NonNullable<Container['env']>[number];
+
+const FLAG = '--remote-storage';
+/** In a script: a table, or a variable that has one. */
+const IN_SCRIPT = /--remote-storage(?:=|[\s\\]+)["']?(\{(?:\$\{\w+\}|[^{}]){1,2000}\}|\$[({]?\w+[)}]?)/;
+const REFERENCE = /\$\((\w+)\)/g;
+const TABLE_LENGTH_MAX = 2_000;
+
+/** Undefined unless the spec shows a bucket of S3, or a directory on a volume. */
+export function storageAccessOf(safekeeper: Container): StorageAccess | undefined {
+  const table = tableOf(safekeeper);
+  if (table === undefined) return undefined;
+  const own = { name: STORAGE_VARIABLE, value: withPrefix(table) };
+  const [, directory] = /\blocal_path\s*=\s*["'](\/[^"'$]*)["']/.exec(table) ?? [];
+  if (directory !== undefined) {
+    const mounts = mountsOf(safekeeper, [directory]);
+    return mounts.length === 0 ? undefined : { env: [own], mounts };
+  }
+  // A bucket with neither is one of Google Cloud Storage.
+  if (!/\bbucket_name\s*=/.test(table) || !/\b(bucket_region|endpoint)\s*=/.test(table)) return undefined;
+  const variables = variablesFor(safekeeper, table);
+  const files = variables.flatMap(({ name, value }) => (/^AWS_\w+_FILE$/.test(name) ? (value ?? []) : []));
+  return {
+    env: [...variables.map(inherit), own],
+    envFrom: safekeeper.envFrom?.map(({ prefix = '', ...source }) => ({
+      ...optional(source, 'secretRef', 'configMapRef'),
+      prefix: INHERITED_PREFIX + prefix,
+    })),
+    mounts: mountsOf(safekeeper, files),
+  };
+}
+
+/** With constants filled in, and other variables as `$(NAME)`. */
+function tableOf(container: Container): string | undefined {
+  const words = [...(container.command ?? []), ...(container.args ?? [])];
+  const given = words.includes(FLAG)
+    ? words[words.indexOf(FLAG) + 1]
+    : words.find((word) => word.startsWith(`${FLAG}=`))?.slice(FLAG.length + 1);
+  const written = given ?? tableInScript(container);
+  if (written === undefined || written.length > TABLE_LENGTH_MAX) return undefined;
+  const table = written.replaceAll(REFERENCE, (reference, name: string) => {
+    const { value = reference } = container.env?.findLast((each) => each.name === name) ?? {};
+    return value.slice(0, TABLE_LENGTH_MAX + 1);
+  });
+  return table.length > TABLE_LENGTH_MAX ? undefined : table;
+}
+
+function tableInScript(container: Container): string | undefined {
+  const [, written] = IN_SCRIPT.exec(commandOf(container)) ?? [];
+  const table = written
+    ?.replaceAll(/\\?\n/g, ' ')
+    .replaceAll('\\"', '"')
+    .replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (reference, braced?: string, bare?: string) => {
+      const name = braced ?? bare ?? '';
+      return mayAssign(container, name) ? reference : `$(${name})`;
+    });
+  // What a shell computes, or joins from differently quoted parts, is unknown.
+  return table === undefined || /[$`]|"'|'"/.test(table.replaceAll(REFERENCE, '')) ? undefined : table;
+}
+
+/** Those of AWS, and all that they or the table refer to. A variable can only refer to earlier ones. */
+function variablesFor({ env = [] }: Container, table: string): Variable[] {
+  const referredBy = (text: string) => [...text.matchAll(REFERENCE)].map(([, name]) => name);
+  const needed = new Set(referredBy(table));
+  const found: Variable[] = [];
+  for (const variable of env.toReversed()) {
+    if (!variable.name.startsWith('AWS_') && !needed.has(variable.name)) continue;
+    for (const name of referredBy(variable.value ?? '')) needed.add(name);
+    found.push(variable);
+  }
+  return found.toReversed();
+}
+
+function inherit({ name, value, valueFrom }: Variable): Variable {
+  const source =
+    valueFrom === undefined
+      ? { value: withPrefix(value ?? '') }
+      : { valueFrom: optional(valueFrom, 'secretKeyRef', 'configMapKeyRef') };
+  return { name: INHERITED_PREFIX + name, ...source };
+}
+
+function withPrefix(text: string): string {
+  return text.replaceAll(REFERENCE, `$$(${INHERITED_PREFIX}$1)`);
+}
+
+/** A missing Secret is the safekeeper's problem, and must not look like one of `restore`. */
+function optional<Source extends object>(source: Source, ...keys: ReadonlyArray<keyof Source>): Source {
+  const given = keys.filter((key) => source[key] !== undefined);
+  return { ...source, ...Object.fromEntries(given.map((key) => [key, { ...source[key], optional: true }])) };
+}
+
+/** Read-only. A `subPathExpr` would need its variables under their own names. */
+function mountsOf(container: Container, paths: readonly string[]): VolumeMount[] {
+  return [...new Set(paths.flatMap((path) => mountOf(container, path) ?? []))]
+    .filter(({ subPathExpr }) => subPathExpr === undefined)
+    .map(({ mountPropagation: _propagation, ...mount }) => ({ ...mount, readOnly: true }));
+}

@@ -1,0 +1,33 @@
+import { INHERITED_PREFIX, STORAGE_VARIABLE } from '../../api/roster.ts';
+import { Failure } from '../../base/failure.ts';
+import { randomName } from '../../base/random-name.ts';
+import { parseRemoteStorageLocation } from '../../remote-storage/location.ts';
+import { openRemoteStorage } from '../../remote-storage/open-remote-storage.ts';
+import type { FindRemoteTail } from '../remote-tail.ts';
+
+/**
+ * Reads the remote storage of the pod's safekeeper; undefined when the container was not told which that is. Nothing is parsed
+ * or opened before a rescue asks. `environment` is the one in which the AWS SDK looks for credentials.
+ */
+export function inheritedStorage(environment: NodeJS.ProcessEnv): FindRemoteTail | undefined {
+  const table = environment[STORAGE_VARIABLE];
+  if (table === undefined) return undefined;
+  let outage: Failure | undefined;
+  return async (...request) => {
+    // The safekeeper waits meanwhile, so not every timeline runs into the same timeout.
+    if (outage !== undefined) throw outage;
+    const [, unset] = new RegExp(`\\$\\(${INHERITED_PREFIX}(\\w+)\\)`).exec(table) ?? [];
+    if (unset !== undefined)
+      throw new Failure('InvalidRemoteStorage', `--remote-storage of the safekeeper uses ${unset}, which is not set`);
+    for (const [name, value] of Object.entries(environment))
+      if (name.startsWith(`${INHERITED_PREFIX}AWS_`)) environment[name.slice(INHERITED_PREFIX.length)] = value;
+    const { findRemoteTail } = await import('../remote-tail.ts');
+    await using storage = openRemoteStorage(parseRemoteStorageLocation(table), randomName);
+    try {
+      return await findRemoteTail(storage, ...request);
+    } catch (error) {
+      if (error instanceof Failure && error.reason === 'RemoteStorageUnreachable') outage = error;
+      throw error;
+    }
+  };
+}

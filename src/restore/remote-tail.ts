@@ -1,0 +1,92 @@
+import type { TenantTimelineId } from '../domain/ids.ts';
+import { type Lsn, minLsn } from '../domain/lsn.ts';
+import type { Baseline } from '../domain/replicas/baseline.ts';
+import { mayContinue, soundEndOf } from '../domain/rescue/partial-segments.ts';
+import { type Seed, SEGMENT_BYTES, seedSettings } from '../domain/rescue/seed.ts';
+import { readRemoteWal, withoutStale } from '../inspect/remote-wal.ts';
+import { type RemoteStorage, remoteStorageFailed } from '../remote-storage/remote-storage.ts';
+import { allocateWalBuffers, verifyWal } from '../safekeeper/wal/verify-wal.ts';
+import { LONG_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from '../safekeeper/wal/wal-page.ts';
+import { partialSegmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
+import { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
+import type { SegmentFile } from '../transfer/timelines/create-timeline.ts';
+
+/** The WAL in remote storage that continues a seed without a gap. */
+export interface RemoteTail {
+  /** End of its last whole record. */
+  readonly endLsn: Lsn;
+  /** Set if it ends in a partial segment. A safekeeper finds only the whole ones by itself. */
+  readonly lastSegment: SegmentFile | undefined;
+}
+
+/** Undefined when there is none. Failures are those of the remote storage. */
+export type FindRemoteTail = (
+  id: TenantTimelineId,
+  seed: Seed,
+  baseline: Baseline | undefined,
+  signal: AbortSignal,
+) => Promise<RemoteTail | undefined>;
+
+const PIECE_BYTES = 1024 * 1024;
+
+const segmentOf = (position: Lsn) => segmentNumber(position, SEGMENT_BYTES);
+const startOf = (position: Lsn) => segmentStart(segmentOf(position), SEGMENT_BYTES);
+const offsetOf = (position: Lsn) => Number(position - startOf(position));
+
+/** Checks every record, and writes nothing. */
+export async function findRemoteTail(
+  storage: RemoteStorage,
+  ...[id, seed, baseline, signal]: Parameters<FindRemoteTail>
+): Promise<RemoteTail | undefined> {
+  const { ranges, partials } = await readRemoteWal(storage, id, signal);
+  const buffers = allocateWalBuffers();
+  const verify = (objects: UploadedObjects, startLsn: Lsn, limitLsn?: Lsn) => {
+    const stretch = { ...seedSettings(seed).server, startLsn, limitLsn, insideRecord: false };
+    return verifyWal(objects, stretch, buffers, { breakCountMax: 1, oddityCountMax: 0 }, signal);
+  };
+  const fromLsn = startOf(seed.lsn);
+  const toLsn = ranges.find((range) => range.fromLsn <= seed.lsn && seed.lsn < range.toLsn)?.toLsn ?? fromLsn;
+  const stored = { fromLsn, toLsn, walSegmentSize: SEGMENT_BYTES, partial: undefined };
+  const whole = await verify(new UploadedObjects(storage, id, stored, signal), seed.lsn);
+  // Earlier than their end if one of them is damaged, or of another history.
+  const lastLsn = minLsn(toLsn, startOf(whole.breaks[0]?.lsn ?? toLsn));
+  const logs = withoutStale(partials.filter((partial) => mayContinue(partial, seed, baseline)));
+  let best: { readonly endLsn: Lsn; readonly objects?: UploadedObjects } = { endLsn: whole.endLsn };
+  for (const partial of logs.filter(({ flushLsn }) => startOf(flushLsn) === lastLsn)) {
+    const limitLsn = soundEndOf(partial, logs, seed, baseline);
+    const objects = new UploadedObjects(storage, id, { ...stored, toLsn: lastLsn, partial }, signal);
+    if (limitLsn <= best.endLsn || (await isFromBefore(objects, lastLsn, baseline))) continue;
+    const { endLsn } = await verify(objects, whole.endLsn, limitLsn);
+    if (endLsn > best.endLsn && startOf(endLsn) === lastLsn) best = { endLsn, objects };
+  }
+  const { endLsn, objects } = best;
+  if (endLsn <= seed.lsn) return undefined;
+  return { endLsn, lastSegment: objects === undefined ? undefined : await readLastSegment(storage, objects, endLsn) };
+}
+
+/**
+ * Terms may begin anew when a timeline does, so they do not show every upload from before that. But the first segment of the
+ * new replicas has nothing but page headers before their start.
+ */
+async function isFromBefore(objects: UploadedObjects, segmentLsn: Lsn, baseline: Baseline | undefined) {
+  if (baseline === undefined || (baseline.rescue ?? baseline.replacedBytes) === undefined) return false;
+  if (startOf(baseline.startLsn) !== segmentLsn || baseline.startLsn === segmentLsn) return false;
+  const end = offsetOf(baseline.startLsn);
+  const start = Math.max(0, end - WAL_PAGE_BYTES);
+  const bytes = await objects.read(segmentOf(segmentLsn), start, end - start);
+  return bytes.some((byte, at) => byte !== 0 && (start + at) % WAL_PAGE_BYTES >= LONG_PAGE_HEADER_BYTES);
+}
+
+/** With zeros behind `endLsn`, because a safekeeper takes every record that it finds there. */
+async function readLastSegment(storage: RemoteStorage, objects: UploadedObjects, endLsn: Lsn): Promise<SegmentFile> {
+  const [segment, end] = [segmentOf(endLsn), offsetOf(endLsn)];
+  const name = partialSegmentFileName(segment, SEGMENT_BYTES);
+  const bytes = Buffer.alloc(SEGMENT_BYTES);
+  for (let position = 0; position < end; position += PIECE_BYTES) {
+    const sizeBytes = Math.min(PIECE_BYTES, end - position);
+    const piece = await objects.read(segment, position, sizeBytes);
+    if (piece.length !== sizeBytes) throw remoteStorageFailed(storage, `the upload of ${name} has shrunk`, undefined);
+    bytes.set(piece, position);
+  }
+  return { name, bytes };
+}

@@ -1,0 +1,204 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { parseTypedTimeline } from '../../src/domain/ids.ts';
+import { type Lsn, lsn } from '../../src/domain/lsn.ts';
+import { INVALID_GENERATION } from '../../src/domain/membership.ts';
+import type { Baseline } from '../../src/domain/replicas/baseline.ts';
+import { type Seed, SEGMENT_BYTES } from '../../src/domain/rescue/seed.ts';
+import type { RestoreFailure } from '../../src/domain/start/restore-failure.ts';
+import { term } from '../../src/domain/term.ts';
+import { inheritedStorage } from '../../src/restore/pod/inherited-storage.ts';
+import { decodeControlFile } from '../../src/safekeeper/control-file/control-file-codec.ts';
+import { segmentFileName, segmentNumber } from '../../src/safekeeper/wal/wal-segment.ts';
+import { filesOf, MEMBERS, run, startPeer, temporaryData, TENANT, TIMELINES } from '../support/restore/harness.ts';
+import { generateWal } from '../support/safekeeper/wal-generator.ts';
+
+const [FIRST = ''] = TIMELINES;
+const ID = parseTypedTimeline(TENANT, FIRST)!;
+const [ONE, TWO] = [BigInt(SEGMENT_BYTES), 2n * BigInt(SEGMENT_BYTES)];
+const START = lsn(TWO - 100_000n);
+
+/** Segments 1 and 2, and the ends of their records. Record 33 is the one that crosses into the second. */
+const WAL = Buffer.alloc(2 * SEGMENT_BYTES);
+const ENDS: Lsn[] = [];
+const records = Array.from({ length: 60 }, () => ({ kind: 'Data', sizeBytes: 3_000 }) as const);
+const onRecord = ({ endLsn }: { endLsn: Lsn }) => void ENDS.push(endLsn);
+for (const piece of generateWal({ startLsn: START, segmentSize: SEGMENT_BYTES, pgVersion: 170_000, records, onRecord }))
+  WAL.set(piece.bytes, Number(piece.lsn - ONE));
+const end = (record: number) => ENDS[record]!;
+
+const SEED: Seed = {
+  lsn: end(5),
+  relayUntilLsn: undefined,
+  isProbe: true,
+  term: term(0n),
+  foreignTerm: undefined,
+  membership: MEMBERS,
+  pgVersion: 17,
+  gone: [],
+};
+/** Term 3 has written from the start, and term 5 behind record 10. */
+const RECORD: Baseline = {
+  startLsn: START,
+  commitLsn: START,
+  endLsn: end(12),
+  term: term(5n),
+  terms: [
+    { term: term(3n), lsn: START },
+    { term: term(5n), lsn: end(10) },
+  ],
+  generation: INVALID_GENERATION,
+  readAtMs: 0,
+};
+
+let remote: ReturnType<typeof temporaryData>;
+const objects = () => join(remote.path, TENANT, FIRST);
+const storageAt = (path: string) => inheritedStorage({ RESCUE_REMOTE_STORAGE: `{local_path='${path}'}` })!;
+const nameOf = (position: bigint) => segmentFileName(segmentNumber(lsn(position), SEGMENT_BYTES), SEGMENT_BYTES);
+const bytesUntil = (until: bigint) => WAL.subarray(until < TWO ? 0 : SEGMENT_BYTES, Number(until - ONE));
+
+beforeEach(() => {
+  remote = temporaryData();
+  mkdirSync(objects(), { recursive: true });
+});
+afterEach(() => remote[Symbol.dispose]());
+
+function uploadWhole(bytes = WAL.subarray(0, SEGMENT_BYTES)): void {
+  writeFileSync(join(objects(), nameOf(ONE)), bytes);
+}
+
+function upload(owner: number, writer: number, flushed: number, committed = flushed, damaged?: number): void {
+  const hex = (record: number) => end(record).toString(16).toUpperCase().padStart(16, '0');
+  const bytes = Buffer.from(bytesUntil(end(flushed)));
+  if (damaged !== undefined) bytes[Number(end(damaged) % ONE) - 100]! ^= 1;
+  const name = `${nameOf(end(flushed))}_${writer}_${hex(flushed)}_${hex(committed)}_sk${owner}.partial`;
+  writeFileSync(join(objects(), name), bytes);
+}
+
+/** The last record that is taken. */
+async function taken(seed: Partial<Seed> = {}, record: Partial<Baseline> = {}): Promise<number | undefined> {
+  const { signal } = new AbortController();
+  const tail = await storageAt(remote.path)(ID, { ...SEED, ...seed }, { ...RECORD, ...record }, signal);
+  return tail && ENDS.indexOf(tail.endLsn);
+}
+
+test('nothing is taken from an empty bucket, from before the seed, or from behind a gap', async () => {
+  expect(await taken()).toBeUndefined();
+  upload(1, 3, 5);
+  upload(2, 5, 50);
+  expect(await taken()).toBeUndefined();
+});
+
+test('whole segments count up to their last whole record, and the furthest partial one continues them', async () => {
+  uploadWhole();
+  upload(3, 5, 20);
+  expect(await taken()).toBe(32);
+  upload(1, 5, 40);
+  upload(2, 5, 50, 45);
+  expect(await taken()).toBe(50);
+});
+
+test('a damaged record ends the WAL, unless another safekeeper has uploaded it', async () => {
+  upload(1, 5, 30, 30, 15);
+  expect(await taken()).toBe(14);
+  upload(2, 5, 20);
+  expect(await taken()).toBe(20);
+});
+
+test('a whole segment of another history does not hide the partial one', async () => {
+  uploadWhole(Buffer.alloc(SEGMENT_BYTES, 7));
+  upload(1, 5, 20);
+  expect(await taken()).toBe(20);
+});
+
+test('of an earlier term only what it had committed is taken', async () => {
+  upload(1, 3, 30, 8);
+  expect(await taken()).toBe(8);
+  upload(2, 5, 25, 14);
+  expect(await taken()).toBe(25);
+  expect(await taken({ term: term(6n) })).toBe(14);
+  upload(3, 6, 16);
+  expect(await taken()).toBe(16);
+});
+
+test.each<[string, number, number, Partial<Seed>, Partial<Baseline>]>([
+  ['is older than the writer at the seed', 2, 9, {}, {}],
+  ['has committed where a later term has written', 3, 20, {}, {}],
+  ['is of a later term that lacks known commits', 6, 11, {}, {}],
+  ['is of the foreign compute', 6, 20, { foreignTerm: term(6n) }, {}],
+  ['is older than the last rescue', 4, 20, {}, { terms: [], rescue: 'a' }],
+  ['has WAL from before the last rescue', 9, 20, {}, { startLsn: end(2), rescue: 'a' }],
+  ['is the copy of a relay', 0, 20, {}, { terms: [], term: term(0n) }],
+])('a partial segment that %s is left', async (_, writer, flushed, seed, record) => {
+  upload(1, writer, flushed);
+  expect(await taken(seed, record)).toBeUndefined();
+});
+
+test('one that was written since the last rescue is taken', async () => {
+  upload(1, 5, 20);
+  expect(await taken({}, { rescue: 'a' })).toBe(20);
+});
+
+async function restoreWith(data: string, seed: Seed, storage: string) {
+  await using first = await startPeer(1, []);
+  await using second = await startPeer(2, []);
+  const positions = { baseline: RECORD, replicas: new Map() };
+  const timeline = { id: ID, hasGeneration: true, isDeleted: false, acceptedLoss: 'x', positions, seed };
+  let failure: RestoreFailure | undefined;
+  await run(data, [first, second], {
+    readTold: async () => ({ timelines: new Map([[`${TENANT}/${FIRST}`, timeline]]), expectsTimelines: false }),
+    repair: [ID],
+    onPartial: 'wait',
+    isManaged: true,
+    findRemoteTail: storageAt(storage),
+    onFailure: (each: RestoreFailure | undefined) => (failure = each),
+  } as never);
+  return { files: filesOf(data, FIRST), failure };
+}
+
+test('a probe becomes a relay that has the partial segment, owns no remote object, and outlasts a start', async () => {
+  using data = temporaryData();
+  uploadWhole();
+  upload(1, 5, 50, 40);
+  const before = readdirSync(objects());
+  const { files } = await restoreWith(data.path, { ...SEED, term: term(6n) }, remote.path);
+  const directory = join(data.path, TENANT, FIRST);
+  expect([...files.keys()].sort()).toEqual([`${nameOf(TWO)}.partial`, 'safekeeper.control']);
+  expect(decodeControlFile(readFileSync(join(directory, 'safekeeper.control')))).toMatchObject({
+    termHistory: [{ term: 0n, lsn: SEED.lsn }],
+    commitLsn: end(40),
+    partialBackup: [],
+  });
+  const expected = Buffer.concat([bytesUntil(end(40))], SEGMENT_BYTES);
+  expect(readFileSync(join(directory, `${nameOf(TWO)}.partial`)).equals(expected)).toBe(true);
+  expect(readdirSync(objects())).toEqual(before);
+  expect((await restoreWith(data.path, SEED, '/not/mounted')).failure).toBeUndefined();
+});
+
+test('storage that fails gets no seed planted and is reported, and no other seed reads it', async () => {
+  using data = temporaryData();
+  const missing = join(remote.path, 'not-mounted');
+  const failed = await restoreWith(data.path, SEED, missing);
+  expect(failed.files.has('safekeeper.control')).toBe(false);
+  expect(failed.failure).toMatchObject({
+    reason: 'RemoteWalUnreadable',
+    message: expect.stringContaining(missing),
+    timelines: [FIRST],
+  });
+  const plain = await restoreWith(data.path, { ...SEED, isProbe: undefined }, missing);
+  expect([[...plain.files.keys()], plain.failure]).toEqual([['safekeeper.control'], undefined]);
+});
+
+test("the safekeeper's credentials get their names back only when a rescue asks", async () => {
+  const environment: NodeJS.ProcessEnv = {
+    RESCUE_REMOTE_STORAGE: `{local_path='${remote.path}'}`,
+    RESCUE_ENV_AWS_ACCESS_KEY_ID: 'key',
+    RESCUE_ENV_NODE_OPTIONS: '--inspect',
+  };
+  const find = inheritedStorage(environment)!;
+  const own = () => Object.keys(environment).filter((name) => !name.startsWith('RESCUE_'));
+  expect(own()).toEqual([]);
+  await find(ID, SEED, RECORD, new AbortController().signal);
+  expect(own()).toEqual(['AWS_ACCESS_KEY_ID']);
+});
