@@ -49,6 +49,12 @@ const leadingFrom =
     ...plain(file, ID),
     termHistory: [...file.termHistory.slice(0, 1), { term: term(10n), lsn: lsn(0x4700000n + BigInt(offset)) }],
   });
+/** The tail that such a term has replaced was never committed. */
+const outvoted: Change = (file) => ({
+  ...plain(file, ID),
+  commitLsn: file.localStartLsn,
+  peerHorizonLsn: file.localStartLsn,
+});
 
 function edit(data: string, name: string, change: (bytes: Buffer) => unknown): void {
   const path = join(directoryOf(data, ID), name);
@@ -69,7 +75,7 @@ describe('a copy', () => {
   ])('is sound despite flipped bits in %s', async (_, ofDonor, ofWitness) => {
     using data = temporaryData();
     await using donor = await startPeer(1, [ID], leadingFrom(1_000_000));
-    await using witness = await startPeer(2, [ID], plain);
+    await using witness = await startPeer(2, [ID], outvoted);
     const sound = walOf(donor.dataDirectory, ID);
     flip(donor.dataDirectory, ofDonor);
     flip(witness.dataDirectory, ofWitness);
@@ -84,7 +90,7 @@ describe('a copy', () => {
   ])('is refused when %s', async (_, termStart, ofWitness) => {
     using data = temporaryData();
     await using donor = await startPeer(1, [ID], leadingFrom(termStart));
-    await using witness = await startPeer(2, [ID], plain);
+    await using witness = await startPeer(2, [ID], outvoted);
     flip(donor.dataDirectory, [300_000]);
     flip(witness.dataDirectory, ofWitness);
     const { outcomes } = await run(data.path, [donor, witness], { attemptsMax: 2 });
