@@ -1090,8 +1090,8 @@ spec:
                   description: Whether maintenance may go on. Absent until the timelines were read.
                   properties:
                     allowed:
-                      description: Whether a safekeeper may be stopped now. False while timelines have no replica to spare, or no safekeeper
-                        responds.
+                      description: Whether a safekeeper may be stopped now. False while timelines have no replica to spare, no safekeeper
+                        responds, or the pods allow no eviction.
                       type: boolean
                     budget:
                       description: The PodDisruptionBudget by which the operator holds back evictions. Absent when there is none.
@@ -1133,6 +1133,10 @@ spec:
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
+                    message:
+                      description: Why not, if the timelines would allow it but the pods do not.
+                      maxLength: 2048
+                      type: string
                     needed:
                       description: Safekeepers that these timelines cannot do without. Absent while any one may be stopped.
                       items:
@@ -2080,6 +2084,9 @@ spec:
                         type: string
                       reachable:
                         description: Whether it responded to the last scan, and its pod has not begun to end since.
+                        type: boolean
+                      restarting:
+                        description: Set for at most two minutes while it is away because the operator or a drain has taken its pod.
                         type: boolean
                       timelines:
                         description: Timelines that it listed when it last responded.

@@ -34,6 +34,9 @@ const safekeeperStatusSchema = z.object({
   reachable: flag().describe('Whether it responded to the last scan, and its pod has not begun to end since.'),
   verified: flag().describe('Set while it has all its replicas, and each compute streams to it.').optional(),
   waiting: flag().describe('Set while it does not respond because restore runs first.').optional(),
+  restarting: flag()
+    .describe('Set for at most two minutes while it is away because the operator or a drain has taken its pod.')
+    .optional(),
   timelines: count().describe('Timelines that it listed when it last responded.').optional(),
   lost: count().describe('Timelines that it has lost.').optional(),
   disk: z
@@ -66,8 +69,9 @@ const missingSchema = z.object({
 
 const maintenanceSchema = z.object({
   allowed: flag().describe(
-    'Whether a safekeeper may be stopped now. False while timelines have no replica to spare, or no safekeeper responds.',
+    'Whether a safekeeper may be stopped now. False while timelines have no replica to spare, no safekeeper responds, or the pods allow no eviction.',
   ),
+  message: message().describe('Why not, if the timelines would allow it but the pods do not.').optional(),
   holding: count().describe('Number of these timelines.'),
   heldBy: atomicList(patterned(OBJECT_NAME_FORM), bounds.heldByCountMax).describe('Names of the first of them.'),
   needed: atomicList(safekeeperId(), bounds.safekeeperCountMax)

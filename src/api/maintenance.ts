@@ -5,7 +5,7 @@ export type Maintenance = NonNullable<SafekeeperClusterStatus['maintenance']>;
 /** For people, in one sentence; undefined while a safekeeper may be stopped. */
 export function describeMaintenanceBlockers(maintenance: Maintenance): string | undefined {
   const { allowed, holding, heldBy } = maintenance;
-  if (holding === 0) return allowed ? undefined : 'no safekeeper responds';
+  if (holding === 0) return allowed ? undefined : (maintenance.message ?? 'no safekeeper responds');
   const more = holding - heldBy.length;
   const who =
     heldBy.length === 0 ? `${more} without an object` : heldBy.join(', ') + (more > 0 ? ` and ${more} more` : '');

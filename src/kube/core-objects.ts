@@ -25,6 +25,11 @@ export function isReady({ status }: Pod): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true;
 }
 
+/** Whether Kubernetes has said so. The pod may respond, but Services no longer lead to it. */
+export function isUnready({ status }: Pod): boolean {
+  return status?.conditions?.some((each) => each.type === 'Ready' && each.status !== 'True') === true;
+}
+
 /** Of all containers. A restart runs no init container, and may find another disk. */
 export function restartsOf({ status }: Pod): number {
   return (status?.containerStatuses ?? []).reduce((sum, { restartCount }) => sum + (restartCount ?? 0), 0);

@@ -4,6 +4,7 @@ import type { ProtectionStatus } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import { type Applied, Applier, type ApplierOptions } from './apply.ts';
+import { type Hold, holdOf } from './disruptions/may-go.ts';
 import { DeadNodes, type DeadNodesOptions } from './nodes/dead-nodes.ts';
 import { NOTHING_YET, Observer, type ObserverOptions, type Registrations } from './observe.ts';
 import { plan } from './plan.ts';
@@ -18,9 +19,12 @@ export interface Outcome {
   readonly protection: ProtectionStatus;
   readonly internal: ReturnType<typeof ownInternal>;
   readonly budget: string | undefined;
+  readonly hold: Hold | undefined;
   /** Whether pods wait for the operator when they start or roll. */
   readonly isActive: boolean;
 }
+
+export const UNREAD: Hold = { message: 'the operator has not read the pods' };
 
 /** Protection's fields of `status.internal`. */
 export function ownInternal({
@@ -63,6 +67,7 @@ export class ClusterProtection {
         protection: { ...protection, findings: round.findings },
         internal: ownInternal(internal),
         budget: maintenance?.budget,
+        hold: UNREAD,
         isActive: false,
       };
     }
@@ -83,6 +88,7 @@ export class ClusterProtection {
       protection,
       internal: { ...nodes.internal, refusedDryRun: observed.refusedDryRun },
       budget: applied.budget,
+      hold: holdOf(observed),
       isActive: observed.rehearsals !== undefined,
     };
   }

@@ -119,6 +119,7 @@ export class Observer {
       rolloutStates: owners === undefined ? new Map() : rolloutStatesOf(view.pods, owners, nowMs),
       ...this.rehearse(view, owners, operator, nowMs),
       restoring: this.followRestores(view, cluster),
+      restarting: cluster?.restarting(),
       guard: isManaged ? await this.readGuard(round, view) : undefined,
       budgets,
       evictionWebhook: this.probeEvictions(view, budgets, mayChange, evict),

@@ -1,4 +1,5 @@
 import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
+import type { Maintenance } from '../api/maintenance.ts';
 import { withOutages } from '../api/outage-messages.ts';
 import { parseClusterSpec } from '../api/parse.ts';
 import { podMarks, PROTECTED } from '../api/protection.ts';
@@ -9,8 +10,15 @@ import type { ReconcileResult } from '../kube/queue/controller.ts';
 import { claimConditions, findCondition } from '../kube/reporting/conditions.ts';
 import { semanticEqual } from '../base/semantic-equal.ts';
 import type { Store } from '../kube/watching/store.ts';
-import { ClusterProtection, type ClusterProtectionOptions, type Outcome, ownInternal } from './cluster-protection.ts';
+import {
+  ClusterProtection,
+  type ClusterProtectionOptions,
+  type Outcome,
+  ownInternal,
+  UNREAD,
+} from './cluster-protection.ts';
 import { releasePods } from './disruptions/marks.ts';
+import type { Hold } from './disruptions/may-go.ts';
 import { protectedCondition } from './findings/finding.ts';
 import { PODS } from './pods/pod.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
@@ -51,7 +59,9 @@ export class ProtectionReconciler {
   readonly complete = (object: SafekeeperCluster, status: SafekeeperClusterStatus): SafekeeperClusterStatus => {
     const { outcome } = this.remember(object, status);
     const { conditions = [], protection, maintenance } = object.status ?? {};
-    const budget = outcome === undefined ? maintenance?.budget : outcome.budget;
+    const { budget } = outcome ?? maintenance ?? {};
+    const wasFree = maintenance?.allowed === true || object.spec?.discovery === undefined;
+    const hold = outcome === undefined && !wasFree ? UNREAD : outcome?.hold;
     const own =
       outcome === undefined
         ? conditions.filter(({ type }) => type === PROTECTED)
@@ -63,7 +73,7 @@ export class ProtectionReconciler {
           );
     return {
       ...status,
-      maintenance: status.maintenance === undefined ? undefined : { ...status.maintenance, budget },
+      maintenance: status.maintenance === undefined ? undefined : { ...withHold(status.maintenance, hold), budget },
       message: withOutages(status.message, object.metadata.namespace, outcome?.protection ?? protection),
       protection: outcome?.protection ?? protection,
       internal: internalOf(status, outcome ?? object.status),
@@ -132,6 +142,11 @@ export class ProtectionReconciler {
       if (namespace === undefined || cluster.namespace === namespace) enqueue.protection(objectKey(cluster));
     return { kind: 'Done' };
   }
+}
+
+/** The status says yes only after the budget does. */
+function withHold(ofTimelines: Maintenance, hold: Hold | undefined): Maintenance {
+  return ofTimelines.allowed && hold !== undefined ? { ...ofTimelines, ...hold, allowed: false } : ofTimelines;
 }
 
 function internalOf(

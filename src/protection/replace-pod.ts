@@ -22,7 +22,7 @@ import type { ScannedCluster } from './scanned-cluster.ts';
 
 export interface ReplaceOptions {
   readonly client: KubeClient;
-  readonly clock: Pick<Clock, 'wallTimeMs'>;
+  readonly clock: Clock;
   readonly isLeading: () => boolean;
   readonly log: Logger;
 }
@@ -35,12 +35,18 @@ export async function replacePod(
   restart: Restart,
   cluster: ScannedCluster,
 ): Promise<boolean> {
-  const { client, isLeading, log } = options;
   const pod = await confirm(options, round, view, restart, cluster);
-  if (pod === undefined || !isLeading()) return false;
+  if (pod === undefined || !options.isLeading()) return false;
+  const [id, removal] = [idOf(view, restart.pod), () => remove(options, round, { ...restart, pod })];
+  // One that was down before stays an incident.
+  const isPlanned = id !== undefined && isServing(view, restart.pod);
+  return await (isPlanned ? cluster.asPlanned(id, pod.metadata.uid ?? '', options.clock, removal) : removal());
+}
+
+async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod }: Restart): Promise<boolean> {
   const { uid = '', resourceVersion = '' } = pod.metadata;
   try {
-    if (restart.kind === 'Evict') await client.evict(PODS, pod.metadata, { preconditions: { uid } }, round.signal);
+    if (kind === 'Evict') await client.evict(PODS, pod.metadata, { preconditions: { uid } }, round.signal);
     // Not a pod that has changed since the decision.
     else await client.delete(PODS, pod.metadata, { preconditions: { uid, resourceVersion } }, round.signal);
     return true;

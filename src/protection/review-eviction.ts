@@ -23,7 +23,7 @@ export async function reviewEviction(
   const budget = planBudget(view, true);
   if (budget === 'Remove') return undefined;
   const objection =
-    (budget === 'Keep' ? describe(view.pods.find(isUnready), 'is not ready') : budget.heldBy) ??
+    (budget === 'Keep' ? describe(view.pods.find(isAway), 'is not ready') : budget.heldBy) ??
     describe(rivalOf(view.pods, pod, nowMs), 'is about to go');
   if (objection !== undefined || isDryRun) return objection;
   return (await takeTurn(client, view.pods, pod, nowMs, signal)) === undefined
@@ -31,7 +31,7 @@ export async function reviewEviction(
     : undefined;
 }
 
-function isUnready(pod: Pod): boolean {
+function isAway(pod: Pod): boolean {
   return !isReady(pod) || isTerminating(pod);
 }
 

@@ -2,6 +2,7 @@ import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
 import type { Identity, ProtectionStatus, RepairBackoff, TimelineGroup } from '../api/protection.ts';
 import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { TenantTimelineId } from '../domain/ids.ts';
+import type { Clock } from '../base/clock.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { WantedRepairs } from './disruptions/repair-plan.ts';
 
@@ -31,6 +32,10 @@ export interface ScannedCluster {
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];
   /** Whether the last scan got a response from the `restore` container of this pod. */
   readonly isRestoring: (pod: string, id: number | undefined) => boolean;
+  /** The safekeeper that is away for a planned restart, if any. */
+  readonly restarting: () => number | undefined;
+  /** Runs `remove`, which says whether it has taken the pod away. The absence that follows is no incident. */
+  readonly asPlanned: (id: number, podUid: string, clock: Clock, remove: () => Promise<boolean>) => Promise<boolean>;
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
   readonly clientAt: (url: string) => SafekeeperClient;
   /** Up to `count` of the safekeeper's timelines, counted round and round from `from`, each with another member that has it. */

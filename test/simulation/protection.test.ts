@@ -505,3 +505,89 @@ test('a rollout beside a budget that allows no eviction still goes one verified 
     expect(kept).toEqual([2, 2, 2]);
   });
 });
+
+test('the status and the budget give one answer while a pod that still responds is not ready', async () => {
+  await scenario(PROTECTED, async (world, referee) => {
+    const { resources } = world;
+    const answers = () => [resources.status.maintenance?.allowed, resources.allowsStop, resources.saysSafe];
+    await world.pass(3);
+    expect(answers()).toEqual([true, true, true]);
+    world.kubernetes.silentNodes.add('node-2');
+    world.kubernetes.patch('pods', 'safekeeper-2', { status: { conditions: [{ type: 'Ready', status: 'False' }] } });
+    referee.noteDisturbance();
+    await world.pass(5);
+    expect(answers()).toEqual([false, false, false]);
+    expect(resources.status).toMatchObject({
+      message: expect.stringContaining('no ready pod for safekeeper 2'),
+      maintenance: { needed: [1, 3], message: 'safekeeper 2 has no ready pod that the operator has read' },
+    });
+    world.kubernetes.silentNodes.clear();
+    await world.pass(5);
+    expect(answers()).toEqual([true, true, true]);
+  });
+});
+
+/** What people get to see from now on: warnings, messages, and the condition Protected. */
+function watchAlarms({ kubernetes, resources }: World): Set<string> {
+  const alarms = new Set<string>();
+  kubernetes.observers.add(({ plural, object }) => {
+    const message = (object.status as { message?: string } | undefined)?.message ?? '';
+    if (plural === 'events' && object.type === 'Warning') alarms.add(`Warning ${String(object.reason)}`);
+    if (/At risk|Needs you/.test(message)) alarms.add(`${object.kind}: ${message}`);
+    if (resources.condition('Protected') !== 'True') alarms.add(JSON.stringify(resources.status.protection?.findings));
+  });
+  return alarms;
+}
+
+test('a rollout and a drain are no incident, also while the compute looks for the new pod', async () => {
+  await scenario(PROTECTED, async (world) => {
+    const [{ resources }, compute] = [world, world.neon.timelines[0]!.compute!];
+    await adopt(world);
+    const alarms = watchAlarms(world);
+    world.neon.on('disruption', ({ id }) => {
+      compute.cutOffFrom = [id];
+      world.time.after(30_000, () => (compute.cutOffFrom = []));
+    });
+    world.protection!.changeTemplate();
+    expect(await world.within(20, () => resources.status.state === 'Restarting')).toBe(true);
+    expect([resources.saysSafe, resources.status.maintenance?.allowed]).toEqual([false, false]);
+    expect(await world.within(240, () => world.protection!.outdated.length === 0 && resources.allowsStop)).toBe(true);
+    expect(world.protection!.evict(world.neon.safekeeper(2))).toBe(true);
+    await world.pass(60);
+    expect([[...alarms], resources.saysSafe]).toEqual([[], true]);
+  });
+});
+
+test.each([
+  ['its pod does not return', 130, () => undefined],
+  ['another safekeeper stops', 15, (world: World) => world.neon.safekeeper(1).stop()],
+])('a planned restart becomes an incident when %s', async (_, seconds, mishap) => {
+  await scenario(PROTECTED, async (world, referee) => {
+    await adopt(world);
+    const alarms = watchAlarms(world);
+    world.protection!.recreateS = 300;
+    expect(world.protection!.evict(world.neon.safekeeper(2))).toBe(true);
+    await world.pass(10);
+    expect([...alarms]).toEqual([]);
+    mishap(world);
+    referee.noteDisturbance();
+    await world.pass(seconds);
+    expect([...alarms]).toContain('Warning ReplicaUnreachable');
+    expect([world.resources.status.state, world.resources.condition('Protected')]).toEqual([
+      'WaitingForWitnesses',
+      'Unknown',
+    ]);
+  });
+});
+
+test('nobody is called while two lost disks are refilled under a writing compute', async () => {
+  await scenario({ ...PROTECTED, timelines: 1 }, async (world, referee) => {
+    await adopt(world);
+    const alarms = watchAlarms(world);
+    for (const id of [1, 2]) world.wipe(world.neon.safekeeper(id));
+    referee.noteDisturbance();
+    await world.pass(5);
+    expect(await world.within(120, () => isAllWell(world) && world.resources.saysSafe)).toBe(true);
+    expect([...alarms].filter((alarm) => alarm.includes('Needs you'))).toEqual([]);
+  });
+});

@@ -44,6 +44,7 @@ export function maintenanceOf(
       reachable: state.kind === 'Reachable',
       verified: (state.kind === 'Reachable' && timelines.isVerified(id)) || undefined,
       waiting: cluster.isWaiting(id) || undefined,
+      restarting: (state.kind !== 'Reachable' && podWatch.restarts.away === id) || undefined,
       timelines: timelines.listedCounts.get(id),
       lost: census.lostOn.get(id) ?? 0,
       lastSeen: lastSeenMs === undefined ? undefined : formatTimestamp(lastSeenMs),

@@ -17,6 +17,7 @@ import { censusOf, maintenanceOf, repairsOf } from './maintenance.ts';
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
   if (entry?.kind !== 'Usable') return undefined;
   const { cluster } = entry;
+  const { restarts } = cluster.podWatch;
   return {
     isPaused: cluster.paused !== undefined,
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
@@ -39,6 +40,17 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     expectRepairs: (outlooks) => expectRepairs(cluster, outlooks),
     timelines: (kept) => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines, kept)),
     isRestoring: (pod, id) => isRestoring(cluster, pod, id),
+    restarting: () => (restarts.away === undefined ? undefined : Number(restarts.away)),
+    asPlanned: async (id, podUid, clock, remove) => {
+      // The watch may hear of it before the response arrives.
+      restarts.begin(toSafekeeperId(id), podUid, clock);
+      let isRemoved = false;
+      try {
+        return (isRemoved = await remove());
+      } finally {
+        if (!isRemoved) restarts.cancel(podUid);
+      }
+    },
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
     clientAt: (url) => new SafekeeperClient({ http: cluster.connection.safekeepers, url }),
     sharedWith: (id, from, count) => sharedWith(cluster, toSafekeeperId(id), from, count),

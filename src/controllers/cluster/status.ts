@@ -103,7 +103,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       ]),
       [missing?.count, missing?.names],
       [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
-      [maintenance?.needed, maintenance?.detached, maintenance?.gone],
+      [maintenance?.needed, maintenance?.detached, maintenance?.gone, maintenance?.message],
+      safekeepers?.map(({ restarting }) => restarting),
       safekeepers?.map(
         ({ id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, timelines: count, lost }) => {
           return [id, url, pod, node, podUid, podRestarts, reachable, verified, waiting, count, lost];
@@ -161,14 +162,18 @@ export function clusterEvents(before: SafekeeperClusterStatus, after: Safekeeper
     events.push({ type: 'Warning', reason: 'SafekeeperIdZero', message: ID_ZERO });
   }
   const [was, is] = [find(before, 'Ready'), find(after, 'Ready')];
-  if (is === undefined || is.reason === was?.reason) return events;
+  const isPlanned = (status: SafekeeperClusterStatus) => find(status, 'Reconciling')?.reason === 'Restarting';
+  // A restart that takes too long is news.
+  if (is === undefined || isPlanned(after) || (is.reason === was?.reason && !isPlanned(before))) return events;
   const { message } = is;
   if (is.reason === 'InternalError') return [...events, { type: 'Warning', reason: is.reason, message }];
   // A member that has just returned is no new trouble.
   if (is.status === 'Unknown' || is.reason === 'ReplicaDetached') return events;
   // Only the verdicts above set reasons, so this one is in the list.
   if (is.status === 'False') return [...events, { type: 'Warning', reason: is.reason as Reason, message }];
-  return was?.status === 'False' ? [...events, { type: 'Normal', reason: 'Recovered', message }] : events;
+  return was?.status === 'False' && !isPlanned(before)
+    ? [...events, { type: 'Normal', reason: 'Recovered', message }]
+    : events;
 }
 
 function conditions(

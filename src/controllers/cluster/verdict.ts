@@ -1,17 +1,17 @@
 import { nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions/conditions.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
-import { sortedIds } from '../../domain/ids.ts';
+import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
 import type { Assessment } from '../state/assessment.ts';
-import type { Census, TimelineCounts } from './census.ts';
+import { type Census, isUpIn, type TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
 
 /** What the status of a scanned cluster says first. */
 export function judgeCluster(cluster: ClusterRuntime, census: Census): Verdict {
-  const verdict = judgeFaults(cluster, census);
+  const verdict = unlessPlanned(judgeFaults(cluster, census), cluster, census);
   const { undecidedCount, rescuingCount, counts } = census;
   const { reason } = verdict.ready;
   // Without these nothing is known for sure, and no rescue runs.
@@ -34,6 +34,37 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census): Verdict {
         stalled: undefined,
         message: `At risk: ${message}`,
       };
+}
+
+/** Nothing is wrong but that one safekeeper is being restarted on purpose. It is still not ready, and no other may stop. */
+function unlessPlanned(
+  verdict: Verdict,
+  cluster: ClusterRuntime,
+  { counts, troubles, detached, lostOn }: Census,
+): Verdict {
+  const { reason } = verdict.ready;
+  if (reason !== 'ReplicaUnreachable' && reason !== 'ReplicaDetached') return verdict;
+  const { current, away } = cluster.podWatch.restarts;
+  const lacking = [
+    ...cluster.expected.map(({ id }) => id).filter((id) => !isUpIn(cluster.presence)(id)),
+    ...unreadyIds(cluster),
+  ];
+  const isOnlyCause =
+    lacking.every((id) => id === away) &&
+    detached.every((id) => id === current) &&
+    troubles.every(({ ready }) => ready === 'ReplicaUnreachable') &&
+    counts.blocked + (counts.unavailable ?? 0) + lostOn.size === 0;
+  if (current === undefined || !isOnlyCause) return verdict;
+  const what = lacking.length > 0 ? 'is away' : 'catches up';
+  const message = `Restarting: safekeeper ${current} ${what}, as planned. Stop no other one until it is back.`;
+  return { ...verdict, reconciling: 'Restarting', message };
+}
+
+/** Safekeepers that respond to the operator, but that a compute may not find by their name. */
+function unreadyIds({ expected, podSearch, podWatch }: ClusterRuntime): SafekeeperId[] {
+  const isUnready = (id: SafekeeperId) =>
+    podSearch?.pods?.some((pod) => pod.uid === podWatch.runOf(id)?.uid && pod.isUnready === true) === true;
+  return expected.flatMap(({ id, state }) => (state.kind === 'Reachable' && isUnready(id) ? id : []));
 }
 
 function judgeFaults(cluster: ClusterRuntime, { counts, troubles, detached }: Census): Verdict {
@@ -83,6 +114,25 @@ function judgeFaults(cluster: ClusterRuntime, { counts, troubles, detached }: Ce
     };
   }
   if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
+  return judgeRedundant(cluster, { counts, detached }, figures, views);
+}
+
+/** For a cluster in which all safekeepers respond, and no timeline is known to lack a replica. */
+function judgeRedundant(
+  cluster: ClusterRuntime,
+  { counts, detached }: Pick<Census, 'counts' | 'detached'>,
+  figures: string,
+  views: readonly SafekeeperView[],
+): Verdict {
+  const unready = unreadyIds(cluster);
+  if (unready.length > 0) {
+    return {
+      ready: { status: 'False', reason: 'ReplicaUnreachable' },
+      reconciling: 'WaitingForWitnesses',
+      stalled: undefined,
+      message: `At risk: Kubernetes reports no ready pod for ${nameAll('safekeeper', unready)}, so Services do not lead there. ${figures}.`,
+    };
+  }
   if (counts.redundant < counts.total) {
     return {
       ready: { status: 'Unknown', reason: 'Observing' },

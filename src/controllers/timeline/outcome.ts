@@ -8,6 +8,7 @@ import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { outcomeIfAbsent } from './absent.ts';
+import { unlessPlanned } from './planned-restart.ts';
 import type { Acted, ReconcileContext } from './steps.ts';
 
 const INSPECT_AGAIN_MS = 5_000;
@@ -44,7 +45,7 @@ function outcomeOfPlan(
       return (
         (plan.reason === 'WaitingForWitnesses'
           ? configurationProblem(cluster, spec?.members !== undefined, replicas)
-          : undefined) ?? plan
+          : undefined) ?? unlessPlanned(cluster, plan, replicas)
       );
     case 'Propose':
       return { ...plan, message: plan.message + explainRefusal(object, plan.proposal) };

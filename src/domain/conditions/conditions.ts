@@ -34,7 +34,11 @@ export type Outcome =
   /** The timeline was deleted, and its object is about to be removed. */
   | { readonly kind: 'Deleting' }
   | Extract<Plan, { kind: 'Settled' | 'Propose' }>
-  | (Omit<Extract<Plan, { kind: 'Wait' }>, 'stalled'> & { readonly stalled: Reason | undefined })
+  /** `isPlanned`: all that it waits for is a safekeeper that is being restarted on purpose. */
+  | (Omit<Extract<Plan, { kind: 'Wait' }>, 'stalled'> & {
+      readonly stalled: Reason | undefined;
+      readonly isPlanned?: boolean;
+    })
   /** `isRepairing`: the operator restarts the safekeeper's pod, so no person is needed. */
   | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean })
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
@@ -185,6 +189,8 @@ function verdictOf(outcome: Outcome): OutcomeVerdict {
       };
     case 'Wait': {
       const { ready, reason, stalled, message } = outcome;
+      if (outcome.isPlanned === true)
+        return { ...atRisk(ready, 'Restarting', undefined, ''), message: `Restarting: ${message}` };
       const event = WAIT_EVENTS[reason];
       return stalled === undefined ? atRisk(ready, reason, event, message) : needsYou(ready, stalled, event, message);
     }

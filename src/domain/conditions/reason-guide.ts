@@ -54,6 +54,9 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: "Nothing. The cluster's `status.protection.history` has [each restart and its result](../guides/protection.md#repairs).",
     commands: WATCH,
   },
+  Restarting: {
+    todo: 'Nothing, but stop no other safekeeper. After two minutes it counts as unreachable, and gets a warning.',
+  },
   Queued: {
     todo: 'Nothing. `spec.recovery.maxConcurrent`, `maxPerRecipient`, `maxPerDonor` and `maxRate` of the cluster limit the copies.',
   },

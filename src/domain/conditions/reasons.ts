@@ -22,6 +22,7 @@ export const REASONS = {
   ReplicaSealed: 'A replica is sealed, so that it does not vote; a restart of its safekeeper restores it.',
   ReplicaDetached: 'A compute does not stream to a member, or that member has not caught up.',
   Repairing: "The operator restarts a safekeeper's pod, whose restore container replaces the bad replica.",
+  Restarting: "The operator or a drain has taken one safekeeper's pod away, while the others could spare it.",
   Queued: 'Recovery waits for a free slot.',
   Migrating: 'The storage controller is migrating the timeline to another safekeeper.',
   Pulling: 'A replica is being copied from the donor.',

@@ -1,4 +1,5 @@
-import { describeMaintenanceBlockers } from '../../api/maintenance.ts';
+import { cut } from '../../api/bounds.ts';
+import { describeMaintenanceBlockers, type Maintenance } from '../../api/maintenance.ts';
 import type { Repair } from '../../api/protection.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import {
@@ -35,6 +36,18 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
 /** The same for a drain, which may take any pod. */
 export function objectionToAny(view: ClusterView): string | undefined {
   return objection(view, undefined, true);
+}
+
+/** The pods' part of `status.maintenance`. */
+export type Hold = Pick<Maintenance, 'message' | 'needed'>;
+
+/** What a drain would be told, for the status. Undefined while a pod may go, or where there are no pods. */
+export function holdOf(view: ClusterView): Hold | undefined {
+  const why = view.spec.source.kind === 'pods' ? objectionToAny(view) : undefined;
+  if (why === undefined) return undefined;
+  const staying = view.pods.filter((pod) => objectionTo(view, pod) !== undefined);
+  const ids = new Set(staying.flatMap((pod) => idOf(view, pod) ?? []));
+  return { message: cut(why), needed: [...ids].sort((a, b) => a - b) };
 }
 
 function objection(view: ClusterView, id: number | undefined, awaitsVerification: boolean): string | undefined {

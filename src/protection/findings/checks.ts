@@ -1,6 +1,7 @@
 import { formatSelector } from '../../api/pod-selection.ts';
 import type { Finding } from '../../api/protection.ts';
 import { limits } from '../../base/limits.ts';
+import { nameAll } from '../../base/text.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { POSTGRES_VERSIONS } from '../../safekeeper/wal/wal-page.ts';
 import { isObstructed } from '../disruptions/budget.ts';
@@ -124,15 +125,16 @@ function checkVolumes({ pods, identities }: Evidence): Finding[] {
 
 /** Findings are about pods, and would vanish with them. And a refill needs its peers. */
 function checkAbsence(evidence: Evidence): Finding[] {
-  const hasPod = (id: number) =>
-    evidence.pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
-  const absent = evidence.spec.source.kind === 'pods' ? neededIds(evidence).filter((id) => !hasPod(id)) : [];
-  const message = `Safekeeper ${absent.join(' and ')} has no scheduled pod that could be checked.`;
-  if (absent.length > 0) return [finding('Undetermined', message, 'Bring it back.')];
-  const silent = neededIds(evidence).filter((id) =>
-    (evidence.status.safekeepers ?? []).some((each) => each.id === id && !each.reachable),
-  );
-  const silence = `Safekeeper ${silent.join(' and ')} does not respond to the operator, and may not to a refill.`;
+  const { pods, spec, status, restarting } = evidence;
+  // A planned restart does not end protection, and does not begin it either.
+  const excused = status.protection?.findings.length === 0 ? restarting : undefined;
+  const ids = neededIds(evidence).filter((id) => id !== excused);
+  const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
+  const absent = spec.source.kind === 'pods' ? ids.filter((id) => !hasPod(id)) : [];
+  const message = `There is no scheduled pod of ${nameAll('safekeeper', absent)} that could be checked.`;
+  if (absent.length > 0) return [finding('Undetermined', message, 'The condition Ready says why.')];
+  const silent = ids.filter((id) => status.safekeepers?.some((each) => each.id === id && !each.reachable) === true);
+  const silence = `The operator gets no response from ${nameAll('safekeeper', silent)}, and a refill might not either.`;
   return silent.length === 0 ? [] : [finding('Undetermined', silence, 'The condition Ready says why.')];
 }
 

@@ -30,6 +30,8 @@ export interface Evidence extends RolloutView {
   readonly restoring?: ReadonlySet<string> | undefined;
   /** Why a controller could not create the successor of the pod that the operator has evicted. */
   readonly refusedCreation?: string | undefined;
+  /** The safekeeper that is away for a planned restart. */
+  readonly restarting?: number | undefined;
   readonly networkPolicies?: readonly NetworkPolicy[] | undefined;
   readonly operator?: OperatorImage | undefined;
   /** Of the cluster's entry in the webhook that injects. */

@@ -6,7 +6,7 @@ import { type Identity, podMarks, type Withheld } from '../../api/protection.ts'
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { identify } from './identities.ts';
 import { findRestore, readsRoster } from './layout.ts';
-import { isTerminating, type Pod, restartsOf } from './pod.ts';
+import { isTerminating, isUnready, type Pod, restartsOf } from './pod.ts';
 
 /** What all decisions about a cluster's pods are based on. */
 export interface ClusterView {
@@ -66,9 +66,9 @@ export function neededIds(view: ClusterView): number[] {
 /** Whether the pod is there to stay, and what the status says of its safekeeper was read from its present process. */
 export function isServing(view: ClusterView, pod: Pod): boolean {
   const entry = entryOf(view, pod);
-  // It may respond, but Services no longer lead to it.
-  const isUnready = pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status !== 'True') === true;
-  return entry?.reachable === true && (entry.podRestarts ?? 0) === restartsOf(pod) && !isUnready && !isTerminating(pod);
+  return (
+    entry?.reachable === true && (entry.podRestarts ?? 0) === restartsOf(pod) && !isUnready(pod) && !isTerminating(pod)
+  );
 }
 
 /** Whether its safekeeper has all its replicas now, and each compute streams to it. */

@@ -2,7 +2,7 @@ import type { V1Container, V1SecurityContext, V1Volume, V1VolumeMount } from '@k
 import type { AsJson } from '../../base/json.ts';
 import type { Pod } from '../../kube/core-objects.ts';
 
-export { isReady, isTerminating, type Pod, PODS, restartsOf } from '../../kube/core-objects.ts';
+export { isReady, isTerminating, isUnready, type Pod, PODS, restartsOf } from '../../kube/core-objects.ts';
 
 export type Container = AsJson<V1Container>;
 export type SecurityContext = AsJson<V1SecurityContext>;

@@ -33,11 +33,15 @@ export function answer(style: Style, verdict: string, ...texts: readonly string[
 export function unreachableIds({ spec, status }: SafekeeperCluster): number[] {
   const isGone = (id: number) => spec.replace?.some(({ safekeeper }) => safekeeper === id) === true;
   return (status?.safekeepers ?? [])
-    .filter(({ id, reachable, waiting }) => !reachable && waiting !== true && !isGone(id))
+    .filter(
+      ({ id, reachable, waiting, restarting }) => !reachable && waiting !== true && restarting !== true && !isGone(id),
+    )
     .map(({ id }) => id);
 }
 
-/** Safekeepers that do not run yet, because `restore` does. */
+/** Safekeepers that do not run yet, because `restore` does. It does in every planned restart. */
 export function waitingIds({ status }: SafekeeperCluster): number[] {
-  return (status?.safekeepers ?? []).filter(({ waiting }) => waiting === true).map(({ id }) => id);
+  return (status?.safekeepers ?? [])
+    .filter(({ waiting, restarting }) => waiting === true && restarting !== true)
+    .map(({ id }) => id);
 }

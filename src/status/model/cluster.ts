@@ -102,11 +102,12 @@ type SafekeeperEntry = NonNullable<SafekeeperClusterStatus['safekeepers']>[numbe
 type Counts = NonNullable<SafekeeperClusterStatus['timelines']>;
 
 export function viewSafekeeper(
-  { id, url, pod, node, disk, timelines, reachable, waiting, lost = 0, lastSeen }: SafekeeperEntry,
+  { id, url, pod, node, disk, timelines, reachable, waiting, restarting, lost = 0, lastSeen }: SafekeeperEntry,
   nowMs: number,
 ): SafekeeperView {
   const age = ageOf(lastSeen, nowMs);
-  const unreachable = age === undefined ? 'unreachable' : `unreachable, seen ${age} ago`;
+  const unreachable =
+    restarting === true ? 'restarting' : age === undefined ? 'unreachable' : `unreachable, seen ${age} ago`;
   const faults = [
     ...(reachable ? [] : [waiting === true ? 'waits for restore' : unreachable]),
     ...(lost > 0 ? [`${formatCount(lost)} lost`] : []),
@@ -125,7 +126,7 @@ export function viewSafekeeper(
           ]),
     ],
     state: faults.join(', ') || 'ok',
-    style: faults.length === 0 ? 'green' : 'red',
+    style: faults.length === 0 ? 'green' : restarting === true && lost === 0 ? 'cyan' : 'red',
   };
 }
 
@@ -147,7 +148,10 @@ function ungroupedOf({ cluster, groups }: ClusterFacts): UngroupedTimelines[] {
   const grouped = (...severities: Severity[]) => sizeOf(groups.filter(({ severity }) => severities.includes(severity)));
   const within = (count: number, max: number) => Math.max(0, Math.min(count, max));
   const total = counts.total - sizeOf(groups);
-  const degraded = within(counts.degraded - grouped('QuorumLost', 'Unavailable', 'NeedsYou', 'AtRisk'), total);
+  const degraded = within(
+    counts.degraded - grouped('QuorumLost', 'Unavailable', 'NeedsYou', 'AtRisk', 'Restarting'),
+    total,
+  );
   const waiting = sizeOf(groups.filter(({ example }) => doCommitsWait(example)));
   const stopped = within((counts.unavailable ?? 0) - grouped('QuorumLost', 'Unavailable') + waiting, total);
   const blocked = within(counts.blocked - grouped('QuorumLost', 'NeedsYou'), degraded - stopped);
@@ -156,7 +160,11 @@ function ungroupedOf({ cluster, groups }: ClusterFacts): UngroupedTimelines[] {
   const rows: UngroupedTimelines[] = [
     { severity: 'Unavailable', state: 'No majority', count: stopped },
     { severity: 'NeedsYou', state: 'Blocked', count: blocked },
-    { severity: 'AtRisk', state: 'Degraded', count: degraded - stopped - blocked },
+    {
+      severity: severityOf(cluster) === 'Restarting' ? 'Restarting' : 'AtRisk',
+      state: 'Degraded',
+      count: degraded - stopped - blocked,
+    },
     { severity: 'Unseen', state: 'Not read yet', count: rest - redundant },
     { severity: 'Redundant', state: 'Redundant', count: redundant },
   ];

@@ -9,9 +9,17 @@ import type { Glyphs } from '../../terminal/glyphs.ts';
 
 /**
  * How much attention an object needs, the worst first: acknowledged commits may be lost, commits have stopped, a
- * person is needed, redundancy is missing, it was not read yet, all is well.
+ * person is needed, redundancy is missing, it is missing as planned, it was not read yet, all is well.
  */
-export const SEVERITIES = ['QuorumLost', 'Unavailable', 'NeedsYou', 'AtRisk', 'Unseen', 'Redundant'] as const;
+export const SEVERITIES = [
+  'QuorumLost',
+  'Unavailable',
+  'NeedsYou',
+  'AtRisk',
+  'Restarting',
+  'Unseen',
+  'Redundant',
+] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
 export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Severity {
@@ -27,7 +35,8 @@ export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Seve
   if (isUnavailable(object) || doCommitsWait(object)) return 'Unavailable';
   // A cluster is only Stalled when all its troubled timelines are.
   const isBlocked = object.kind === 'SafekeeperCluster' && (object.status?.timelines?.blocked ?? 0) > 0;
-  return worst === 'AtRisk' && isBlocked ? 'NeedsYou' : worst;
+  if (worst !== 'AtRisk') return worst;
+  return isBlocked ? 'NeedsYou' : reasonOf(object) === 'Restarting' ? 'Restarting' : worst;
 }
 
 /** Whether a majority is reachable, but lags too far for commits. */
@@ -62,6 +71,8 @@ export function severityStyle(severity: Severity): Style {
       return 'red';
     case 'AtRisk':
       return 'yellow';
+    case 'Restarting':
+      return 'cyan';
     case 'Unseen':
       return 'dim';
     case 'Redundant':
@@ -79,6 +90,7 @@ export function severityMark(severity: Severity, glyphs: Glyphs): string {
       return glyphs.needsYou;
     case 'AtRisk':
       return glyphs.atRisk;
+    case 'Restarting':
     case 'Unseen':
       return glyphs.unseen;
     case 'Redundant':
@@ -96,6 +108,7 @@ export const NO_COUNTS: SeverityCounts = {
   Unavailable: 0,
   NeedsYou: 0,
   AtRisk: 0,
+  Restarting: 0,
   Unseen: 0,
   Redundant: 0,
 };
@@ -105,6 +118,7 @@ const COUNT_WORDS: Readonly<Record<Severity, string>> = {
   Unavailable: 'unable to commit',
   NeedsYou: 'waiting for you',
   AtRisk: 'at risk',
+  Restarting: 'waiting for a restart',
   Unseen: 'not read yet',
   Redundant: 'redundant',
 };

@@ -41,7 +41,9 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
     ...installationSteps(cluster, context),
   ];
   const isStopped = isUnavailable(cluster) || groups.some(({ unavailableCount }) => unavailableCount > 0);
-  if (isStopped || rescue.length + decisions.length > 0) {
+  // Commits go on by themselves when `restore` has refilled the disks, or its log says what it waits for.
+  const isHealing = waitingIds(cluster).length > 0 && away.length + outages.size === 0;
+  if ((isStopped && !isHealing) || rescue.length + decisions.length > 0) {
     const check = { text: 'Find out why replicas do not respond.', command: eventsCommand(cluster, context) };
     return { style: 'red', verdict: 'Needs you', notes: notes.length === 0 ? [check] : notes };
   }

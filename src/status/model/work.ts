@@ -25,9 +25,10 @@ const WAITS_FOR: Readonly<Record<string, string>> = {
   ReplicaSealed: 'the restart of a pod',
   Repairing: 'the restart of a pod',
   ReplicaDetached: 'a compute to stream to every member',
+  Restarting: 'the restart of a pod',
   Rescuing: 'the rescue',
   Observing: 'the first check',
-} satisfies Record<WaitReason | 'Observing' | 'Repairing' | 'ReplicaDetached', string>;
+} satisfies Record<WaitReason | 'Observing' | 'Repairing' | 'Restarting' | 'ReplicaDetached', string>;
 
 /** What is being done, and until when? */
 export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {

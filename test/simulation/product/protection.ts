@@ -20,13 +20,14 @@ import type { RestoreFlags } from './restore.ts';
 
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
 const POD_PATH = /\/pods\/safekeeper-(\d+)(\/eviction)?$/;
-const RECREATE_S = 4;
 const CONTAINER = { name: 'safekeeper', args: ['-D', '/data'], volumeMounts: [{ name: 'data', mountPath: '/data' }] };
 
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
 export class Protection {
   /** What comes between the operator and the next pod. */
   readonly obstacles = { blocksWebhook: false, refusesRestore: false, refusesClosedBudget: false };
+  /** From the end of a pod to its successor. */
+  recreateS = 4;
   private readonly world: World;
   private revision = 0;
 
@@ -151,6 +152,11 @@ export class Protection {
     const isSelected =
       podMarks.verified in pod.metadata.labels! || !JSON.stringify(budget.spec).includes(podMarks.verified);
     if (isSelected && !allowsEviction(kubernetes, budget)) return false;
+    const conditions = [
+      ...(pod.status?.conditions ?? []),
+      { type: 'DisruptionTarget', status: 'True', reason: 'EvictionByEvictionAPI' },
+    ];
+    kubernetes.patch('pods', pod.metadata.name, { status: { conditions } });
     this.recreate(safekeeper, keepsDisk);
     return true;
   }
@@ -201,7 +207,7 @@ export class Protection {
     const { world } = this;
     world.neon.emit('disruption', safekeeper);
     world.deletePod(safekeeper);
-    world.time.after(RECREATE_S * 1_000, () => {
+    world.time.after(this.recreateS * 1_000, () => {
       if (safekeeper.podUrl === undefined) world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());
     });
   }

@@ -230,3 +230,31 @@ test('an unprotected cluster says what its first finding is', () => {
     /^yellow 1 step: Protect the cluster\. All in one zone\. kubectl safekeepers check/,
   );
 });
+
+describe('what needs nobody', () => {
+  const changing = (scene: Scene, change: (entry: { id: number; reachable: boolean }) => object) =>
+    withStatus(scene, {
+      safekeepers: scene.cluster.status?.safekeepers?.map((each) => ({ ...each, ...change(each) })) ?? [],
+    });
+
+  test('a planned restart is neither a risk nor a step', () => {
+    const restarting = claiming({ Ready: ['False', 'ReplicaUnreachable'], Reconciling: ['True', 'Restarting'] });
+    const scene = changing(restarting, ({ id }) =>
+      id === 3 ? { reachable: false, waiting: true, restarting: true } : {},
+    );
+    expect([viewOf(scene).severity, ask('todo', scene)]).toEqual(['Restarting', 'green Nothing:']);
+    expect(ask('work', scene)).toContain('the restart of a pod');
+  });
+
+  test('commits that wait for restore lead to its log', () => {
+    const scene = changing(outage(8), ({ reachable }) => (reachable ? {} : { waiting: true }));
+    expect(ask('todo', scene)).toMatch(/^yellow 1 step: The log of restore/);
+  });
+});
+
+test('no safekeeper may stop while the pods allow no eviction', () => {
+  const maintenance = { allowed: false, holding: 0, heldBy: [], message: 'safekeeper 2 has no ready pod' };
+  expect(ask('maintenance', withStatus(healthy(1), { maintenance }))).toBe(
+    'yellow No: Stop no safekeeper now: safekeeper 2 has no ready pod.',
+  );
+});

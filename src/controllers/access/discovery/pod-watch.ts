@@ -6,6 +6,7 @@ import type { Runtime } from '../../../kube/runtime.ts';
 import { Reflector } from '../../../kube/watching/reflector.ts';
 import type { Change } from '../../../kube/watching/store.ts';
 import type { Discovery } from './pod-directory.ts';
+import { PlannedRestarts } from './planned-restarts.ts';
 import type { SafekeeperPod } from './pods.ts';
 
 /** One run of a safekeeper in a pod. */
@@ -28,6 +29,7 @@ export interface PodWatchOptions {
  * that never become untrue again, so a watch that lags or is forbidden makes it slower, not wrong.
  */
 export class PodWatch {
+  readonly restarts = new PlannedRestarts();
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
   /** By UID, the runs that have ended: all up to this number of restarts. */
   private readonly ended = new Map<string, number>();
@@ -54,6 +56,8 @@ export class PodWatch {
     );
     for (const { uid, isTerminating: isEnding } of pods) if (isEnding === true) this.ended.set(uid, Infinity);
     for (const uid of this.ended.keys()) if (pods.every((pod) => pod.uid !== uid)) this.ended.delete(uid);
+    for (const [id, { uid }] of this.scanned)
+      if (pods.some((pod) => pod.uid === uid && pod.isUnready !== true)) this.restarts.noteReady(id, uid);
     const isOther = (id: SafekeeperId, { uid, restarts }: PodRun) =>
       before.get(id)?.uid !== uid || (before.get(id)?.restarts ?? 0) < restarts;
     return [...this.scanned].flatMap(([id, run]) => (before.has(id) && isOther(id, run) ? [id] : []));
@@ -70,10 +74,21 @@ export class PodWatch {
     const selection = { namespace, labelSelector: this.watching.selector };
     const reflector = new Reflector<Pod>({ client, runtime, type: PODS, selection, transform: withoutSpec });
     reflector.store.subscribe((change) => {
+      this.followEviction(change.object, runtime.clock);
       const kind = this.take(change);
       if (kind !== undefined) onChange(kind);
     });
     void reflector.run(AbortSignal.any([closed, this.watching.stop.signal]));
+  }
+
+  /** A drain is planned, too. The kubelet and the node controller give other reasons. */
+  private followEviction(pod: Pod, clock: Runtime['clock']): void {
+    const { uid = '' } = pod.metadata;
+    const isEvicted = pod.status?.conditions?.some(
+      (each) => each.type === 'DisruptionTarget' && each.status === 'True' && each.reason === 'EvictionByEvictionAPI',
+    );
+    const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
+    if (isEvicted === true && isReady(pod) && id !== undefined) this.restarts.begin(id, uid, clock);
   }
 
   private take(change: Change<Pod>): PodChange | undefined {

@@ -1,7 +1,7 @@
 import { bounds } from '../../../api/bounds.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
-import { isTerminating, type Pod, PODS, restartsOf } from '../../../kube/core-objects.ts';
+import { isTerminating, isUnready, type Pod, PODS, restartsOf } from '../../../kube/core-objects.ts';
 import { podTrouble } from '../../../kube/pod-trouble.ts';
 import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
 import { podMarks } from '../../../api/protection.ts';
@@ -20,6 +20,7 @@ export interface SafekeeperPod {
   /** Of its containers. */
   readonly restarts?: number;
   readonly isTerminating?: boolean;
+  readonly isUnready?: boolean;
   /** Id of its safekeeper, while its last init container runs and the pod has a roster. */
   readonly waitingId?: number | undefined;
   /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
@@ -61,6 +62,7 @@ export async function listPods(
         node: pod.spec?.nodeName,
         restarts: restartsOf(pod),
         isTerminating: isTerminating(pod),
+        isUnready: isUnready(pod),
         trouble: restoreTrouble(pod) ?? podTrouble(pod),
         waitingId: waitingIdOf(pod),
         sealed: sealedBy(pod),
