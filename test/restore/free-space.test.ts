@@ -109,6 +109,8 @@ test('a timeline that waits for a donor keeps its space until it is restored', a
   expect(await other.step(never)).toMatchObject(FULL);
   permit[Symbol.dispose]();
   expect(await ended).toMatchObject(RESTORED);
+  // A reservation counts in the instant of its release, and on a busy machine this clock stands still.
+  await context.clock.sleep(1, never);
   expect(await other.step(never)).toMatchObject(RESTORED);
 });
 
