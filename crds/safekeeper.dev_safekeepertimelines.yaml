@@ -841,16 +841,45 @@ spec:
                       description: Whether the plan has seen a compute that ran after the loss.
                       type: boolean
                     id:
-                      description: "Identifies the plan: its source, its members, and all that it gives up."
+                      description: "Identifies the plan: its timeline, its source, the least that it keeps, and all that it gives up."
                       maxLength: 64
                       type: string
                     isReplayed:
                       description: Set once the pageserver has all that remote storage could give it.
                       type: boolean
+                    keepLsn:
+                      description: The least that the decision keeps. With less, the rescue is abandoned and asks again.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    keepsEmptyRecords:
+                      description: Set if it goes on behind records without data, which the pageserver never uploads.
+                      type: boolean
+                    lacksPreviousRecord:
+                      description: Set if Postgres cannot start at lsn, so that the rescue writes a record first.
+                      type: boolean
+                    lostBranches:
+                      description: Branches that begin behind lsn. They are lost, unless remote storage or a running compute has that WAL.
+                      items:
+                        maxLength: 128
+                        pattern: ^[0-9a-f]{32}$
+                        type: string
+                      maxItems: 1000
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    lostWith:
+                      description: Id of the ancestor's rescue that has cut this branch off.
+                      maxLength: 64
+                      type: string
                     lsn:
                       description: Where the timeline goes on, at least.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
+                    ownTerm:
+                      description: The term in which the rescue writes a record.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
                       type: string
                     pageserverLsn:
                       description: The pageserver's position at the plan. Absent when none was asked.
@@ -860,8 +889,9 @@ spec:
                     phase:
                       description: "Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is
                         copied. Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the
-                        members get new replicas. Resuming: a running compute is taken over. Done. Abandoned: what is
-                        left has changed, and is planned anew."
+                        members get new replicas. Feeding: the pageserver takes the WAL of the source. Resuming: a
+                        running compute is taken over. Appending: a record is written, so that Postgres can start. Done.
+                        Abandoned: it was cancelled, or what is left has changed. Retired: it was given up."
                       enum:
                         - Planned
                         - Uploading
@@ -872,11 +902,17 @@ spec:
                         - Resuming
                         - Done
                         - Abandoned
+                        - Feeding
+                        - Appending
+                        - Retired
                       type: string
                     problem:
                       description: What keeps it from going on without a person, in one sentence.
                       maxLength: 2048
                       type: string
+                    readsPartialSegments:
+                      description: Set if restore looks for partial segments in remote storage.
+                      type: boolean
                     refusal:
                       description: Why it cannot go on.
                       enum:
@@ -888,17 +924,36 @@ spec:
                         - WalBehindGap
                         - ShardsDiffer
                         - NoPreviousRecord
+                        - SafekeeperTooOld
+                        - PodNotRestartable
+                        - BranchPointLost
                       type: string
                     remoteLsn:
                       description: End of further WAL in remote storage; 0/0 without any. Absent while no replica could look.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
+                    restarts:
+                      description: Members whose pod the plan restarts.
+                      items:
+                        format: int64
+                        maximum: 9007199254740991
+                        minimum: 0
+                        type: integer
+                      maxItems: 32
+                      type: array
+                      x-kubernetes-list-type: atomic
                     since:
                       description: When the phase began.
                       format: date-time
                       maxLength: 64
                       type: string
+                    source:
+                      description: A safekeeper that is not copied, but whose WAL the pageserver takes first.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
                     startedAt:
                       description: When the rescue began.
                       format: date-time
@@ -914,6 +969,30 @@ spec:
                       description: Term of the compute that has written last.
                       maxLength: 20
                       pattern: ^[0-9]+$
+                      type: string
+                    times:
+                      description: What the positions of the plan mean in time, as far as that is known.
+                      properties:
+                        lastKept:
+                          description: Of the last commit that the pageserver has.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        lastSeen:
+                          description: When the operator has last read the furthest commit.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                        pageserverStarted:
+                          description: When the pageserver has started.
+                          format: date-time
+                          maxLength: 64
+                          type: string
+                      type: object
+                    waitsFor:
+                      description: An ancestor that lacks the WAL up to the branch point.
+                      maxLength: 128
+                      pattern: ^[0-9a-f]{32}$
                       type: string
                     walLostBytes:
                       description: Committed WAL that is known to be nowhere, unless a running compute has it.

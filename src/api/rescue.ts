@@ -1,7 +1,9 @@
 import * as z from 'zod';
+import type { TimelineId } from '../domain/ids.ts';
 import { INVALID_LSN, formatLsn, type Lsn, parseLsn } from '../domain/lsn.ts';
 import { generation } from '../domain/membership.ts';
-import { lostBytesOf, type RescuePlan, type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
+import { LOST_BRANCHES_MAX } from '../domain/rescue/branches.ts';
+import { type EarlierPlan, lostBytesOf, type RescuePlan, type RescueRefusal } from '../domain/rescue/rescue-plan.ts';
 import type { ComputeState, Rescue, RescuePhase } from '../domain/rescue/rescue.ts';
 import type { Seed } from '../domain/rescue/seed.ts';
 import { INITIAL_TERM, parseTerm } from '../domain/term.ts';
@@ -11,6 +13,7 @@ import {
   count,
   DECIMAL_FORM,
   flag,
+  HEX_ID_FORM,
   LSN_FORM,
   message,
   patterned,
@@ -36,6 +39,9 @@ const PHASES = [
   'Resuming',
   'Done',
   'Abandoned',
+  'Feeding',
+  'Appending',
+  'Retired',
 ] as const satisfies readonly (RescuePhase | 'Planned')[];
 const COMPUTE_STATES = [
   'Found',
@@ -54,6 +60,9 @@ const REFUSALS = [
   'WalBehindGap',
   'ShardsDiffer',
   'NoPreviousRecord',
+  'SafekeeperTooOld',
+  'PodNotRestartable',
+  'BranchPointLost',
 ] as const satisfies readonly RescueRefusal[];
 
 const ids = () => atomicList(safekeeperId(), bounds.memberCountMax);
@@ -69,7 +78,7 @@ export const rescueSchema = z
     id: z
       .string()
       .max(bounds.proposalIdLengthMax)
-      .describe('Identifies the plan: its source, its members, and all that it gives up.'),
+      .describe('Identifies the plan: its timeline, its source, the least that it keeps, and all that it gives up.'),
     decision: z
       .string()
       .max(bounds.handledValueLengthMax)
@@ -78,7 +87,8 @@ export const rescueSchema = z
     phase: choice(PHASES).describe(
       'Planned: it waits for a decision. Uploading: the pageserver uploads its position. Copying: the survivor is copied. ' +
         'Probing, Replaying: remote WAL is looked for, and given to the pageserver. Seeding: the members get new replicas. ' +
-        'Resuming: a running compute is taken over. Done. Abandoned: what is left has changed, and is planned anew.',
+        'Feeding: the pageserver takes the WAL of the source. Resuming: a running compute is taken over. Appending: a record ' +
+        'is written, so that Postgres can start. Done. Abandoned: it was cancelled, or what is left has changed. Retired: it was given up.',
     ),
     startedAt: timestamp().describe('When the rescue began.').optional(),
     since: timestamp().describe('When the phase began.').optional(),
@@ -86,6 +96,40 @@ export const rescueSchema = z
       .describe("The safekeeper that is copied. Absent when the timeline goes on at the pageserver's position.")
       .optional(),
     lsn: lsn().describe('Where the timeline goes on, at least.'),
+    keepLsn: lsn()
+      .describe('The least that the decision keeps. With less, the rescue is abandoned and asks again.')
+      .optional(),
+    source: safekeeperId()
+      .describe('A safekeeper that is not copied, but whose WAL the pageserver takes first.')
+      .optional(),
+    times: z
+      .object({
+        lastKept: timestamp().describe('Of the last commit that the pageserver has.').optional(),
+        lastSeen: timestamp().describe('When the operator has last read the furthest commit.').optional(),
+        pageserverStarted: timestamp().describe('When the pageserver has started.').optional(),
+      })
+      .describe('What the positions of the plan mean in time, as far as that is known.')
+      .optional(),
+    restarts: ids().describe('Members whose pod the plan restarts.').optional(),
+    lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
+      .describe(
+        'Branches that begin behind lsn. They are lost, unless remote storage or a running compute has that WAL.',
+      )
+      .optional(),
+    waitsFor: patterned(HEX_ID_FORM).describe('An ancestor that lacks the WAL up to the branch point.').optional(),
+    lostWith: z
+      .string()
+      .max(bounds.proposalIdLengthMax)
+      .describe("Id of the ancestor's rescue that has cut this branch off.")
+      .optional(),
+    lacksPreviousRecord: flag()
+      .describe('Set if Postgres cannot start at lsn, so that the rescue writes a record first.')
+      .optional(),
+    readsPartialSegments: flag().describe('Set if restore looks for partial segments in remote storage.').optional(),
+    keepsEmptyRecords: flag()
+      .describe('Set if it goes on behind records without data, which the pageserver never uploads.')
+      .optional(),
+    ownTerm: decimal().describe('The term in which the rescue writes a record.').optional(),
     committedLsn: lsn().describe('The furthest position that is known to have been committed.'),
     pageserverLsn: lsn().describe("The pageserver's position at the plan. Absent when none was asked.").optional(),
     remoteLsn: lsn()
@@ -146,7 +190,10 @@ export function planEntry(plan: Omit<RescuePlan, 'refusal'>): Omit<RescueEntry, 
   return {
     id: plan.id,
     survivor: plan.survivor === undefined ? undefined : Number(plan.survivor),
+    source: plan.source === undefined ? undefined : Number(plan.source),
     lsn: formatLsn(plan.lsn),
+    keepLsn: formatLsn(plan.keepLsn),
+    lostBranches: plan.lostBranches.length === 0 ? undefined : [...plan.lostBranches],
     committedLsn: formatLsn(plan.committedLsn),
     pageserverLsn: optionalLsn(plan.pageserverLsn),
     remoteLsn: optionalLsn(plan.remoteLsn),
@@ -174,15 +221,18 @@ export function rescueEntry(rescue: Rescue): RescueEntry {
     isReplayed: isReplayed || undefined,
     term: String(term),
     compute,
+    keepsEmptyRecords: rescue.keepsEmptyRecords || undefined,
+    ownTerm: rescue.ownTerm?.toString(),
+    refusal: rescue.refusal,
   };
 }
 
 /** Undefined for a plan that waits for its decision. */
 export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
   if (entry === undefined || entry.phase === 'Planned') return undefined;
-  const { id, phase, hasCompute, checkpointTimeout, compute } = entry;
+  const { phase, hasCompute, checkpointTimeout, compute } = entry;
   return {
-    id,
+    ...boundPartsOf(entry),
     phase,
     hasCompute,
     checkpointTimeout,
@@ -191,15 +241,38 @@ export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
     sinceMs: Date.parse(entry.since ?? '') || 0,
     survivor: entry.survivor === undefined ? undefined : toSafekeeperId(entry.survivor),
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
-    committedLsn: parseLsn(entry.committedLsn) ?? INVALID_LSN,
+    source: entry.source === undefined ? undefined : toSafekeeperId(entry.source),
+    keepsEmptyRecords: entry.keepsEmptyRecords === true,
+    ownTerm: parseTerm(entry.ownTerm ?? ''),
     replacedBytes: BigInt(entry.walReplacedBytes ?? 0),
-    pageserverLsn: parseLsn(entry.pageserverLsn ?? ''),
     remoteLsn: parseLsn(entry.remoteLsn ?? ''),
     absent: entry.absent.map(toSafekeeperId),
     deletes: entry.deletes.map(toSafekeeperId),
     isReplayed: entry.isReplayed ?? false,
     term: parseTerm(entry.term ?? '') ?? INITIAL_TERM,
     foreignTerm: parseTerm(entry.foreignTerm ?? ''),
+  };
+}
+
+/** What the next plan has to know of a stored one that was not carried out. */
+export function earlierPlanOf(entry: RescueEntry | undefined): EarlierPlan | undefined {
+  if (entry?.phase !== 'Planned' && entry?.phase !== 'Abandoned') return undefined;
+  return boundPartsOf({ ...entry, keepLsn: entry.keepLsn ?? entry.lsn });
+}
+
+function boundPartsOf({
+  id,
+  keepLsn = '',
+  committedLsn,
+  pageserverLsn = '',
+  lostBranches = [],
+}: RescueEntry): EarlierPlan {
+  return {
+    id,
+    keepLsn: parseLsn(keepLsn) ?? INVALID_LSN,
+    committedLsn: parseLsn(committedLsn) ?? INVALID_LSN,
+    pageserverLsn: parseLsn(pageserverLsn),
+    lostBranches: lostBranches as TimelineId[],
   };
 }
 

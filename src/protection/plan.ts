@@ -3,6 +3,7 @@ import { planAdoption } from './disruptions/adoption-plan.ts';
 import { type BudgetPlan, planBudget } from './disruptions/budget-plan.ts';
 import { exceptFutile, failureOf, type NextImage } from './disruptions/futile-repairs.ts';
 import { type Marks, marksFor } from './disruptions/marks.ts';
+import { awaitedBefore } from './pods/workloads.ts';
 import { isUnderWay, podToRepair } from './disruptions/may-go.ts';
 import { exceptOnProbation } from './disruptions/probation.ts';
 import { CRASHING, planRepair, type Repairs } from './disruptions/repair-plan.ts';
@@ -155,7 +156,14 @@ function whyNotProven(observed: Observed, findings: readonly Finding[], pod: Pod
 function strandingOf(observed: Observed, pod: Pod, cause: string): string | undefined {
   // A pod without a node has nothing to lose.
   if (pod.spec.nodeName === undefined) return undefined;
-  return whyStranded(observed, pod, observed.sites?.get(pod.metadata.uid ?? ''), cause);
+  return whyOutOfOrder(observed, pod) ?? whyStranded(observed, pod, observed.sites?.get(pod.metadata.uid ?? ''), cause);
+}
+
+function whyOutOfOrder({ pods, owners }: Observed, pod: Pod): string | undefined {
+  const awaited = awaitedBefore(pod, pods, owners.get(pod)?.workload);
+  return awaited === undefined
+    ? undefined
+    : `its OrderedReady StatefulSet would not create it again until pod ${awaited} is ready`;
 }
 
 /** What is known to keep the API server from creating the pod's successor. */
@@ -178,7 +186,9 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
       const id = idOf(observed, pod);
       const backoff = backoffs.find(({ safekeeper }) => safekeeper === id);
       const failure = failureOf(pod, nextImageIn(observed));
-      return id === undefined ? [] : [[id, { obstacle: whyNoRepair(observed, pod), backoff, failure }] as const];
+      const stranding = knownStranding(observed, pod);
+      const outlook = { obstacle: whyNoRepair(observed, pod), stranding, backoff, failure };
+      return id === undefined ? [] : [[id, outlook] as const];
     }),
   );
 }
@@ -199,9 +209,13 @@ function whyNoRepair(observed: Observed, pod: Pod): string | undefined {
   if (evictionWebhook?.kind === 'Unavailable')
     return 'neither its PodDisruptionBudget nor its webhook holds drains back';
   if (spec.source.kind !== 'pods' || !spec.source.disruptionBudget) return 'it has no PodDisruptionBudget of its own';
-  const stranding =
-    observed.sites?.has(pod.metadata.uid ?? '') === true ? strandingOf(observed, pod, 'Repair') : undefined;
-  return whyNotRestartable(observed, pod) ?? whyNoRestore(observed, pod) ?? stranding;
+  return whyNotRestartable(observed, pod) ?? whyNoRestore(observed, pod) ?? knownStranding(observed, pod);
+}
+
+function knownStranding(observed: Observed, pod: Pod): string | undefined {
+  return observed.sites?.has(pod.metadata.uid ?? '') === true
+    ? strandingOf(observed, pod, 'Repair')
+    : whyOutOfOrder(observed, pod);
 }
 
 /** What is known to keep the pod's successor from running `restore`. */

@@ -10,6 +10,8 @@ import type { WantedRepairs } from './disruptions/repair-plan.ts';
 export interface RepairOutlook {
   /** Why the operator will not restart it, so that a person has to. */
   readonly obstacle: string | undefined;
+  /** Why its next pod would not start. */
+  readonly stranding?: string | undefined;
   readonly backoff: RepairBackoff | undefined;
   /** What its `restore` container has last failed at. */
   readonly failure?: RestoreFailure | undefined;

@@ -2,7 +2,8 @@ import { Failure } from '../base/failure.ts';
 import { limits } from '../base/limits.ts';
 import { printable } from '../base/text.ts';
 import { parseTenantId, type TenantId, type TenantTimelineId, type TimelineId } from '../domain/ids.ts';
-import { INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
+import { formatLsn, INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
+import type { BranchPoint } from '../domain/rescue/pageserver.ts';
 import type { HttpRequest, HttpSender } from '../http/client.ts';
 import { parseErrorMessage } from './http-api/api.ts';
 import { anything, type Decode, list, optional, record, scalar, text } from './http-api/decode.ts';
@@ -31,9 +32,11 @@ export interface ShardTimeline {
   /** The previous record is known, or a branch begins here. */
   readonly isStartable: boolean;
   readonly pgVersion: number;
+  readonly ancestor: BranchPoint | undefined;
 }
 
 const { lsn, timelineId, u32 } = decoders;
+const TIME_BYTES_MAX = 64 * 1024;
 
 const shardId = scalar('a tenant id, with or without a shard', (json) => {
   const [id, tenant = '', number = '0', count = '0'] =
@@ -57,7 +60,9 @@ const timelines = list(
   record<ShardTimeline>((field) => {
     const position = (name: string) => field(name, optional(lsn, INVALID_LSN));
     const lastRecordLsn = field('last_record_lsn', lsn);
+    const ancestorId = field('ancestor_timeline_id', optional(timelineId, undefined));
     return {
+      ancestor: ancestorId === undefined ? undefined : { timelineId: ancestorId, lsn: position('ancestor_lsn') },
       timelineId: field('timeline_id', timelineId),
       isActive: field('state', anything) === 'Active',
       lastRecordLsn,
@@ -70,6 +75,7 @@ const timelines = list(
   }),
 );
 
+const offloaded = record((field) => field('offloaded', list(record((each) => each('timeline_id', timelineId)))));
 const layersInMemory = record((field) => field('in_memory_layers', list(anything)).length);
 const overrides = record((field) => field('checkpoint_timeout', optional(text, '')));
 const checkpointTimeout = record((field) => field('tenant_specific_overrides', overrides));
@@ -95,6 +101,23 @@ export class PageserverClient {
   /** Without those that are offloaded. */
   timelinesOf(shard: Shard, signal: AbortSignal): Promise<ShardTimeline[]> {
     return this.read(`/v1/tenant/${shard.id}/timeline`, timelines, signal);
+  }
+
+  /** The archived timelines, which {@link timelinesOf} leaves out. */
+  offloadedOf(shard: Shard, signal: AbortSignal): Promise<TimelineId[]> {
+    return this.read(`/v1/tenant/${shard.id}/timeline_and_offloaded`, offloaded, signal);
+  }
+
+  /** Wall times of the last commit up to `at`, which only shard 0 knows, and of the pageserver's start. */
+  async timesOf(shard: Shard, timeline: TimelineId, at: Lsn, signal: AbortSignal) {
+    const path = `/v1/tenant/${shard.id}/timeline/${timeline}/get_timestamp_of_lsn?lsn=${formatLsn(at)}`;
+    const bounds = { timeoutMs: limits.probeTimeoutMs, bodyBytesMax: TIME_BYTES_MAX };
+    const response = await this.http.request({ ...bounds, method: 'GET', url: this.url + path }, signal);
+    const started = response.headers['pageserver_launch_timestamp'];
+    return {
+      lastCommitMs: response.status === 200 ? parseTime(response.text.replaceAll('"', '')) : undefined,
+      startedMs: typeof started === 'string' ? parseTime(started) : undefined,
+    };
   }
 
   /** Whether the shard has data of the timeline that is in no file yet. */
@@ -144,4 +167,11 @@ export class PageserverClient {
     const hint = reason === 'CredentialsInvalid' ? ' (it needs a token with the scope pageserverapi)' : '';
     throw new Failure(reason, `${this.url}: responded ${status}${words === '' ? '' : `: ${words}`}${hint}`);
   }
+}
+
+/** `2026-01-02T03:04:05.678Z`, or `2026-01-02 03:04:05.678 UTC`. */
+function parseTime(written: string): number | undefined {
+  const [, day, time] = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(?:\.\d+)?(?:Z| UTC)$/.exec(written.trim()) ?? [];
+  const ms = Date.parse(`${day}T${time}Z`);
+  return Number.isNaN(ms) ? undefined : ms;
 }

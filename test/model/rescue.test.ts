@@ -23,7 +23,7 @@ test.each<[string, string, Partial<Situation>]>([
     {
       hasRemoteWal: true,
       alter: (step) =>
-        step.kind === 'Note' && step.rescue.phase === 'Replaying'
+        step.kind === 'SaveState' && step.rescue.phase === 'Replaying'
           ? { ...step, rescue: { ...step.rescue, phase: 'Seeding', isReplayed: true } }
           : step,
     },
@@ -31,14 +31,16 @@ test.each<[string, string, Partial<Situation>]>([
   [
     'naming the compute before the fence',
     'the compute panics',
-    { alter: (step) => (step.kind === 'Name' ? { kind: 'Fence', ids: [], term: step.vote } : step) },
+    { alter: (step) => (step.kind === 'SetTermHistory' ? { kind: 'Fence', ids: [], term: step.vote } : step) },
   ],
   [
     'putting the setting back',
     'a changed setting is forgotten',
     {
       alter: (step, rescue) =>
-        step.kind === 'PutBack' ? { kind: 'Note', rescue: { ...rescue, checkpointTimeout: undefined } } : step,
+        step.kind === 'ResetCheckpointTimeout'
+          ? { kind: 'SaveState', rescue: { ...rescue, checkpointTimeout: undefined } }
+          : step,
     },
   ],
 ])('without %s, %s', (_rule, what, change) => {

@@ -249,16 +249,16 @@ function operate(situation: Situation, state: State): string | undefined {
   // These end the compute's connection.
   if (step.kind === 'Exclude' || step.kind === 'Restart')
     for (const kept of ['greeted', 'votes'] as const) delete state.compute?.[kept][index];
-  if (step.kind === 'Note') state.rescue = { ...step.rescue, startedMs: 0, sinceMs: 0 };
-  else if (step.kind === 'Hurry' && rescue.checkpointTimeout === undefined)
+  if (step.kind === 'SaveState') state.rescue = { ...step.rescue, startedMs: 0, sinceMs: 0 };
+  else if (step.kind === 'ForceUpload' && rescue.checkpointTimeout === undefined)
     state.rescue = { ...rescue, checkpointTimeout: '' };
-  else if (step.kind === 'Hurry') pageserver.isHurried = true;
-  else if (step.kind === 'PutBack' && pageserver.isHurried) pageserver.isHurried = false;
-  else if (step.kind === 'PutBack') state.rescue = { ...rescue, checkpointTimeout: undefined };
+  else if (step.kind === 'ForceUpload') pageserver.isHurried = true;
+  else if (step.kind === 'ResetCheckpointTimeout' && pageserver.isHurried) pageserver.isHurried = false;
+  else if (step.kind === 'ResetCheckpointTimeout') state.rescue = { ...rescue, checkpointTimeout: undefined };
   else if (step.kind === 'Restart') plant(step.seed!, Number(writerOf(step.seed!)), false);
   else if (step.kind === 'Create') plant(step.seed, 0, step.isExcluded);
   else if (step.kind === 'Exclude') replicas[index] = 'Excluded';
-  else if (step.kind === 'Name' || step.kind === 'GiveBack')
+  else if (step.kind === 'SetTermHistory' || step.kind === 'ResetGeneration')
     Object.assign(replica, {
       isBorrowed: false,
       term: Number(step.vote),
@@ -266,7 +266,7 @@ function operate(situation: Situation, state: State): string | undefined {
     });
   else if (step.kind === 'Fence') for (const each of holders(state)) each.term = Math.max(each.term, FENCE);
   else return undefined;
-  return `${step.kind} ${step.kind === 'Note' ? step.rescue.phase : index + 1 || ''}`.trim();
+  return `${step.kind} ${step.kind === 'SaveState' ? step.rescue.phase : index + 1 || ''}`.trim();
 }
 
 function inputOf({ isProtected, compute, hasRemoteWal, claimsUploads }: Situation, state: State): RescueInput {
@@ -302,6 +302,7 @@ function inputOf({ isProtected, compute, hasRemoteWal, claimsUploads }: Situatio
   const canLook = holders(state).some(({ end }) => end > 0);
   const position = lsnAt(pageserver.memory);
   return {
+    timeline: { tenantId: 'tenant', timelineId: 'timeline' },
     observation,
     memory: remember(EMPTY_MEMORY, observation, 0),
     recorded,

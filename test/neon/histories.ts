@@ -4,6 +4,7 @@ import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import type { Branch } from './branch.ts';
 import { ask, seconds, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
+import { ONE_NODE_HISTORIES } from './one-node.ts';
 import { RESCUE_HISTORIES } from './rescues.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 
@@ -328,4 +329,5 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   },
 
   ...RESCUE_HISTORIES,
+  ...ONE_NODE_HISTORIES,
 };

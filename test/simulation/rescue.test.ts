@@ -8,7 +8,7 @@ import type { Timeline } from './neon/timeline.ts';
 // RESCUES=1000 plays that many histories, and RESCUES=0 only those that have found a fault.
 
 /** Each has found a fault. */
-const FOUND = [52, 121, 152, 163, 236];
+const FOUND = [52, 121, 152, 163, 231, 236];
 const SEEDS = [
   ...new Set([...Array.from({ length: Number(process.env['RESCUES'] ?? 25) }, (_, at) => at + 1), ...FOUND]),
 ];

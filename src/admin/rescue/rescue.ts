@@ -3,16 +3,20 @@ import { annotations, TIMELINE_RESOURCE } from '../../api/names.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { countOf } from '../../base/text.ts';
+import { mayRetire } from '../../domain/rescue/rescue-step.ts';
+import { isUnderWay, mayCancel } from '../../domain/rescue/rescue.ts';
 import { nameSafekeepers } from '../../status/model/words.ts';
 import { formatSeconds } from '../../terminal/quantities.ts';
 import { confirm, type Session } from '../session.ts';
 import { type Case, noteLines, planLines, progressLine, resultLines } from './lines.ts';
-import { type Choice, listTimelines, type Note, survey } from './survey.ts';
+import { type Choice, listTimelines, type Note, type Survey, survey } from './survey.ts';
 
 export interface RescueOptions extends Choice {
   /** Safekeepers that the person has given up. */
   readonly gone: readonly number[];
   readonly deleteOutdated: boolean;
+  /** `Cancel` ends rescues that are under way. `Retire` gives up timelines that cannot go on. */
+  readonly order: 'Begin' | 'Cancel' | 'Retire';
   readonly dryRun: boolean;
   readonly yes: boolean;
   readonly isJson: boolean;
@@ -25,6 +29,13 @@ export interface RescueOptions extends Choice {
 /** `None`: nothing was, or would be, rescued of what needs it. */
 export type Rescued = 'All' | 'Some' | 'None';
 
+const GOALS = { Begin: 'Rescued', Cancel: 'Cancelled', Retire: 'Retired' } as const;
+const NOTHING = {
+  Begin: 'No timeline needs a rescue.',
+  Cancel: 'No rescue is under way.',
+  Retire: 'No rescue is refused for good, so no timeline is retired.',
+} as const;
+
 const WRITES_AT_ONCE = 16;
 const POLL_MS = 1_000;
 /** The operator repeats a failed step every second. */
@@ -32,39 +43,53 @@ const PROBLEM_MS_MAX = 20_000;
 
 /** Prints the operator's plans, asks once, writes the decisions, and follows them. */
 export async function rescue(session: Session, options: RescueOptions): Promise<Rescued> {
-  const { console } = session;
-  const { isJson, dryRun, yes } = options;
+  const { console, clock } = session;
+  const { isJson, dryRun, order } = options;
   const say = (lines: readonly string[]) => {
     for (const line of lines) console[isJson ? 'warn' : 'print'](line);
   };
-  const { timelines, notes } = await survey(session, options);
-  let cases = timelines.map((timeline) => caseOf(timeline, options));
+  const { timelines, notes, restarting } = await survey(session, options, order !== 'Cancel');
+  let cases = timelines.flatMap((timeline) =>
+    order === 'Begin' ? caseOf(timeline, options, restarting) : (caseToEnd(timeline, order) ?? []),
+  );
   say(
     cases.length + notes.length === 0
-      ? ['No timeline needs a rescue.']
-      : [...planLines(cases), ...notes.flatMap(noteLines)],
+      ? [NOTHING[order]]
+      : [...planLines(cases, clock.wallTimeMs()), ...notes.flatMap(noteLines)],
   );
-  const ready = cases.filter(({ result }) => result === 'Ready');
   if (!dryRun && cases.some(({ result }) => result !== 'Refused')) {
-    if (ready.length > 0) {
-      say([
-        `Keep computes and pageservers running. After the rescue of ${countOf(ready.length, 'timeline')}, a lost disk that is found cannot join.`,
-      ]);
-      if (!yes) await confirm(console, 'the word', 'rescue');
-      await mapBounded(ready, WRITES_AT_ONCE, ({ timeline }) => decide(session, timeline));
-    }
+    await decide(
+      session,
+      cases.filter(({ result }) => result === 'Ready'),
+      options,
+      say,
+    );
     cases = await follow(session, cases, options, say);
-    say(['', ...resultLines(cases)]);
+    say(['', ...resultLines(cases, clock.wallTimeMs())]);
   }
   if (isJson) console.print(JSON.stringify({ timelines: cases.map(jsonOf), notes }, undefined, 2));
   const good = cases.filter(
-    ({ result }) => result === 'Rescued' || result === 'Healed' || (dryRun && result !== 'Refused'),
+    ({ result }) => result === GOALS[order] || result === 'Healed' || (dryRun && result !== 'Refused'),
   );
   if (good.length === cases.length && notes.length === 0) return 'All';
   return cases.every(({ result }) => result === 'Refused') ? 'None' : 'Some';
 }
 
-function caseOf(timeline: SafekeeperTimeline, { gone, deleteOutdated, commandLine }: RescueOptions): Case {
+/** Undefined for a timeline that the order does not concern. */
+function caseToEnd(timeline: SafekeeperTimeline, order: 'Cancel' | 'Retire'): Case | undefined {
+  const { phase = 'Planned', refusal, isReplayed = false } = timeline.status?.rescue ?? {};
+  if (order === 'Retire') return mayRetire(refusal) ? { timeline, result: 'Ready' } : undefined;
+  if (phase === 'Planned' || !isUnderWay({ phase })) return undefined;
+  return mayCancel({ phase, isReplayed })
+    ? { timeline, result: 'Ready' }
+    : { timeline, result: 'Refused', note: { problem: 'It is past its point of no return.' } };
+}
+
+function caseOf(
+  timeline: SafekeeperTimeline,
+  { gone, deleteOutdated, commandLine }: RescueOptions,
+  restarting: Survey['restarting'],
+): Case {
   const { rescue: entry, message = '', conditions } = timeline.status ?? {};
   const refuse = (problem: string, command?: string): Case => ({
     timeline,
@@ -80,6 +105,12 @@ function caseOf(timeline: SafekeeperTimeline, { gone, deleteOutdated, commandLin
   const again = (ids: readonly number[], deletes: boolean) =>
     `${commandLine}${ids.length > 0 ? ` --gone ${ids.join(',')}` : ''}${deletes ? ' --delete-outdated' : ''}`;
   const absent = entry.absent.filter((id) => !gone.includes(id));
+  const awaited = absent.filter((id) => restarting.get(timeline.spec.clusterRef.name) === id);
+  if (awaited.length > 0)
+    return refuse(
+      `The operator is restarting ${nameSafekeepers(awaited)}. Wait until it is back.`,
+      again(gone, deleteOutdated),
+    );
   if (absent.length > 0)
     return refuse(
       `More may be on ${nameSafekeepers(absent)}. Bring that disk back, or make sure that it never starts again, and say that it is gone.`,
@@ -98,17 +129,35 @@ function resumeCommand({ metadata, spec }: SafekeeperTimeline): string {
   return `kubectl safekeepers resume ${isOwn ? `skt/${metadata.name}` : `skc/${spec.clusterRef.name}`} -n ${metadata.namespace}`;
 }
 
-/** The value names the plan that was shown, so the operator carries out no other. */
-async function decide({ client, signal }: Session, { metadata, status }: SafekeeperTimeline): Promise<void> {
-  const patch = { metadata: { uid: metadata.uid, annotations: { [annotations.rescue]: status?.rescue?.decision } } };
-  await client.mergePatch<SafekeeperTimeline>(TIMELINE_RESOURCE, metadata, patch, signal);
+/** Each value names the plan that was shown, so the operator carries out no other. */
+async function decide(
+  session: Session,
+  ready: readonly Case[],
+  { order, yes }: RescueOptions,
+  say: (lines: readonly string[]) => void,
+) {
+  const { client, console, signal } = session;
+  const count = countOf(ready.length, 'timeline');
+  if (ready.length > 0 && order !== 'Cancel') {
+    say([
+      order === 'Begin'
+        ? `Keep computes and pageservers running. After the rescue of ${count}, a lost disk that is found cannot join.`
+        : `This gives up ${count}. Nothing is deleted, but no safekeeper is kept running for that any more.`,
+    ]);
+    if (!yes) await confirm(console, 'the word', order === 'Begin' ? 'rescue' : 'retire');
+  }
+  await mapBounded(ready, WRITES_AT_ONCE, async ({ timeline: { metadata, status } }) => {
+    const value = order === 'Begin' ? status?.rescue?.decision : `${status?.rescue?.id} ${order.toLowerCase()}`;
+    const patch = { metadata: { uid: metadata.uid, annotations: { [annotations.rescue]: value } } };
+    await client.mergePatch<SafekeeperTimeline>(TIMELINE_RESOURCE, metadata, patch, signal);
+  });
 }
 
 /** Until each has ended or needs a person, or the time is up. */
 async function follow(
   session: Session,
   decided: readonly Case[],
-  { selector, timeoutMs }: RescueOptions,
+  { selector, timeoutMs, order }: RescueOptions,
   say: (lines: readonly string[]) => void,
 ): Promise<Case[]> {
   const { clock, signal } = session;
@@ -122,6 +171,7 @@ async function follow(
     const cases = decided.map((before): Case => {
       if (before.result === 'Refused') return before;
       const now = progressOf(before.timeline, current.get(before.timeline.metadata.name));
+      if (order === 'Cancel' && now.result === 'Changed') return { ...now, result: 'Cancelled' };
       if (now.note === undefined) problemsSinceMs.delete(before);
       else if (!problemsSinceMs.has(before)) problemsSinceMs.set(before, nowMs);
       const isLasting = nowMs - (problemsSinceMs.get(before) ?? nowMs) >= PROBLEM_MS_MAX;
@@ -136,20 +186,27 @@ async function follow(
 
 function progressOf(decided: SafekeeperTimeline, timeline: SafekeeperTimeline | undefined): Case {
   if (timeline === undefined) return { timeline: decided, result: 'Changed' };
-  const { rescue: entry, conditions, message } = timeline.status ?? {};
-  const isOurs = entry?.id === decided.status?.rescue?.id;
+  const { rescue: entry, conditions } = timeline.status ?? {};
+  if (entry?.phase === 'Retired') return { timeline, result: 'Retired' };
+  const { id, phase } = decided.status?.rescue ?? {};
+  const isOurs = entry?.id === id;
   const hasQuorum = findCondition(conditions, 'QuorumIntact')?.status === 'True';
-  if (entry === undefined || !isOurs || entry.phase === 'Abandoned') {
+  const hasBegun = phase !== 'Planned';
+  if (entry === undefined || !isOurs || entry.phase === 'Abandoned' || (hasBegun && entry.phase === 'Planned')) {
     const result = hasQuorum ? 'Healed' : entry?.phase === 'Planned' ? 'Changed' : 'UnderWay';
     return { timeline, result };
   }
   const isAtRest = findCondition(conditions, 'Reconciling')?.reason !== 'Rescuing';
   if (entry.phase === 'Done' && isAtRest) return { timeline, result: 'Rescued' };
-  // The ordinary plan copies a survivor, and reports its own obstacles.
-  const isStalled = entry.phase === 'Copying' && findCondition(conditions, 'Stalled')?.status === 'True';
-  const problem = entry.problem ?? (isStalled ? message : undefined);
-  const note: Note | undefined = problem === undefined ? undefined : { problem, command: entry.command };
-  return { timeline, result: 'UnderWay', note };
+  return { timeline, result: 'UnderWay', note: problemOf(timeline) };
+}
+
+/** The ordinary plan copies a survivor, and reports its own obstacles. */
+function problemOf({ status }: SafekeeperTimeline): Note | undefined {
+  const { rescue: entry, conditions, message } = status ?? {};
+  const isStalled = entry?.phase === 'Copying' && findCondition(conditions, 'Stalled')?.status === 'True';
+  const problem = entry?.problem ?? (isStalled ? message : undefined);
+  return problem === undefined ? undefined : { problem, command: entry?.command };
 }
 
 function jsonOf({ timeline: { metadata, spec, status }, result, note }: Case) {

@@ -9,6 +9,7 @@ import { nameSafekeepers } from '../../status/model/words.ts';
 import { listObjects } from '../../status/objects/objects.ts';
 import type { Target } from '../../status/objects/targets.ts';
 import { findOne } from '../find.ts';
+import { requireOperator } from '../require-operator.ts';
 import type { Session } from '../session.ts';
 
 /** Which timelines a person means. Without names and labels, all of the namespace. */
@@ -29,14 +30,17 @@ export interface Survey {
   readonly timelines: readonly SafekeeperTimeline[];
   /** What keeps other timelines from having a plan. */
   readonly notes: readonly Note[];
+  /** By cluster: the safekeeper whose pod the operator is restarting. */
+  readonly restarting: ReadonlyMap<string, number | undefined>;
 }
 
 /** Without progress. Pods need this long to find that all disks are empty, and the operator to read them. */
 const SETTLE_MS_MAX = 45_000;
 const POLL_MS = 1_000;
+const UNPROVEN_SHOWN_MAX = 10;
 
 /** Waits a while for plans that the operator is about to make. */
-export async function survey(session: Session, { targets, selector }: Choice): Promise<Survey> {
+export async function survey(session: Session, { targets, selector }: Choice, waits: boolean): Promise<Survey> {
   const { clock, console, signal } = session;
   const named = await Promise.all(targets.map((target) => findOne(session, target)));
   const isNamed = (kind: 'cluster' | 'timeline', name: string) =>
@@ -62,13 +66,50 @@ export async function survey(session: Session, { targets, selector }: Choice): P
     const unlisted = isWhole ? clusters.reduce((sum, cluster) => sum + lostCountOf(cluster), 0) - listed.length : 0;
     const count = listed.filter((each) => !hasPlan(each) || isOutdated(each)).length + Math.max(0, unlisted);
     if (count > 0 && count < fewest.count) fewest = { count, atMs: clock.monotonicMs() };
-    if ((count === 0 && !clusters.some(isChanging)) || clock.monotonicMs() >= fewest.atMs + SETTLE_MS_MAX) {
-      const timelines = listed.filter(isInTrouble);
-      return { timelines, notes: clusters.flatMap((cluster) => notesOn(session, cluster, isWhole)) };
+    const timelines = listed.filter(isInTrouble);
+    // Having found nothing is no proof.
+    const unproven =
+      timelines.length > 0 ? [] : await findUnproven(session, clusters, isWhole ? undefined : { selector, isChosen });
+    const isSettled = count + unproven.length === 0 && !clusters.some(isChanging);
+    if (isSettled || !waits || clock.monotonicMs() >= fewest.atMs + SETTLE_MS_MAX) {
+      const known = waits ? clusters.flatMap((cluster) => notesOn(session, cluster, isWhole)) : [];
+      const restarting = new Map(clusters.map((cluster) => [cluster.metadata.name, restartedIn(cluster)]));
+      return { timelines, notes: known.length > 0 || !waits ? known : unproven, restarting };
     }
     if (isFirst) console.warn('Waiting until the operator has read what is left…');
     await clock.sleep(POLL_MS, signal);
   }
+}
+
+/** What does not show that its quorum is intact: whole clusters, or the chosen timelines. */
+async function findUnproven(
+  session: Session,
+  clusters: readonly SafekeeperCluster[],
+  part:
+    | { readonly selector: string | undefined; readonly isChosen: (timeline: SafekeeperTimeline) => boolean }
+    | undefined,
+): Promise<Note[]> {
+  const isProven = ({ status }: SafekeeperCluster | SafekeeperTimeline) =>
+    findCondition(status?.conditions, 'QuorumIntact')?.status === 'True';
+  const isDoubted = (each: SafekeeperTimeline) =>
+    part?.isChosen(each) === true && !isProven(each) && each.status?.rescue?.phase !== 'Retired';
+  const doubted =
+    part === undefined
+      ? clusters.filter((each) => !isProven(each))
+      : await listTimelines(session, part.selector, isDoubted);
+  const notes = doubted.map(({ metadata, status }) => ({
+    problem: `It is not known yet whether ${metadata.name} needs a rescue. ${status?.message ?? 'The operator has not read it.'}`,
+    command: `kubectl safekeepers status -n ${session.namespace}`,
+  }));
+  if (notes.length === 0) await requireOperator(session);
+  return notes.slice(0, UNPROVEN_SHOWN_MAX);
+}
+
+function restartedIn({ status }: SafekeeperCluster): number | undefined {
+  const { repair } = status?.protection ?? {};
+  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true)
+    ? repair.safekeeper
+    : undefined;
 }
 
 export async function listTimelines(
@@ -98,7 +139,7 @@ async function listAll<T extends KubeObject>(
 }
 
 function hasPlan({ status }: SafekeeperTimeline): boolean {
-  return status?.rescue !== undefined && status.rescue.phase !== 'Done' && status.rescue.phase !== 'Abandoned';
+  return status?.rescue !== undefined && !['Done', 'Abandoned', 'Retired'].includes(status.rescue.phase);
 }
 
 function isInTrouble(timeline: SafekeeperTimeline): boolean {
@@ -108,10 +149,12 @@ function isInTrouble(timeline: SafekeeperTimeline): boolean {
   );
 }
 
-/** Whether the timeline was last read while a safekeeper was away that has returned since. */
+/** Whether the timeline was last read while a safekeeper was away that has returned since, or that the operator restarts. */
 function outdatedIn(clusters: readonly SafekeeperCluster[]): (timeline: SafekeeperTimeline) => boolean {
   const entries = new Map(clusters.map(({ metadata, status }) => [metadata.name, status?.safekeepers ?? []]));
+  const restarted = new Map(clusters.map((cluster) => [cluster.metadata.name, restartedIn(cluster)]));
   return ({ spec, status }) =>
+    (status?.rescue?.phase === 'Planned' && status.rescue.absent.includes(restarted.get(spec.clusterRef.name) ?? -1)) ||
     (status?.replicas ?? []).some(
       ({ safekeeperId, state }) =>
         state === 'Unreachable' &&
@@ -135,7 +178,8 @@ function isChanging({ metadata, status }: SafekeeperCluster): boolean {
 }
 
 function notesOn({ namespace }: Session, { metadata, spec, status }: SafekeeperCluster, isWhole: boolean): Note[] {
-  const waiting = status?.safekeepers?.flatMap((each) => (each.waiting === true ? each.id : [])) ?? [];
+  const { safekeepers = [], protection, missing, conditions } = status ?? {};
+  const waiting = safekeepers.flatMap((each) => (each.waiting === true ? each.id : []));
   const notes: Note[] = [];
   if (status?.observedGeneration !== metadata.generation)
     notes.push({
@@ -143,14 +187,14 @@ function notesOn({ namespace }: Session, { metadata, spec, status }: SafekeeperC
       command: 'kubectl get pods -A -l app.kubernetes.io/name=safekeeper-operator',
     });
   for (const id of waiting) {
-    const { slot = '', dataDirectory = 'DATA' } = status?.protection?.identities.find((each) => each.id === id) ?? {};
+    const { slot = '', dataDirectory = 'DATA' } = protection?.identities.find((each) => each.id === id) ?? {};
     notes.push({
       problem: `The pod of ${nameSafekeepers([id])} waits in restore, whose log says for what. If that will not come, start it as it is.`,
       command: `kubectl exec -n ${namespace} ${slot.replace(/^pod\//, '') || 'POD'} -c restore -- touch ${dataDirectory}/safekeeper-operator.start-now`,
     });
   }
-  const unshown = status?.missing?.count ?? 0;
-  const hasLostQuorum = findCondition(status?.conditions, 'QuorumIntact')?.status === 'False';
+  const unshown = missing?.count ?? 0;
+  const hasLostQuorum = findCondition(conditions, 'QuorumIntact')?.status === 'False';
   if (isWhole && spec.inventory?.timelines === 'None' && hasLostQuorum)
     notes.push({
       problem: `A rescue needs the timeline's object, and cluster ${metadata.name} makes none${unshown > 0 ? ` for ${countOf(unshown, 'lost timeline')}` : ''}.`,

@@ -15,6 +15,8 @@ import { addSeveral, checkSelector, type SeveralFlags } from './several.ts';
 interface RescueFlags extends SeveralFlags {
   readonly gone?: number[];
   readonly deleteOutdated?: boolean;
+  readonly cancel?: boolean;
+  readonly retire?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly output?: 'json';
@@ -37,6 +39,8 @@ export function rescueCommand(program: string): Command {
   )
     .option('--gone <ids>', 'safekeepers that are away and never start on their old disk again', parseIds)
     .option('--delete-outdated', 'delete outdated replicas where no restore container can move them to quarantine')
+    .addOption(new Option('--cancel', 'end rescues that have not reached their point of no return').conflicts('retire'))
+    .option('--retire', 'give up timelines whose rescue is refused for good, so that they hold no maintenance back')
     .option('--dry-run', 'only print the plan')
     .option('-y, --yes', 'do not ask; the plan is still printed')
     .addOption(new Option('-o, --output <format>', 'print the plan or the result for scripts').choices(['json']))
@@ -51,7 +55,8 @@ export function rescueCommand(program: string): Command {
       await using session = await openNamedSession(flags);
       const words = [...args, ...(selector === undefined ? [] : ['-l', selector]), '-n', session.namespace];
       const commandLine = `${program} rescue ${words.map(shellWord).join(' ')}${connectionArguments(flags)}`;
-      const options = { targets, selector, gone, deleteOutdated, dryRun, yes, timeoutMs, commandLine };
+      const order = flags.cancel === true ? 'Cancel' : flags.retire === true ? 'Retire' : 'Begin';
+      const options = { targets, selector, gone, deleteOutdated, order, dryRun, yes, timeoutMs, commandLine } as const;
       process.exitCode = EXITS[await rescue(session, { ...options, isJson: output === 'json' })];
     });
   return withExamples(command, [

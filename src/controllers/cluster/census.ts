@@ -20,6 +20,8 @@ export interface Census {
   /** Those of them that wait for a person's decision, and timelines that are being rescued. */
   readonly undecidedCount: number;
   readonly rescuingCount: number;
+  /** Timelines that were given up. They are in no other count. */
+  readonly retiredCount: number;
   readonly commitsWaitingCount: number;
   /** Deleted timelines of which a safekeeper still has a replica. */
   readonly leftoverCount: number;
@@ -52,10 +54,11 @@ export function takeCensus(
   const holding: TimelineRecord[] = [];
   const missing: string[] = [];
   let aheadOfClock: string | undefined;
-  let leftoverCount = 0;
+  let [leftoverCount, retiredCount] = [0, 0];
   for (const record of table.values()) {
     const assessment = assess(record);
     if (record.verdict?.isLeftover === true) leftoverCount++;
+    if (assessment.ready === 'Retired') retiredCount++;
     if (assessment.state === 'Uncounted') continue;
     tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
@@ -97,6 +100,7 @@ export function takeCensus(
     rescuingCount: count(({ reconciling, stalled }) => (reconciling ?? stalled) === 'Rescuing'),
     commitsWaitingCount: count(({ commitsWait }) => commitsWait),
     leftoverCount,
+    retiredCount,
     lostOn,
     maintenance: {
       allowed,

@@ -1,4 +1,4 @@
-import { nameAll } from '../../base/text.ts';
+import { countOf, nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions/conditions.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
@@ -12,11 +12,12 @@ import type { SafekeeperView } from '../access/inventory/inventory.ts';
 /** What the status of a scanned cluster says first. */
 export function judgeCluster(cluster: ClusterRuntime, census: Census): Verdict {
   const verdict = unlessPlanned(judgeFaults(cluster, census), cluster, census);
-  const { undecidedCount, rescuingCount, counts } = census;
+  const { undecidedCount, rescuingCount, retiredCount, counts } = census;
   const { reason } = verdict.ready;
   // Without these nothing is known for sure, and no rescue runs.
   const isBasic = ['InternalError', 'SafekeeperIdConflict', 'CredentialsInvalid', 'InvalidSpec'].includes(reason);
-  if (isBasic || undecidedCount + rescuingCount === 0) return verdict;
+  const retired = retiredCount === 0 ? '' : ` Not counted: ${countOf(retiredCount, 'retired timeline')}.`;
+  if (isBasic || undecidedCount + rescuingCount === 0) return { ...verdict, message: verdict.message + retired };
   const some = (count: number, one: string, many: string) =>
     `${count} of ${counts.total} timelines ${count === 1 ? one : many}`;
   const keep = 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits.';

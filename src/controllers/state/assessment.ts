@@ -58,7 +58,10 @@ function assess(verdict: TimelineVerdict, { views }: Inventory): Assessment {
   // A stuck replica is there, but no commit reaches it.
   const presentCount = reachableCount - Number(reason === 'ReplicaStuck');
   const isCounted =
-    reason !== 'TimelineNotFound' && verdict.isLeftover !== true && !(isObsolete && status === 'Unknown');
+    reason !== 'TimelineNotFound' &&
+    reason !== 'Retired' &&
+    verdict.isLeftover !== true &&
+    !(isObsolete && status === 'Unknown');
   const isJudged = !isObsolete && sets.length > 0 && status !== 'Unknown';
   const isLostEverywhere = reason === 'MembersUnknown' && verdict.having.length + verdict.unanswered.length === 0;
   const serving = verdict.serving.filter((id) => stateOf(id) !== 'Unreachable');

@@ -52,7 +52,6 @@ export class Executor {
     this.options = options;
     this.rescuer = new Rescuer({
       veto: (observed) => this.veto('Rescue', observed),
-      recover: (observed, decision, signal) => this.actAsPlanned(observed, decision, signal),
       log: options.log,
     });
   }
@@ -74,8 +73,11 @@ export class Executor {
     if (veto === 'RecoveryDisabled') task?.cancel(new Failure(veto, 'recovery was disabled'));
   }
 
+  /** A rescue takes the place of the ordinary plan, except while that copies a survivor. */
   async act(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {
-    return await this.rescuer.act(observed, decision, signal);
+    const rescued = await this.rescuer.advance(observed, decision, signal);
+    if (rescued !== undefined) return rescued;
+    return await this.rescuer.offer(observed, decision, await this.actAsPlanned(observed, decision, signal), signal);
   }
 
   private async actAsPlanned(observed: Observed, decision: Decision, signal: AbortSignal): Promise<Acted> {

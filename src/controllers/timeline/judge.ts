@@ -19,6 +19,7 @@ import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { isGone, isNamed } from './absent.ts';
 import { outcomeOf } from './outcome.ts';
 import { withRepair } from './repair-outcome.ts';
+import { tellBranches } from './rescue/ancestry.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
 
@@ -48,6 +49,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),
+    ...tellBranches(observed, rescuing?.entry),
     rescue: rescuing?.stage,
     seed: rescuing?.seed,
     gone: rescuing?.stage && observed.rescue?.absent,
@@ -96,7 +98,10 @@ function verdictOf(
   const mayHaveIt = idsOf(replicas.filter(({ state }) => state !== 'Lost' && state !== 'Deleted'));
   const sealed = [...sealsOf(observed).keys()];
   const stuck = planned.plan.kind === 'Blocked' ? (planned.plan.stuck ?? []) : [];
-  const detached = isDeleted ? [] : sortedIds([findDetached(witnesses, observed.tracking.memory), stuck].flat());
+  const detached =
+    isDeleted || reason === 'Retired'
+      ? []
+      : sortedIds([findDetached(witnesses, observed.tracking.memory), stuck].flat());
   const isOfMinority = members !== undefined && !areMajority(mayHaveIt, members.sets);
   return {
     conditions: conditions.map(({ type, status, reason }) => ({ type, status, reason })),
@@ -107,7 +112,7 @@ function verdictOf(
     having,
     unanswered: idsOf([...observation.values()].filter(({ answer }) => !hasAnswered(answer))),
     sealed: sealed.length > 0 ? sealed : undefined,
-    isObsolete: reason === 'TimelineNotFound' || isDeleted,
+    isObsolete: reason === 'TimelineNotFound' || reason === 'Retired' || isDeleted,
     isLeftover: isDeleted && having.length > 0 && (record.memberFacts.isDeletedAtController || isOfMinority),
     isRemarkable,
     needsAttention: isRemarkable || detached.length > 0 || isUnderWay(observed, replicas, outcome),

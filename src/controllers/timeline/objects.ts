@@ -40,6 +40,7 @@ export function wantsObject(cluster: Pick<ClusterRuntime, 'spec' | 'trackings'>,
   const { inventory, drain } = cluster.spec;
   const { verdict, memberFacts } = record;
   if (verdict === undefined || inventory.timelines === 'None') return false;
+  if (verdict.lostWith !== undefined) return true;
   if (verdict.isObsolete) return verdict.isRemarkable && verdict.having.length > 0;
   const isMoving =
     (memberFacts.replaced.length > 0 && !memberFacts.computeHasList) || memberFacts.members.some((id) => drain.has(id));

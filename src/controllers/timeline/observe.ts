@@ -55,7 +55,10 @@ async function read(
   signal: AbortSignal,
 ): Promise<Observation> {
   const reads = await readAll(context, ids, signal);
-  return isUnderWay(context.rescue) && context.rescue?.survivor === undefined ? withoutTraces(reads) : reads;
+  const { rescue } = context;
+  return (isUnderWay(rescue) || rescue?.phase === 'Retired') && rescue?.survivor === undefined
+    ? withoutTraces(reads)
+    : reads;
 }
 
 /** The stored plan says whether the pageserver has moved. Until a restarted operator has read it, that plan's position counts. */

@@ -25,6 +25,7 @@ export function outcomeOf(context: ReconcileContext, acted: Acted, waitedMs: num
     planned: { plan },
   } = acted;
   if (specProblem !== undefined) return { kind: 'Problem', reason: 'InvalidSpec', message: specProblem };
+  if (acted.rescuing?.retired !== undefined) return { kind: 'Retired', message: acted.rescuing.retired };
   if (task !== undefined) return underWay(task);
   if (wanted === undefined) return outcomeOfPlan(context, acted, waitedMs);
   // A timeline that lacks nothing stays Ready.

@@ -21,7 +21,7 @@ export function withRepair(
   mayRestart: boolean,
 ): Outcome {
   const { cluster, record, clock } = context;
-  if ('reason' in outcome && outcome.reason === 'Rescuing') return outcome;
+  if (outcome.kind === 'Retired' || ('reason' in outcome && outcome.reason === 'Rescuing')) return outcome;
   const id = outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined;
   const hopeless = id === undefined ? undefined : afterLastingFailure(context, id, outcome);
   if (hopeless !== undefined) return hopeless;

@@ -83,6 +83,7 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
       // A compute may be refilling it, so people must not be asked to stop the safekeeper.
       return outcome.reason === 'ReplicaHollow' ? PROGRESS_INTERVAL_MS : BLOCKED_RECHECK_MS;
     case 'Deleting':
+    case 'Retired':
     case 'Propose':
     case 'Problem':
     // It is enqueued when its turn comes.

@@ -79,7 +79,9 @@ export interface Rescuing {
   readonly seed?: Seed | undefined;
   /** Takes the place of all that is remembered of the replicas. */
   readonly baseline?: Baseline | undefined;
-  /** The annotation by which it has just begun. */
+  /** Set if the timeline was given up: why. */
+  readonly retired?: string | undefined;
+  /** The annotation that has just begun it, or was found to be void. */
   readonly handled?: string | undefined;
 }
 

@@ -42,6 +42,8 @@ export type Outcome =
   /** `isRepairing`: the operator restarts the safekeeper's pod, so no person is needed. */
   | (Extract<Plan, { kind: 'Blocked' }> & { readonly isRepairing?: boolean })
   | { readonly kind: 'Queued' | 'Pulling' | 'Verifying'; readonly message: string }
+  /** It cannot go on under its id, and was given up. */
+  | { readonly kind: 'Retired'; readonly message: string }
   | { readonly kind: 'Failed'; readonly failed: FailedAttempts }
   | { readonly kind: 'Problem'; readonly reason: ResourceProblem; readonly message: string; readonly remedy?: Remedy };
 
@@ -88,6 +90,7 @@ export function conditionsOf(outcome: Outcome, context: OutcomeContext): Conditi
   const isAbsent =
     outcome.kind === 'Observing' ||
     outcome.kind === 'Deleting' ||
+    outcome.kind === 'Retired' ||
     ('reason' in outcome && (outcome.reason === 'TimelineNotFound' || outcome.reason === 'TimelineDeleted'));
   const known = isAbsent ? { members: undefined, replicas: [] } : context;
   return [...conditionsOfVerdict(verdictOf(outcome), context.paused), quorumIntact(known), available(known)];
@@ -178,6 +181,14 @@ function verdictOf(outcome: Outcome): OutcomeVerdict {
         stalled: undefined,
         event: undefined,
         message: 'The timeline was deleted; this object is removed when all its safekeepers have confirmed that.',
+      };
+    case 'Retired':
+      return {
+        ready: { status: 'False', reason: 'Retired' },
+        reconciling: undefined,
+        stalled: undefined,
+        event: 'Retired',
+        message: `Retired: ${outcome.message}`,
       };
     case 'Settled':
       return {

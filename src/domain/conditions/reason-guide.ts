@@ -101,6 +101,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Keep computes and pageservers running: they have all that is left. Bring the disks back if you can. Otherwise [rescue the timeline](lost-timelines.md), which then goes on from the pageserver under its old id.',
     commands: ['kubectl safekeepers rescue'],
   },
+  Retired: {
+    todo: 'Start no compute on it. `status.rescue` says [why it was given up](lost-timelines.md#retired-timelines). Keep this object until the timeline is deleted in Neon: it has the only record of that.',
+    commands: ['kubectl get skt NAME -o jsonpath={.status.rescue}'],
+  },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
     commands: ['kubectl delete skt NAME'],

@@ -40,6 +40,7 @@ export const REASONS = {
   NoMajorityReachable: 'No majority of the replicas is reachable, so commits have probably stopped.',
   AllReplicasLost: 'No member has the timeline.',
   TimelineDeleted: 'A member or the storage controller reports that the timeline was deleted.',
+  Retired: 'The timeline cannot go on under its id, and was given up. It holds no maintenance back.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it had.',
   ReplicaDamaged: 'A replica lacks WAL files that it should have.',
   ReplicaCorrupt: 'A replica is on its disk, but could not be loaded.',

@@ -1,6 +1,7 @@
 import type { Condition } from '../conditions/reasons.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { areMajority, quorumSize } from '../membership.ts';
+import type { LostBranches } from '../rescue/branches.ts';
 import type { Seed } from '../rescue/seed.ts';
 
 type Ids = readonly SafekeeperId[];
@@ -37,6 +38,9 @@ export interface TimelineVerdict {
   readonly acceptedLoss?: string | undefined;
   /** What that repair puts in place of the replica, if no copy. */
   readonly seed?: Seed | undefined;
+  readonly lostBranches?: LostBranches | undefined;
+  /** Of a branch: the rescue of an ancestor that has cut it off. */
+  readonly lostWith?: string | undefined;
   /** Set during a rescue. `Preparing`: it will soon need a restart. */
   readonly rescue?: 'Preparing' | 'Running' | undefined;
   /** The members that it has given up. */

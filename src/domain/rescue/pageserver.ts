@@ -1,4 +1,4 @@
-import type { SafekeeperId } from '../ids.ts';
+import type { SafekeeperId, TimelineId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn } from '../lsn.ts';
 import { witnessBound } from '../membership.ts';
 import type { RecordedReplica, ReplicaStatus } from '../observation.ts';
@@ -31,6 +31,15 @@ export interface PageserverPosition extends Ingested {
   readonly isStartable: boolean;
   /** Major version. */
   readonly pgVersion: number;
+  /** Where it branches off. */
+  readonly ancestor?: BranchPoint | undefined;
+  /** The timelines that branch off it, and where. */
+  readonly branches?: readonly BranchPoint[] | undefined;
+}
+
+export interface BranchPoint {
+  readonly timelineId: TimelineId;
+  readonly lsn: Lsn;
 }
 
 export type PageserverAnswer =

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { SafekeeperId } from '../ids.ts';
+import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId, type TimelineId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
@@ -7,14 +7,14 @@ import { areMajority, type Membership } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
-import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
+import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
-import { gracePeriodOf } from '../recovery/recovery-rules.ts';
 import { beginsEarlier, hasWal, relate, soundEnd } from '../replicas/history.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
+import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
 import { awaitsPageserver, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
-import { isBeyond, isRelay, SEGMENT_BYTES } from './seed.ts';
+import { isBeyond, isRelay, isSeed, SEGMENT_BYTES } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
 
@@ -24,6 +24,7 @@ export interface RescueInput
     PlanInput,
     'observation' | 'memory' | 'recorded' | 'baseline' | 'committedLsn' | 'ingested' | 'policy' | 'nowMs'
   > {
+  readonly timeline: TenantTimelineId;
   readonly wallTimeMs: number;
   readonly members: Members;
   /** As the ordinary plan has judged them. */
@@ -37,6 +38,17 @@ export interface RescueInput
   readonly membership: Membership | undefined;
   /** Members whose pod the operator can restart behind `restore`, which moves replicas to quarantine. */
   readonly managed: readonly SafekeeperId[];
+  /** Those of them whose pod would not come back. */
+  readonly unrestartable?: readonly SafekeeperId[] | undefined;
+  /** Whether `restore` looks for partial segments in remote storage. */
+  readonly readsPartialSegments?: boolean | undefined;
+  /** Whether a member never creates a timeline again from which it was excluded, until it is restarted. */
+  readonly hasLastingTombstones?: boolean | undefined;
+  /** Set if the pageserver is beyond its upload by records without data alone. `Needed`: dropping them would cut a branch off. */
+  readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
+  readonly ancestry?: Ancestry | undefined;
+  /** The annotation, unless it was handled. */
+  readonly decision?: { readonly id: string; readonly order: 'Begin' | 'Cancel' | 'Retire' } | undefined;
 }
 
 /** What no rescue can mend, or not yet. */
@@ -48,15 +60,24 @@ export type RescueRefusal =
   | 'ConfigurationUnknown'
   | 'WalBehindGap'
   | 'ShardsDiffer'
-  | 'NoPreviousRecord';
+  | 'NoPreviousRecord'
+  | 'SafekeeperTooOld'
+  | 'PodNotRestartable'
+  | 'BranchPointLost';
 
 export interface RescuePlan {
   /** 12 hex digits. */
   readonly id: string;
   /** The replica that is copied. Without one the timeline goes on at the pageserver's position. */
   readonly survivor: SafekeeperId | undefined;
+  /** A replica that is not copied, but from which the pageserver takes its WAL first. */
+  readonly source: SafekeeperId | undefined;
   /** Where it goes on, at least. */
   readonly lsn: Lsn;
+  /** The least that the decision keeps; 0 in a rescue that an earlier release has begun. */
+  readonly keepLsn: Lsn;
+  /** Branches that begin behind `lsn`, or in a history that was replaced. */
+  readonly lostBranches: readonly TimelineId[];
   /** The furthest position that is known to have been committed. */
   readonly committedLsn: Lsn;
   /** Undefined when no pageserver was asked. */
@@ -76,12 +97,8 @@ export interface RescuePlan {
   readonly refusal: RescueRefusal | undefined;
 }
 
-/** The annotation: `ID`, `ID gone=3` or `ID gone=3 delete-outdated`. */
-export interface RescueDecision {
-  readonly id: string;
-  readonly gone: readonly string[];
-  readonly deletesOutdated: boolean;
-}
+/** The plan or the abandoned rescue that the status has. */
+export type EarlierPlan = Pick<RescuePlan, 'id' | 'keepLsn' | 'committedLsn' | 'pageserverLsn' | 'lostBranches'>;
 
 /** A compute that has more WAL sends some within this time. */
 export const REFILL_STALL_MS = 5_000;
@@ -106,49 +123,91 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
 }
 
 /** A pure function. `salt` is the last decision that was handled, so that it fits no later loss. */
-export function planRescue(input: RescueInput, salt = ''): RescuePlan {
-  const { replicas, pageserver, remoteLsn, members, managed, baseline } = input;
+export function planRescue(input: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
+  const { replicas, pageserver, remoteLsn, managed, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
   const foreignTerm = foreignTermOf(input);
-  const known = replicas.flatMap(({ status }) =>
-    status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? status.commitLsn : [],
-  );
-  // What the replicas had before the history was replaced is counted in replacedBytes.
-  const recorded = baseline?.replacedBytes === undefined ? input.committedLsn : INVALID_LSN;
-  const committedLsn = [recorded, baseline?.endLsn ?? INVALID_LSN, ...known].reduce(maxLsn);
-  const best = bestReplica(input, foreignTerm);
-  const survivor = best === undefined || mayRemoteHaveMore(input, best.flushLsn, committedLsn) ? undefined : best;
-  const tailBytes =
-    best === undefined ? 0n : minLsn(committedLsn, best.flushLsn) - minLsn(committedLsn, soundEnd(baseline, best));
+  const committedLsn = furthestCommit(input, foreignTerm, earlier);
+  const { survivor, source, lsn, tailBytes } = chooseSource(input, foreignTerm, committedLsn);
   const plan = {
-    survivor: survivor?.id,
-    lsn: survivor?.flushLsn ?? position?.lowestLsn ?? INVALID_LSN,
+    survivor,
+    source,
+    lsn,
     committedLsn,
+    lostBranches: lostBranchesOf(input, lsn, earlier),
     pageserverLsn: position?.highestLsn,
     remoteLsn,
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
     foreignTerm,
-    replacedBytes: (baseline?.replacedBytes ?? 0n) + (survivor === undefined ? 0n : tailBytes),
+    replacedBytes: (baseline?.replacedBytes ?? 0n) + tailBytes,
     absent: replicas.flatMap((replica) => (isUnheard(replica) || replica.state === 'Corrupt' ? replica.id : [])),
     deletes: replicas.flatMap(({ id, status }) =>
       survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
     ),
   };
-  const bound = [
-    salt,
-    plan.survivor,
-    members.sets.join('|'),
-    members.membership.generation,
-    plan.absent.join('+'),
-    plan.deletes.join('+'),
-    lostBytesOf(plan),
-    position === undefined,
-  ];
-  return {
-    ...plan,
-    id: createHash('sha256').update(bound.join(' ')).digest('hex').slice(0, ID_HEX_DIGITS),
-    refusal: refusalOf(input, plan),
-  };
+  return { ...plan, ...identify(input, plan, salt, earlier), refusal: refusalOf(input, plan) };
+}
+
+type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;
+
+/** The id binds the timeline, the least that it keeps, and all that is given up. It stays while a plan only gains WAL. */
+function identify({ timeline, members, decision }: RescueInput, plan: Draft, salt: string, earlier?: EarlierPlan) {
+  const { survivor, absent, deletes, pageserverLsn, lostBranches } = plan;
+  const given = [members.sets.join('|'), members.membership.generation, absent.join('+'), deletes.join('+')];
+  const bound = [salt, survivor, ...given, lostBytesOf(plan), pageserverLsn === undefined];
+  const hash = (parts: readonly unknown[]) =>
+    createHash('sha256').update(parts.join(' ')).digest('hex').slice(0, ID_HEX_DIGITS);
+  const idOf = (keepLsn: Lsn) => hash([...bound, formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
+  if (earlier === undefined || earlier.keepLsn > plan.lsn) return { id: idOf(plan.lsn), keepLsn: plan.lsn };
+  // Release 0.1.1 bound less. A decision that was given for the plan that it has stored still counts.
+  const isOfRelease = decision?.id === earlier.id && earlier.id === hash(bound) && lostBranches.length === 0;
+  return isOfRelease || earlier.id === idOf(earlier.keepLsn)
+    ? { id: earlier.id, keepLsn: earlier.keepLsn }
+    : { id: idOf(plan.lsn), keepLsn: plan.lsn };
+}
+
+/** A branch point was committed, and so was a position that the pageserver has lost since. */
+function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earlier: EarlierPlan | undefined): Lsn {
+  const { replicas, baseline, pageserver } = input;
+  const known = replicas.flatMap(({ status }) =>
+    status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? status.commitLsn : [],
+  );
+  const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
+  // What was known before the history was replaced is counted in replacedBytes.
+  if (baseline?.replacedBytes !== undefined) return ofReplicas;
+  const { pageserverLsn = INVALID_LSN, committedLsn = INVALID_LSN } = earlier ?? {};
+  const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
+  const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
+  const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
+  return [input.committedLsn, committedLsn, lost, ...branchPoints].reduce(maxLsn, ofReplicas);
+}
+
+/**
+ * A replica is copied only if that gives up nothing that seeds could keep, and keeps nothing that was never committed. Otherwise
+ * the pageserver takes what it has of the history. Without a pageserver there is no such choice.
+ */
+function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committedLsn: Lsn) {
+  const { pageserver, baseline, remoteLsn } = input;
+  const best = bestReplica(input, foreignTerm);
+  const lowestLsn = pageserver.kind === 'Position' ? pageserver.lowestLsn : INVALID_LSN;
+  const none = { survivor: undefined, source: undefined, lsn: lowestLsn, tailBytes: 0n };
+  if (best === undefined) return none;
+  const endLsn = soundEnd(baseline, best);
+  const tailBytes = minLsn(committedLsn, best.flushLsn) - minLsn(committedLsn, endLsn);
+  const copy = { ...none, survivor: best.id, lsn: best.flushLsn, tailBytes };
+  if (pageserver.kind !== 'Position') return copy;
+  if (remoteLsn !== undefined && remoteLsn > endLsn) return none;
+  // Only seeds show whether the compute that brings a branch point back is the old one.
+  const isFed =
+    endLsn < best.flushLsn || branchesBeyond(pageserver, endLsn).length > 0 || mayHideMore(input, endLsn, committedLsn);
+  return isFed ? { ...none, source: best.id, lsn: endLsn } : copy;
+}
+
+/** Once another history has passed a branch point, only the earlier plan knows of that branch. */
+function lostBranchesOf({ pageserver, baseline }: RescueInput, lsn: Lsn, earlier: EarlierPlan | undefined) {
+  const isKept = baseline?.replacedBytes !== undefined || pageserver.kind !== 'Position';
+  const beyond = branchesBeyond(pageserver, lsn).map(({ timelineId }) => timelineId);
+  return [...new Set([...beyond, ...(isKept ? (earlier?.lostBranches ?? []) : [])])].sort().slice(0, LOST_BRANCHES_MAX);
 }
 
 /** Committed WAL that is known to be nowhere, unless a running compute has it. */
@@ -156,46 +215,6 @@ export function lostBytesOf(plan: Pick<RescuePlan, 'committedLsn' | 'lsn' | 'rem
   const { committedLsn, lsn, remoteLsn, replacedBytes } = plan;
   const kept = maxLsn(lsn, remoteLsn ?? INVALID_LSN);
   return replacedBytes + (committedLsn > kept ? committedLsn - kept : 0n);
-}
-
-/** Whether the person has decided on exactly this plan, and on all that it gives up. */
-export function isDecided(plan: RescuePlan, decision: RescueDecision | undefined): boolean {
-  return (
-    decision?.id === plan.id &&
-    plan.refusal === undefined &&
-    plan.absent.every((id) => decision.gone.includes(String(id))) &&
-    (plan.deletes.length === 0 || decision.deletesOutdated)
-  );
-}
-
-/** Whether going on gives up nothing that is known to exist, and the disks have had the grace period to return. */
-export function needsNobody(input: RescueInput, plan: RescuePlan): boolean {
-  const { memory, observation, nowMs, replicas, policy } = input;
-  return (
-    policy.mode === 'Automatic' &&
-    plan.refusal === undefined &&
-    plan.pageserverLsn !== undefined &&
-    plan.foreignTerm === undefined &&
-    plan.absent.length + plan.deletes.length === 0 &&
-    lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&
-    // A pageserver that gets WAL without any replica here gets it from other safekeepers.
-    (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
-    replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
-  );
-}
-
-export function formatDecision({ id, gone, deletesOutdated }: RescueDecision): string {
-  return [
-    id,
-    ...(gone.length > 0 ? [`gone=${gone.join(',')}`] : []),
-    ...(deletesOutdated ? ['delete-outdated'] : []),
-  ].join(' ');
-}
-
-export function parseDecision(text: string): RescueDecision {
-  const [id = '', ...words] = text.trim().toLowerCase().split(/\s+/);
-  const gone = words.flatMap((word) => (word.startsWith('gone=') ? word.slice('gone='.length).split(',') : []));
-  return { id, gone, deletesOutdated: words.includes('delete-outdated') };
 }
 
 /**
@@ -212,6 +231,8 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
     // Terms in which nothing was written do no harm.
     const isOther = baseline !== undefined && relate(baseline, status).kind === 'Other' && flushLsn < status.flushLsn;
     if (isOther || (status.lastLogTerm === foreignTerm && !isWitness(replica))) return [];
+    // A seed that an earlier rescue has left has nothing to give.
+    if (isSeed(status, { lsn: status.timelineStartLsn, relayUntilLsn: undefined }) && !isWitness(replica)) return [];
     const fits =
       pageserver.kind === 'Position' ? reachesPageserver({ ...status, flushLsn }, pageserver) : isWitness(replica);
     return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
@@ -220,14 +241,13 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
 }
 
 /**
- * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. If commits have filled the
- * segment, and the pageserver has all of the replica, nothing is given up by looking there with a seed.
+ * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. There may be more in it if commits
+ * have filled it, or as a partial segment.
  */
-function mayRemoteHaveMore({ pageserver, remoteLsn }: RescueInput, endLsn: Lsn, committedLsn: Lsn): boolean {
-  if (pageserver.kind !== 'Position') return false;
-  if (remoteLsn !== undefined) return remoteLsn > endLsn;
+function mayHideMore({ remoteLsn, readsPartialSegments }: RescueInput, endLsn: Lsn, committedLsn: Lsn): boolean {
   const size = BigInt(SEGMENT_BYTES);
-  return endLsn <= pageserver.lowestLsn && committedLsn / size > endLsn / size;
+  const isFilled = remoteLsn === undefined && committedLsn / size > endLsn / size;
+  return isFilled || (readsPartialSegments === true && committedLsn > endLsn);
 }
 
 /**
@@ -268,33 +288,48 @@ export function showsCompute(status: ReplicaStatus): boolean {
   return hasMetCompute === true && termHistory?.at(-1)?.term === term && (computes > 0 || !hasWal(status));
 }
 
-function isUnheard({ state }: Replica): boolean {
+export function isUnheard({ state }: Replica): boolean {
   return state === 'Unreachable' || state === 'Unknown';
 }
 
-function refusalOf(input: RescueInput, plan: Omit<RescuePlan, 'id' | 'refusal'>): RescueRefusal | undefined {
-  const { pageserver, members, replicas, membership } = input;
+function refusalOf(input: RescueInput, plan: Draft): RescueRefusal | undefined {
+  const { pageserver, members, unrestartable = [] } = input;
   const present = members.all.filter((id) => !plan.absent.includes(id));
   if (!areMajority(present, members.sets)) return 'TooFewSafekeepers';
   if (pageserver.kind === 'Unknown') return 'PageserverUnreachable';
   if (pageserver.kind === 'NoTimeline') return 'NotOnPageserver';
-  if (plan.survivor !== undefined) return undefined;
-  if (pageserver.kind === 'NotConfigured') return 'PageserverNotNamed';
-  if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
-  const end = maxLsn(pageserver.highestLsn, plan.remoteLsn ?? INVALID_LSN);
-  const isCutOff = ({ status }: Replica) =>
-    status !== undefined && isBeyond(status, { lsn: end, foreignTerm: plan.foreignTerm }, input.baseline);
-  if (replicas.some(isCutOff)) return 'WalBehindGap';
-  // Remote WAL may still change the position.
-  return plan.remoteLsn === INVALID_LSN ? refusalOfPosition(pageserver, plan.hasCompute) : undefined;
+  const refusal = plan.survivor === undefined ? refusalOfSeeds(input, plan) : undefined;
+  const isStuck = restartsOf(input, plan).some((id) => unrestartable.includes(id));
+  return refusal ?? (isStuck ? 'PodNotRestartable' : undefined);
 }
 
-/** Why no timeline can go on at the pageserver's final position. A running compute needs no start, and levels the shards. */
-export function refusalOfPosition(
-  { lowestLsn, highestLsn, isStartable }: Extract<PageserverAnswer, { kind: 'Position' }>,
-  hasCompute: boolean,
-): RescueRefusal | undefined {
-  if (hasCompute) return undefined;
-  if (lowestLsn !== highestLsn) return 'ShardsDiffer';
-  return isStartable ? undefined : 'NoPreviousRecord';
+function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefined {
+  const { pageserver, members, replicas, membership, managed, baseline } = input;
+  if (pageserver.kind !== 'Position') return 'PageserverNotNamed';
+  if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
+  const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
+  const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
+  if (replicas.some(({ status }) => status !== undefined && isBeyond(status, { lsn, foreignTerm }, baseline)))
+    return 'WalBehindGap';
+  const needsExclusion = ({ id, status }: Replica) =>
+    !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
+  if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';
+  // Remote WAL may still change the position, and a running compute levels the shards.
+  const isFinal = plan.remoteLsn === INVALID_LSN && !plan.hasCompute && plan.source === undefined;
+  return isFinal && pageserver.lowestLsn !== pageserver.highestLsn ? 'ShardsDiffer' : undefined;
+}
+
+/** The members whose pod the plan restarts, to replace a seal or a replica. */
+export function restartsOf(
+  { replicas, managed, observation }: RescueInput,
+  { survivor, absent }: Pick<RescuePlan, 'survivor' | 'absent'>,
+): SafekeeperId[] {
+  const isInTheWay = (replica: Replica) => {
+    const answer = observation.get(replica.id)?.answer;
+    if (answer?.kind === 'NotFound') return answer.seal !== undefined;
+    return survivor === undefined || (replica.id !== survivor && !isWitness(replica));
+  };
+  return replicas
+    .filter((each) => managed.includes(each.id) && !absent.includes(each.id) && isInTheWay(each))
+    .map(({ id }) => id);
 }

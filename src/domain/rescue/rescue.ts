@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import { NO_MEMBERSHIP } from '../membership.ts';
@@ -12,15 +13,22 @@ import type { Seed } from './seed.ts';
 
 // What a rescue stores, and the steps that it can take.
 
-export type RescuePhase =
-  | 'Uploading'
-  | 'Copying'
-  | 'Probing'
-  | 'Replaying'
-  | 'Seeding'
-  | 'Resuming'
-  | 'Done'
-  | 'Abandoned';
+/** The phases, and those that may follow each. docs/internals/safety.md has the diagram. */
+export const TRANSITIONS = {
+  Uploading: ['Feeding', 'Copying', 'Probing', 'Replaying', 'Seeding', 'Abandoned', 'Retired'],
+  Feeding: ['Uploading', 'Abandoned', 'Retired'],
+  Copying: ['Done', 'Abandoned', 'Retired'],
+  Probing: ['Uploading', 'Replaying', 'Seeding', 'Resuming', 'Abandoned', 'Retired'],
+  Replaying: ['Uploading', 'Seeding', 'Resuming', 'Abandoned', 'Retired'],
+  Seeding: ['Uploading', 'Resuming', 'Abandoned', 'Retired'],
+  Resuming: ['Seeding', 'Resuming', 'Appending', 'Done', 'Abandoned', 'Retired'],
+  Appending: ['Done', 'Abandoned', 'Retired'],
+  Done: ['Resuming'],
+  Abandoned: [],
+  Retired: [],
+} as const;
+
+export type RescuePhase = keyof typeof TRANSITIONS;
 
 /**
  * `Found`: it has reached a seed, and is told that the log is its own. `Fenced`: it has to be elected again. `Stuck`: it does not
@@ -42,22 +50,44 @@ export interface Rescue extends Omit<RescuePlan, 'refusal'> {
   readonly checkpointTimeout: string | undefined;
   /** Undefined while no running compute has shown itself. */
   readonly compute: ComputeState | undefined;
+  /** Whether the timeline goes on behind records without data, which the pageserver never uploads. */
+  readonly keepsEmptyRecords: boolean;
+  /** The term in which the rescue itself writes a record. */
+  readonly ownTerm: Term | undefined;
+  /** Why it is retired. */
+  readonly refusal?: RescueRefusal | undefined;
 }
 
-export type RescueWait = 'Pageserver' | 'Upload' | 'Member' | 'Refill' | 'Probe' | 'Replay' | 'Compute';
+export type RescueWait =
+  | 'Pageserver'
+  | 'Upload'
+  | 'Member'
+  | 'Refill'
+  | 'Probe'
+  | 'Replay'
+  | 'Compute'
+  | 'Ancestor'
+  | 'Ingest';
 
 export type RescueStep =
   /** Store this, before anything else is done. */
-  | { readonly kind: 'Note'; readonly rescue: Rescue }
+  | { readonly kind: 'SaveState'; readonly rescue: Rescue }
   | { readonly kind: 'Wait'; readonly on: RescueWait; readonly id?: SafekeeperId }
   | { readonly kind: 'Refuse'; readonly refusal: RescueRefusal }
-  /**
-   * Has the pageserver upload what it has in memory. It never uploads records without data: with `ifEmpty` that is stored
-   * then, and otherwise it is made to drop them.
-   */
-  | { readonly kind: 'Hurry'; readonly ifEmpty?: Rescue }
+  /** Has the pageserver upload what it has in memory. It never uploads records without data, but can be made to drop them. */
+  | { readonly kind: 'ForceUpload'; readonly dropsEmptyRecords?: true }
   /** Undoes the setting for that. */
-  | { readonly kind: 'PutBack' }
+  | { readonly kind: 'ResetCheckpointTimeout' }
+  /** Tells a replica that its WAL is committed up to `lsn`, so that the pageserver takes it. */
+  | { readonly kind: 'SetCommit'; readonly id: SafekeeperId; readonly lsn: Lsn }
+  /** Writes and commits a record without data at `lsn`, as the leader of `term`. */
+  | {
+      readonly kind: 'AppendRecord';
+      readonly ids: readonly SafekeeperId[];
+      readonly term: Term;
+      readonly lsn: Lsn;
+      readonly pgVersion: number;
+    }
   /** The ordinary plan copies the survivor. */
   | { readonly kind: 'Copy' }
   /** `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
@@ -70,11 +100,11 @@ export type RescueStep =
   | { readonly kind: 'Exclude'; readonly id: SafekeeperId; readonly seed?: Seed }
   | { readonly kind: 'Create'; readonly id: SafekeeperId; readonly seed: Seed; readonly isExcluded: boolean }
   /**
-   * Has a seed name the compute as its writer; `vote` is its term. `GiveBack` takes back, in the same write, the generation with
+   * Has a seed name the compute as its writer; `vote` is its term. `ResetGeneration` takes back, in the same write, the generation with
    * which it has passed a tombstone: a vote from between the two would count later.
    */
   | {
-      readonly kind: 'Name' | 'GiveBack';
+      readonly kind: 'SetTermHistory' | 'ResetGeneration';
       readonly id: SafekeeperId;
       readonly lsn: Lsn;
       readonly writer: Term;
@@ -83,7 +113,7 @@ export type RescueStep =
   | { readonly kind: 'Fence'; readonly ids: readonly SafekeeperId[]; readonly term: Term };
 
 /** A compute tries a safekeeper once a second. */
-export const KNOCK_MS = 3_000;
+export const COMPUTE_RECONNECT_MS = 3_000;
 
 export function beginRescue(input: RescueInput, { refusal: _refusal, ...plan }: RescuePlan): Rescue {
   const begun = {
@@ -91,17 +121,25 @@ export function beginRescue(input: RescueInput, { refusal: _refusal, ...plan }: 
     startedMs: input.wallTimeMs,
     sinceMs: input.wallTimeMs,
     isReplayed: false,
+    keepsEmptyRecords: false,
   } as const;
-  return { ...plan, ...begun, term: INITIAL_TERM, checkpointTimeout: undefined, compute: undefined };
+  return {
+    ...plan,
+    ...begun,
+    term: INITIAL_TERM,
+    checkpointTimeout: undefined,
+    compute: undefined,
+    ownTerm: undefined,
+  };
 }
 
 export function isUnderWay(rescue: Pick<Rescue, 'phase'> | undefined): boolean {
-  return rescue !== undefined && rescue.phase !== 'Done' && rescue.phase !== 'Abandoned';
+  return rescue !== undefined && !['Done', 'Abandoned', 'Retired'].includes(rescue.phase);
 }
 
 /** Whether the timeline is whole, but a compute that ran before may still come. */
-export function awaitsCompute({ phase, survivor, compute }: Rescue): boolean {
-  return phase === 'Done' && survivor === undefined && compute === undefined;
+export function awaitsCompute({ phase, survivor, compute, ownTerm }: Rescue): boolean {
+  return phase === 'Done' && survivor === undefined && compute === undefined && ownTerm === undefined;
 }
 
 /** The value by which `restore` and the ordinary plan know that the loss is accepted. */
@@ -130,13 +168,29 @@ export function baselineAfter(
   return { startLsn: lsn, commitLsn: lsn, endLsn: lsn, term, terms: [], generation, readAtMs: wallTimeMs, rescue: id };
 }
 
-export function noteOf(
+/** The only way into another phase. */
+export function enter(
   { wallTimeMs }: RescueInput,
   rescue: Rescue,
   phase: RescuePhase,
   more: Partial<Rescue> = {},
 ): RescueStep {
-  return { kind: 'Note', rescue: { ...rescue, ...more, phase, sinceMs: wallTimeMs } };
+  const next: readonly RescuePhase[] = TRANSITIONS[rescue.phase];
+  assert(next.includes(phase), `a rescue does not go from ${rescue.phase} to ${phase}`);
+  return save(rescue, { ...more, phase, sinceMs: wallTimeMs });
+}
+
+export function save(rescue: Rescue, more: Partial<Rescue>): RescueStep {
+  return { kind: 'SaveState', rescue: { ...rescue, ...more } };
+}
+
+export function msInPhase({ wallTimeMs }: Pick<RescueInput, 'wallTimeMs'>, { sinceMs }: Rescue): number {
+  return Math.abs(wallTimeMs - sinceMs);
+}
+
+/** The point of no return is the first copy of the survivor, or the seeds at the final position. */
+export function mayCancel({ phase, isReplayed }: Pick<Rescue, 'phase' | 'isReplayed'>): boolean {
+  return ['Uploading', 'Feeding', 'Probing', 'Replaying'].includes(phase) && !isReplayed;
 }
 
 export type Present = ReturnType<typeof presentOf>[number];

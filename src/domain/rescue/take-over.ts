@@ -1,4 +1,4 @@
-import type { SafekeeperId } from '../ids.ts';
+import type { SafekeeperId, TimelineId } from '../ids.ts';
 import { maxLsn } from '../lsn.ts';
 import { areMajority } from '../membership.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
@@ -6,8 +6,20 @@ import { fenceTerm } from '../recovery/fence.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
-import { foreignTermOf, refusalOfPosition, type RescueInput, showsCompute } from './rescue-plan.ts';
-import { type ComputeState, hasWaited, KNOCK_MS, noteOf, presentOf, type Rescue, type RescueStep } from './rescue.ts';
+import { branchesBeyond } from './branches.ts';
+import { foreignTermOf, type RescueInput, showsCompute } from './rescue-plan.ts';
+import {
+  COMPUTE_RECONNECT_MS,
+  type ComputeState,
+  enter,
+  hasWaited,
+  msInPhase,
+  type Present,
+  presentOf,
+  type Rescue,
+  type RescueStep,
+  save,
+} from './rescue.ts';
 import { hasWal } from '../replicas/history.ts';
 import { hasGoneOn, isSeed } from './seed.ts';
 
@@ -20,69 +32,87 @@ const RESUME_MS_MAX = 20_000;
  * only then the fence has it elected again. It sends all WAL from the seeds' position.
  */
 export function resume(input: RescueInput, rescue: Rescue): RescueStep {
-  const { members, wallTimeMs, replicas } = input;
-  const end = (compute: ComputeState | undefined) => endWith(input, rescue, compute);
-  const waitedMs = Math.abs(wallTimeMs - rescue.sinceMs);
+  const news = learnWriter(input, rescue);
+  if (news !== undefined) return save(rescue, news);
   const present = presentOf(input, rescue);
   const elected = present.filter(({ status }) => status !== undefined && hasGoneOn(status, rescue));
-  if (elected.length > 0) {
-    const isKnown = rescue.compute === 'Found' || rescue.compute === 'Fenced';
-    const sent = elected.filter(
-      ({ status }) => status?.compute === 'Streaming' && status.commitLsn >= maxLsn(rescue.committedLsn, rescue.lsn),
-    );
-    if (
-      waitedMs >= KNOCK_MS &&
-      areMajority(
-        sent.map(({ id }) => id),
-        members.sets,
-      )
-    )
-      return end(isKnown ? 'Resumed' : 'Started');
-    const isMoving = elected.some(({ id }) => unmovedForMs(input.memory, id, input.nowMs) < KNOCK_MS);
-    const hasWritten = elected.some(({ status }) => status !== undefined && hasWal(status));
-    if (waitedMs < RESUME_MS_MAX || (isMoving && waitedMs < 10 * RESUME_MS_MAX)) return { kind: 'Wait', on: 'Compute' };
-    return end(!isKnown ? 'Started' : hasWritten ? 'Resumed' : 'Stuck');
-  }
+  if (elected.length > 0) return awaitWal(input, rescue, elected);
+  if (rescue.compute === 'Found') return nameOnAll(input, rescue, present);
+  const waitedMs = msInPhase(input, rescue);
   if (rescue.compute === undefined || rescue.compute === 'Foreign')
-    return waitedMs < KNOCK_MS ? { kind: 'Wait', on: 'Compute' } : end(rescue.compute);
-  const silent = present.find(({ status }) => status === undefined);
-  if (silent !== undefined && rescue.compute === 'Found')
-    return silent.answer?.kind === 'NotFound'
-      ? noteOf(input, rescue, 'Seeding')
-      : { kind: 'Wait', on: 'Member', id: silent.id };
-  if (rescue.compute === 'Found') {
-    const naming = present.flatMap(({ id, status }) =>
-      status === undefined ? [] : (name(input, rescue, id, status) ?? []),
-    );
-    return naming[0] ?? noteOf(input, rescue, 'Resuming', { compute: 'Fenced' });
-  }
+    return waitedMs < COMPUTE_RECONNECT_MS ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, rescue.compute);
   // Once a member has the fence the election begins, and a second raise would end the compute.
-  const highest = highestTerm(replicas);
+  const highest = highestTerm(input.replicas);
   if (highest < fenceTerm(rescue.term, 0))
-    return { kind: 'Fence', ids: present.map(({ id }) => id), term: fenceTerm(highest, wallTimeMs) };
-  return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : end('Stuck');
+    return { kind: 'Fence', ids: present.map(({ id }) => id), term: fenceTerm(highest, input.wallTimeMs) };
+  return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, 'Stuck');
+}
+
+function nameOnAll(input: RescueInput, rescue: Rescue, present: readonly Present[]): RescueStep {
+  const silent = present.find(({ status }) => status === undefined);
+  if (silent?.answer?.kind === 'NotFound') return enter(input, rescue, 'Seeding');
+  if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
+  const [naming] = present.flatMap(({ id, status }) =>
+    status === undefined ? [] : (nameWriter(input, rescue, id, status) ?? []),
+  );
+  return naming ?? enter(input, rescue, 'Resuming', { compute: 'Fenced' });
+}
+
+/** A compute was elected on the seeds. */
+function awaitWal(input: RescueInput, rescue: Rescue, elected: readonly Present[]): RescueStep {
+  const { members, memory, nowMs } = input;
+  const waitedMs = msInPhase(input, rescue);
+  const isKnown = rescue.compute === 'Found' || rescue.compute === 'Fenced';
+  const sent = elected.flatMap(({ id, status }) =>
+    status?.compute === 'Streaming' && status.commitLsn >= maxLsn(rescue.committedLsn, rescue.lsn) ? id : [],
+  );
+  if (waitedMs >= COMPUTE_RECONNECT_MS && areMajority(sent, members.sets))
+    return endWith(input, rescue, isKnown ? 'Resumed' : 'Started');
+  const isMoving = elected.some(({ id }) => unmovedForMs(memory, id, nowMs) < COMPUTE_RECONNECT_MS);
+  const hasWritten = elected.some(({ status }) => status !== undefined && hasWal(status));
+  // A compute that fails in its start is elected again and again, and writes nothing.
+  if (waitedMs < RESUME_MS_MAX || (isMoving && (hasWritten || isKnown) && waitedMs < 10 * RESUME_MS_MAX))
+    return { kind: 'Wait', on: 'Compute' };
+  return endWith(input, rescue, !isKnown ? 'Started' : hasWritten ? 'Resumed' : 'Stuck');
 }
 
 /**
- * What the compute has waived must not be in the way of the next one: a shard that was ahead of the seeds has to go on with its
+ * What a compute has waived must not be in the way of the next one: a shard that was ahead of the seeds has to go on with its
  * WAL, and without any, Postgres has to start at the seeds.
  */
 function endWith(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
-  const { pageserver, wallTimeMs } = input;
-  const { lsn, pageserverLsn = lsn, sinceMs } = rescue;
-  const done = noteOf(input, rescue, 'Done', { compute });
-  if (compute !== 'Stuck' && pageserverLsn <= lsn) return done;
+  const { pageserver } = input;
+  const { lsn, pageserverLsn = lsn } = rescue;
   if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
-  const refusal = refusalOfPosition(pageserver, compute !== 'Stuck' && pageserver.lowestLsn > pageserverLsn);
-  if (refusal === undefined) return done;
-  return Math.abs(wallTimeMs - sinceMs) < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : { kind: 'Refuse', refusal };
+  const statuses = presentOf(input, rescue).flatMap(({ status }) => status ?? []);
+  const isLevel = pageserver.lowestLsn === pageserver.highestLsn;
+  const hasWritten = compute !== 'Stuck' && statuses.some(hasWal);
+  const goesOn = hasWritten && (pageserverLsn <= lsn || pageserver.lowestLsn > pageserverLsn);
+  if (goesOn || (isLevel && pageserver.isStartable)) return finish(input, rescue, compute);
+  if (msInPhase(input, rescue) < RESUME_MS_MAX) return { kind: 'Wait', on: 'Compute' };
+  if (!isLevel) return { kind: 'Refuse', refusal: 'ShardsDiffer' };
+  // Another writer would end a compute whose cache may have the newest rows.
+  const isConnected = compute === 'Stuck' && statuses.some(({ computes }) => computes > 0);
+  return isConnected ? { kind: 'Refuse', refusal: 'NoPreviousRecord' } : enter(input, rescue, 'Appending', { compute });
+}
+
+/** Ends a rescue with seeds. Branches behind them are lost, unless the old compute has brought their history back. */
+export function finish(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
+  const beyond = new Set(branchesBeyond(input.pageserver, rescue.lsn).map(({ timelineId }) => timelineId));
+  const isLost = (id: TimelineId) => rescue.replacedBytes > 0n || (compute !== 'Resumed' && beyond.has(id));
+  return enter(input, rescue, 'Done', { compute, lostBranches: rescue.lostBranches.filter(isLost) });
 }
 
 /** What the replicas say of the compute that has written last. It is stored before they are replaced. */
 export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue> | undefined {
   if (rescue.compute === 'Fenced') return undefined;
   const statuses = answersOf(input.observation).map(({ status }) => status);
-  if (rescue.phase !== 'Uploading' && statuses.some((status) => hasGoneOn(status, rescue))) return undefined;
+  if (
+    rescue.phase !== 'Uploading' &&
+    rescue.phase !== 'Feeding' &&
+    statuses.some((status) => hasGoneOn(status, rescue))
+  )
+    return undefined;
   const foreignTerm = rescue.foreignTerm ?? foreignTermOf(input);
   const found = findCompute(input, rescue);
   const compute = found === undefined ? rescue.compute : found === foreignTerm ? 'Foreign' : 'Found';
@@ -112,7 +142,7 @@ export function findCompute({ observation }: RescueInput, { lsn }: Rescue): Term
 }
 
 /** Undefined when the seed names the writer. One that completes a majority first gets time for an election, whose result must stay. */
-export function name(
+export function nameWriter(
   input: RescueInput,
   { lsn, term }: Rescue,
   id: SafekeeperId,
@@ -120,7 +150,7 @@ export function name(
 ): RescueStep | undefined {
   if (status.lastLogTerm === term) return undefined;
   const holders = answersOf(input.observation).map((each) => each.id);
-  if (areMajority(holders, input.members.sets) && !hasWaited(input, id, KNOCK_MS))
+  if (areMajority(holders, input.members.sets) && !hasWaited(input, id, COMPUTE_RECONNECT_MS))
     return { kind: 'Wait', on: 'Compute' };
-  return { kind: 'Name', id, lsn, writer: term, vote: maxTerm(term, status.term) };
+  return { kind: 'SetTermHistory', id, lsn, writer: term, vote: maxTerm(term, status.term) };
 }

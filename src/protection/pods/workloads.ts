@@ -3,7 +3,7 @@ import type { AsJson } from '../../base/json.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { unlessMissing } from '../api-calls.ts';
-import { hasTemplate, ordinalOf, type Pod, workloadOf } from './pod.ts';
+import { hasTemplate, isReady, ordinalOf, type Pod, workloadOf } from './pod.ts';
 
 /** A StatefulSet, a Deployment or a ReplicaSet. Each has only its own fields. */
 export type Workload = KubeObject & {
@@ -23,6 +23,17 @@ export function comesAfter(slot: string | undefined, pod: Pod, workload: Workloa
   if (workload?.spec.podManagementPolicy !== 'OrderedReady') return false;
   const [, set, ordinal] = /^pod\/(.+)-(\d+)$/.exec(slot ?? '') ?? [];
   return set === workload.metadata.name && Number(ordinal) > ordinalOf(pod);
+}
+
+/** The pod for which an `OrderedReady` StatefulSet would wait before it creates this one again. */
+export function awaitedBefore(pod: Pod, pods: readonly Pod[], workload: Workload | undefined): string | undefined {
+  if (workload?.spec.podManagementPolicy !== 'OrderedReady') return undefined;
+  const earlier = pods.filter(
+    (other) =>
+      comesAfter(`pod/${pod.metadata.name}`, other, workload) &&
+      other.metadata.name.startsWith(`${workload.metadata.name}-`),
+  );
+  return earlier.find((other) => !isReady(other))?.metadata.name;
 }
 
 /** Reads each workload once. */

@@ -3,6 +3,7 @@ import { describeError, Failure } from '../../base/failure.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import type { HttpSender } from '../../http/client.ts';
 import type { ByteConnection } from '../../http/start-tls.ts';
+import { pushWal, type WalPush } from '../wal/wal-push.ts';
 import { SSL_REQUEST, WalStream, type WalStreamRequest } from '../wal/wal-stream.ts';
 import { SafekeeperClient } from './client.ts';
 import { parseWalServiceView, walServiceQuery, type WalServiceView } from './wal-service.ts';
@@ -32,27 +33,45 @@ export class WalClient extends SafekeeperClient {
     return parseWalServiceView(timeline, response.text);
   }
 
-  /**
-   * Uses TLS if the safekeeper is named with `https://` or demands it, and then never goes without. The caller disposes
-   * the reader.
-   */
+  /** The caller disposes the reader. */
   async openWalStream(
     port: number,
     request: Omit<WalStreamRequest, 'token'>,
     signal: AbortSignal,
   ): Promise<{ readonly reader: ByteConnection; readonly stream: WalStream }> {
+    return await this.converse(port, signal, async (reader, token) => ({
+      reader,
+      stream: await WalStream.open(reader, { ...request, token }),
+    }));
+  }
+
+  async pushWal(push: WalPush, signal: AbortSignal): Promise<void> {
+    const port = (await this.walServiceView(push.timeline, signal))?.port;
+    if (port === undefined) throw new Failure('WalNotStreamed', `${this.url} does not name its Postgres port`);
+    await this.converse(port, signal, async (connection, token) => {
+      await pushWal(connection, token, push);
+      connection[Symbol.dispose]();
+    });
+  }
+
+  /** Uses TLS if the safekeeper is named with `https://` or demands it, and then never goes without. A failure closes the connection. */
+  private async converse<Result>(
+    port: number,
+    signal: AbortSignal,
+    talk: (connection: ByteConnection, token: string | undefined) => Promise<Result>,
+  ): Promise<Result> {
     using deadline = startDeadline(OPEN_TIMEOUT_MS, 'opening the WAL service', signal);
     const tls = this.needsTls ? SSL_REQUEST : undefined;
     const connection = await this.sender.connectBeside?.(this.url, port, deadline.signal, tls);
     if (connection === undefined) throw new Failure('WalNotStreamed', `${this.url} is not the address of a whole host`);
     const { reader, token } = connection;
     try {
-      return { reader, stream: await untilAborted(WalStream.open(reader, { ...request, token }), deadline.signal) };
+      return await untilAborted(talk(reader, token), deadline.signal);
     } catch (error) {
       reader[Symbol.dispose]();
       if (tls !== undefined || !describeError(error).includes(TLS_REQUIRED)) throw error;
       this.needsTls = true;
-      return await this.openWalStream(port, request, signal);
+      return await this.converse(port, signal, talk);
     }
   }
 }

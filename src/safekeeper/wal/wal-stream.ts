@@ -72,25 +72,16 @@ export class WalStream {
   /** Resolves when the first WAL is there. Throws a Failure `WalNotStreamed` when the safekeeper refuses. */
   static async open(connection: WalConnection, request: WalStreamRequest): Promise<WalStream> {
     const { timeline, from, term, token } = request;
-    const messages = new Messages(connection);
-    const ids = `-c tenant_id=${timeline.tenantId} timeline_id=${timeline.timelineId}`;
-    const names = ['user', 'postgres', 'application_name', APPLICATION_NAME, 'options', ids, ''];
-    connection.write(withLength(u32(PROTOCOL_VERSION) + names.map((name) => `${name}\0`).join('')));
-    for (;;) {
-      const { kind, sizeBytes } = await messages.next();
-      if (kind === 'W') {
-        await messages.take(sizeBytes);
-        const stream = new WalStream(connection, messages, request);
-        await stream.nextMessage();
-        return stream;
-      }
-      const body = await messages.take(sizeBytes);
-      if (kind === 'R') answerAuthentication(connection, body.readUInt32BE(0), token);
-      if (kind === 'Z') {
-        const options = term === undefined ? '' : ` (term='${term}')`;
-        connection.write(`Q${withLength(`START_REPLICATION PHYSICAL ${formatLsn(from)}${options}\0`)}`);
-      }
-    }
+    const options = term === undefined ? '' : ` (term='${term}')`;
+    const messages = await startCopy(
+      connection,
+      timeline,
+      token,
+      `START_REPLICATION PHYSICAL ${formatLsn(from)}${options}`,
+    );
+    const stream = new WalStream(connection, messages, request);
+    await stream.nextMessage();
+    return stream;
   }
 
   /**
@@ -144,6 +135,26 @@ function walBytesOf(bytes: Uint8Array, position: Lsn): number {
   return prefix.getBigUint64(6) === position ? Math.max(0, prefix.getUint32(1) + 1 - WAL_PREFIX_BYTES) : 0;
 }
 
+/** Logs in, and sends a command after which both sides exchange copy data. */
+export async function startCopy(
+  connection: WalConnection,
+  timeline: TenantTimelineId,
+  token: string | undefined,
+  command: string,
+): Promise<Messages> {
+  const messages = new Messages(connection);
+  const ids = `-c tenant_id=${timeline.tenantId} timeline_id=${timeline.timelineId}`;
+  const names = ['user', 'postgres', 'application_name', APPLICATION_NAME, 'options', ids, ''];
+  connection.write(withLength(u32(PROTOCOL_VERSION) + names.map((name) => `${name}\0`).join('')));
+  for (;;) {
+    const { kind, sizeBytes } = await messages.next();
+    const body = await messages.take(sizeBytes);
+    if (kind === 'W') return messages;
+    if (kind === 'R') answerAuthentication(connection, body.readUInt32BE(0), token);
+    if (kind === 'Z') connection.write(`Q${withLength(`${command}\0`)}`);
+  }
+}
+
 function answerAuthentication(connection: WalConnection, method: number, token: string | undefined): void {
   if (method === AUTHENTICATION_OK) return;
   if (method !== CLEARTEXT_PASSWORD || token === undefined) throw notStreamed('it needs other credentials');
@@ -151,7 +162,7 @@ function answerAuthentication(connection: WalConnection, method: number, token: 
 }
 
 /** The messages of a PostgreSQL server. Long ones are read piece by piece. */
-class Messages {
+export class Messages {
   private readonly connection: WalConnection;
   private chunk: Uint8Array = new Uint8Array(0);
 
@@ -197,11 +208,11 @@ class Messages {
   }
 }
 
-function withLength(text: string): string {
+export function withLength(text: string): string {
   return u32(text.length + 4) + text;
 }
 
-function u32(value: number): string {
+export function u32(value: number): string {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(value);
   return bytes.toString('latin1');

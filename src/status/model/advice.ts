@@ -1,7 +1,10 @@
 import { CLUSTER_NAMES } from '../../api/names.ts';
 import { readPause } from '../../api/pause.ts';
+import type { RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
+import { describePosition, storyOf } from './rescue-story.ts';
 import type { ViewContext } from './view-context.ts';
 
 /** A sentence, a command, or a sentence and the command that follows from it. */
@@ -19,10 +22,24 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
   const isPlanned = !isCluster && object.status?.rescue?.phase === 'Planned';
   const forced = isPlanned ? [] : [{ text: loss, ...note('force-donor ') }];
   return [
-    ...(isPlanned ? [{ text: 'This says what is left and what is lost, and asks:', ...note('rescue ') }] : []),
+    ...(isCluster ? [] : rescueNotes(object.status?.rescue, context.nowMs)),
+    ...(isPlanned ? [{ text: 'This asks, and then goes on:', ...note('rescue ') }] : []),
     ...(proposal === undefined ? [] : proposal.forced ? forced : [note('approve ')]),
     ...(isPausedItself(object, context.nowMs) ? [note(`resume ${isCluster ? 'skc' : 'skt'}/`)] : []),
   ];
+}
+
+/** The plan of a rescue that waits or runs. The timeline's message says how far it is. */
+function rescueNotes(entry: RescueEntry | undefined, nowMs: number): Advice[] {
+  if (
+    entry === undefined ||
+    entry.refusal !== undefined ||
+    (entry.phase !== 'Planned' && !isUnderWay({ phase: entry.phase }))
+  )
+    return [];
+  const heading = `${entry.phase === 'Planned' ? 'A rescue would go on' : `The rescue (${entry.phase.toLowerCase()}) goes on`} ${describePosition(entry, nowMs)}.`;
+  const parts = storyOf(entry, nowMs).map(({ label, texts }) => `${label}: ${texts.join('; ')}.`);
+  return [heading, ...parts].map((text) => ({ text }));
 }
 
 /** A command line that reaches the object's namespace. */

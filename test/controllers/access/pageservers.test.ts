@@ -3,7 +3,8 @@ import { systemClock } from '../../../src/base/clock.ts';
 import { Failure } from '../../../src/base/failure.ts';
 import { Positions } from '../../../src/controllers/access/pageservers/positions.ts';
 import { ShardDirectory } from '../../../src/controllers/access/pageservers/shard-directory.ts';
-import { HURRIED, Uploads } from '../../../src/controllers/access/pageservers/uploads.ts';
+import { forcedInPlaceOf, isForced, replacedBy } from '../../../src/controllers/access/pageservers/forced-timeout.ts';
+import { Uploads } from '../../../src/controllers/access/pageservers/uploads.ts';
 import { parseTypedTimeline } from '../../../src/domain/ids.ts';
 import { HttpClient } from '../../../src/http/client.ts';
 import { parsePageserverUrls } from '../../../src/safekeeper/storage-controller-answers.ts';
@@ -40,6 +41,7 @@ async function pageservers(...all: Array<Record<string, unknown>>) {
   const http = new HttpClient();
   const directory = new ShardDirectory({ http, findUrls: async () => stubs.map(({ url }) => url), clock: systemClock });
   const positions = new Positions({
+    onFound: () => {},
     directory,
     tenants: () => [],
     onMoved: () => undefined,
@@ -101,6 +103,7 @@ function watched(attached: Record<string, unknown>, found: Array<string | Failur
   const directory = new ShardDirectory({ http: { request }, findUrls, clock });
   const tenants = [ID.tenantId];
   const positions = new Positions({
+    onFound: () => {},
     directory,
     tenants: () => tenants,
     onMoved: () => undefined,
@@ -172,14 +175,14 @@ test.each([
 });
 
 test.each([
-  [HURRIED, ['{"tenant_id":"TENANT","checkpoint_timeout":null}']],
+  ['1s 1ms', ['{"tenant_id":"TENANT","checkpoint_timeout":null}']],
   ['5m', []],
 ])('a checkpoint_timeout of %s is put back by %j', async (now, bodies) => {
   await using all = await pageservers({
     '/tenant': [shard()],
     '/config': { tenant_specific_overrides: { checkpoint_timeout: now } },
   });
-  await Promise.all([1, 2, 3].map(() => all.uploads.putBack(ID.tenantId, '', signal)));
+  await Promise.all([1, 2, 3].map(() => all.uploads.reset(ID.tenantId, '', signal)));
   expect(all.changes().map(({ body }) => body.replace(TENANT, 'TENANT'))).toEqual(bodies);
 });
 
@@ -213,4 +216,20 @@ test('a storage controller names the pageservers that are not offline', () => {
     ['https://[::1]:2'],
   ]);
   expect(() => parsePageserverUrls(JSON.stringify([node('a/b?', 'Active')]), false)).toThrow('listen_http_addr');
+});
+
+test.each([
+  ['', '1s 1ms 1ns', ''],
+  ['10m', '1s 1ms 602ns', '10m'],
+  ['16m 38s', '1s 1ms 1us', '16m 38s'],
+  ['1day 30s', '1s 1ms 86us 432ns', '24h 30s'],
+  ['1s 500ms', '1s 1ms', undefined],
+  ['12days', '1s 1ms', undefined],
+])('the forced setting says that it has replaced "%s"', (own, forced, back) => {
+  expect([forcedInPlaceOf(own), replacedBy(forced), isForced(forced), isForced(own)]).toEqual([
+    forced,
+    back,
+    true,
+    false,
+  ]);
 });

@@ -1,13 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { EMPTY_MEMORY } from '../../../src/domain/recovery/recovery-memory.ts';
-import {
-  formatDecision,
-  isDecided,
-  lostBytesOf,
-  needsRescue,
-  parseDecision,
-} from '../../../src/domain/rescue/rescue-plan.ts';
+import { decisionFor, judgeDecision, parseDecision } from '../../../src/domain/rescue/decision.ts';
+import { lostBytesOf, needsRescue, planRescue } from '../../../src/domain/rescue/rescue-plan.ts';
 import { CORRUPT, LOST, NOW_MS, SILENT, statusOf } from '../../support/domain/observations.ts';
 import {
   ALL_LOST,
@@ -19,7 +14,10 @@ import {
   recordOf,
   situation,
   written,
+  TIMELINE,
 } from '../../support/domain/rescues.ts';
+
+const isDecided = (plan, text: string) => judgeDecision(TIMELINE, plan, parseDecision(text)) === 'Decided';
 
 test.each<[string, Answers, string]>([
   ['all reach it', { 1: at(1_000), 2: at(1_000), 3: at(1_200) }, 'Present Present Present'],
@@ -91,14 +89,14 @@ describe('a survivor with a tail that a later term has replaced', () => {
     expect(needsNobody).toBe(true);
   });
 
-  test('before that is copied only with the loss of what the later term has committed', () => {
+  test('before that gives the pageserver only its sound WAL, with the loss of what the later term has committed', () => {
     const { planned, plan, needsNobody } = situation(answers, {
       baseline,
       pageserver: position(700n),
       committedLsn: 1_000n,
     });
     expect(planned.plan).toMatchObject({ proposal: { walLostBytes: 200n } });
-    expect([plan.survivor, lostBytesOf(plan), needsNobody]).toEqual([1n, 200n, false]);
+    expect([plan.survivor, plan.source, lostBytesOf(plan), needsNobody]).toEqual([undefined, 1n, 200n, false]);
   });
 });
 
@@ -164,25 +162,63 @@ test.each<[string, Answers, object]>([
   ['ConfigurationUnknown', ALL_LOST, { membership: undefined }],
   ['WalBehindGap', { ...ALL_LOST, 1: from(2_000n, 3_000) }, {}],
   ['ShardsDiffer', ALL_LOST, { pageserver: position(1_000n, { highestLsn: 1_100n }) }],
-  ['NoPreviousRecord', ALL_LOST, { pageserver: position(1_000n, { isStartable: false }) }],
+  ['SafekeeperTooOld', { 1: at(800), 2: LOST, 3: LOST }, { managed: [], hasLastingTombstones: true }],
+  ['PodNotRestartable', { 1: at(800), 2: LOST, 3: LOST }, { unrestartable: [1n] }],
 ])('%s is refused, whoever decides', (refusal, answers, changes) => {
   const found = situation(answers, changes);
   expect(found.plan.refusal).toBe(refusal);
-  expect(isDecided(found.plan, { id: found.plan.id, gone: ['2', '3'], deletesOutdated: true })).toBe(false);
+  expect(isDecided(found.plan, `${found.plan.id} gone=2,3 delete-outdated`)).toBe(false);
   expect(found.needsNobody).toBe(false);
 });
 
 test('a decision names all that the plan gives up, and fits no plan that loses more', () => {
   const answers = { 1: at(800), 2: LOST, 3: SILENT };
   const { plan } = situation(answers, { managed: [] });
-  const decides = (text: string) => isDecided(plan, parseDecision(text));
-  const whole = formatDecision({ id: plan.id, gone: ['3'], deletesOutdated: true });
+  const decides = (text: string) => isDecided(plan, text);
+  const whole = decisionFor(TIMELINE, plan);
   expect([whole, ` ${whole.toUpperCase()}\r\n`].map(decides)).toEqual([true, true]);
   expect([plan.id, `${plan.id} gone=3`, `${plan.id} gone=2 delete-outdated`].some(decides)).toBe(false);
 
   const worse = situation(answers, { managed: [], committedLsn: 1_300n }).plan;
   expect([lostBytesOf(plan), lostBytesOf(worse)]).toEqual([0n, 300n]);
-  expect(isDecided(worse, parseDecision(whole))).toBe(false);
+  expect(isDecided(worse, whole)).toBe(false);
+});
+
+test('a decision fits one timeline and the least that it keeps, and lasts while the plan only gains WAL', () => {
+  const { input, plan } = situation(ALL_LOST);
+  const planAt = (lsn: bigint, earlier?: typeof plan) =>
+    planRescue({ ...input, pageserver: position(lsn) } as never, '', earlier);
+  const other = planRescue({ ...input, timeline: { ...TIMELINE, timelineId: 'c'.repeat(32) } } as never);
+  expect(new Set([plan.id, other.id, planAt(2_000n).id]).size).toBe(3);
+  expect(planAt(2_000n, plan)).toMatchObject({ id: plan.id, keepLsn: 1_000n, lsn: 2_000n });
+  const less = planAt(900n, plan);
+  expect([less.id === plan.id, less.keepLsn, lostBytesOf(less), lostBytesOf(planAt(900n, less))]).toEqual([
+    false,
+    900n,
+    100n,
+    100n,
+  ]);
+  expect(decisionFor(TIMELINE, plan)).toBe(`${plan.id} timeline=${TIMELINE.timelineId} keep=0/3E8`);
+  const verdicts = [plan.id, `${plan.id} keep=0/1`, `${plan.id} timeline=ff`, other.id].map((text) =>
+    judgeDecision(TIMELINE, plan, parseDecision(text)),
+  );
+  expect(verdicts).toEqual(['Decided', 'Void', 'Void', 'Void']);
+});
+
+test('a decision for a plan that release 0.1.1 has stored still counts, and only there', () => {
+  const { input, plan } = situation(ALL_LOST);
+  const [stored, decision] = [{ ...plan, id: '272ae12853b9' }, parseDecision('272ae12853b9')];
+  expect(planRescue({ ...input, decision }, '', stored).id).toBe(stored.id);
+  expect([planRescue(input, '', stored).id, planRescue({ ...input, decision }).id]).toEqual([plan.id, plan.id]);
+});
+
+test('a branch point behind the position is a known loss, for which a person is needed', () => {
+  const branches = [
+    { timelineId: 'old', lsn: 1_000n },
+    { timelineId: 'young', lsn: 1_400n },
+  ];
+  const { plan, needsNobody } = situation(ALL_LOST, { pageserver: position(1_000n, { branches }) });
+  expect([plan.lostBranches, lostBytesOf(plan), needsNobody]).toEqual([['young'], 400n, false]);
 });
 
 test.each<[string, Answers, object, boolean]>([

@@ -29,7 +29,7 @@ test('no compute can be elected beside a relay', () => {
 test('remote WAL is given up only if the pageserver is connected, and takes no more of it', () => {
   const step = (more: object) => stepAt({ 1: relay(more), 2: SEALED, 3: SEALED }, REPLAYING);
   expect(step({ isRead: false })).toEqual({ kind: 'Wait', on: 'Replay' });
-  expect(step({ isRead: true })).toMatchObject({ kind: 'Note', rescue: { phase: 'Seeding' } });
+  expect(step({ isRead: true })).toMatchObject({ kind: 'SaveState', rescue: { phase: 'Seeding' } });
 });
 
 test('a rescue is not abandoned while its tombstones would pass for a deletion', () => {
@@ -41,8 +41,8 @@ test('a rescue is not abandoned while its tombstones would pass for a deletion',
 
 test("the tenant's setting is put back while the rescue waits for anything but the pageserver", () => {
   const [stored, pageserver] = [{ checkpointTimeout: '9m' }, position(1_000n, { isUploaded: false })];
-  expect(stepAt(ALL_LOST, stored, { pageserver })).toEqual({ kind: 'Hurry' });
-  expect(stepAt({ ...ALL_LOST, 3: SILENT }, stored, { pageserver })).toEqual({ kind: 'PutBack' });
+  expect(stepAt(ALL_LOST, stored, { pageserver })).toEqual({ kind: 'ForceUpload' });
+  expect(stepAt({ ...ALL_LOST, 3: SILENT }, stored, { pageserver })).toEqual({ kind: 'ResetCheckpointTimeout' });
   const replaying = { ...stored, ...REPLAYING };
   expect(stepAt({ 1: relay(), 2: SEALED, 3: SEALED }, replaying, { positionUnmovedMs: 0 })).toMatchObject({
     on: 'Replay',
@@ -58,7 +58,7 @@ test('only a compute that was taken over makes up for a known loss', () => {
 });
 
 test('a rescue whose compute is stuck ends only where the next one can start', () => {
-  const elected = written(1_000, [3, 1_000], [4, 1_000]);
+  const elected = changed(written(1_000, [3, 1_000], [4, 1_000]), { computes: 1 });
   const step = (pageserver: object) =>
     stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute: 'Fenced' }, { pageserver });
   expect(step(position(1_000n))).toMatchObject({ rescue: { phase: 'Done', compute: 'Stuck' } });
@@ -94,6 +94,32 @@ test('a rescue is abandoned if the pageserver takes the WAL of a compute that it
   const pageserverAt = (lsn: bigint) => position(lsn, { isUploaded: false, shortfall: { lsn: 1_000n, absent: [] } });
   const step = (lsn: bigint) =>
     stepAt({ 1: each, 2: each, 3: each }, { foreignTerm: 3n }, { pageserver: pageserverAt(lsn) });
-  expect(step(1_000n)).toEqual({ kind: 'Hurry' });
+  expect(step(1_000n)).toEqual({ kind: 'ForceUpload' });
   expect(step(2_000n)).toMatchObject({ rescue: { phase: 'Abandoned' } });
+});
+
+test('where Postgres cannot start, the rescue is elected and writes one record, and never over other WAL', () => {
+  const pageserver = position(1_000n, { isStartable: false });
+  const seed = (term = 3n) => changed(written(1_000, [3, 1_000]), { term });
+  const step = (stored: object, first: Answer, others = first, at = pageserver) =>
+    stepAt({ 1: first, 2: others, 3: others }, { phase: 'Appending', term: 3n, ...stored }, { pageserver: at });
+  expect(step({ phase: 'Resuming' }, seed())).toMatchObject({ rescue: { phase: 'Appending' } });
+  const { ownTerm } = step({}, seed())!.rescue;
+  expect(step({ ownTerm }, seed(ownTerm), seed())).toMatchObject({ kind: 'Fence', term: ownTerm });
+  expect(step({ ownTerm }, seed(ownTerm))).toMatchObject({ kind: 'AppendRecord', term: ownTerm, lsn: 1_000n });
+  const halfWritten = changed(seed(ownTerm), { flushLsn: 1_024n, lastLogTerm: ownTerm });
+  expect(step({ ownTerm }, halfWritten, seed(ownTerm))).toMatchObject({ kind: 'AppendRecord' });
+  expect(step({ ownTerm }, seed(ownTerm + 1n))!.rescue.ownTerm).toBeGreaterThan(ownTerm + 1n);
+  const ofCompute = changed(halfWritten, { lastLogTerm: 3n });
+  expect(step({ ownTerm }, ofCompute, seed(ownTerm))).toEqual({ kind: 'Wait', on: 'Ingest' });
+  expect(step({ ownTerm }, halfWritten, halfWritten, position(1_024n))).toMatchObject({ rescue: { phase: 'Done' } });
+});
+
+test('records without data are dropped only after the decision has given them up, and never under a branch', () => {
+  const pageserver = position(1_000n, { isUploaded: false, uploadedLsn: 950n });
+  const step = (emptyRecords: string, stored = {}) => stepAt(ALL_LOST, stored, { pageserver, emptyRecords });
+  expect(step('Droppable')).toMatchObject({ rescue: { keepLsn: 950n } });
+  expect(step('Droppable', { keepLsn: 950n })).toEqual({ kind: 'ForceUpload', dropsEmptyRecords: true });
+  expect(step('Needed')).toMatchObject({ rescue: { keepsEmptyRecords: true, lsn: 1_000n } });
+  expect(step('Needed', { keepsEmptyRecords: true })).toMatchObject({ rescue: { phase: 'Probing', lsn: 1_000n } });
 });

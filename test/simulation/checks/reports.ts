@@ -129,7 +129,7 @@ export class Reports {
       knowledge.watched(`${world.neon.safekeepers.length} safekeepers`, true),
       knowledge.watched(`${revenantsOf(world).length} revenants`, true),
     );
-    if (lacking.length === 0) return;
+    if (lacking.length === 0 || timeline.isGivenUp) return;
     const spare = members.find((id) => !lacking.includes(id));
     const hasSpare = isMajority(members, (id) => id !== spare && !lacking.includes(id));
     const found = (kind: string): Finding => ({

@@ -34,7 +34,11 @@ export class RescueChecks {
     for (const timeline of neon.liveTimelines) {
       const { name, members } = timeline;
       if (this.pageserver.corrupted.has(timeline)) yield { kind: 'the pageserver takes another history', detail: name };
-      const isFed = isMajority(members, (id) => this.canFeed(timeline, neon.safekeeper(id)));
+      const isDead = this.pageserver.cannotServe(timeline);
+      const isRetired = this.entryOf(timeline)?.phase === 'Retired';
+      if (isRetired && !isDead) yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
+      timeline.isGivenUp = isRetired && isDead;
+      const isFed = isDead ? isRetired : isMajority(members, (id) => this.canFeed(timeline, neon.safekeeper(id)));
       if (knowledge.watched(`${name} is safe in vain`, resources.saysSafe && !isFed) > ROUND_S)
         yield { kind: '"Safe" while the pageserver cannot go on', detail: resources.describe(timeline) };
     }

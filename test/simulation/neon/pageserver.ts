@@ -15,6 +15,8 @@ interface Position {
   uploaded: number;
   /** For each record up to `memory`, the first at index 1. */
   readonly authors: Array<object | undefined>;
+  /** When each of them was taken. */
+  readonly timesMs: number[];
 }
 
 /** One pageserver with one tenant. It uploads only when it is hurried: by itself it would after ten minutes. */
@@ -28,12 +30,18 @@ export class Pageserver {
   readonly corrupted = new Set<Timeline>();
   /** The tenant's own `checkpoint_timeout`. */
   checkpointTimeout: string | undefined = '9m';
+  /** For each branch, its ancestor and the branch point. */
+  private readonly ancestors = new Map<Timeline, readonly [Timeline, number, author: object | undefined]>();
+  /** Timelines that were deleted on it alone. */
+  readonly deleted = new Set<Timeline>();
+  private startedMs: number;
   private readonly neon: Neon;
   private readonly positions = new Map<Timeline, Position>();
 
   /** It responds at {@link PAGESERVER_URL}. */
   constructor({ neon, network }: { readonly neon: Neon; readonly network: Network }) {
     this.neon = neon;
+    this.startedMs = neon.time.wallMs;
     network.proxyOf = (origin) =>
       origin === PAGESERVER_URL ? { serve: async (request) => await this.serve(request) } : undefined;
     neon.time.every(500, () => this.ingest());
@@ -45,6 +53,7 @@ export class Pageserver {
       this.positions.set(timeline, {
         memory: 1,
         uploaded: 1,
+        timesMs: [],
         authors: [undefined, authorAt(timeline.acknowledged, 1)],
       });
       timeline.ingested = (position) => this.of(timeline).authors[position];
@@ -59,11 +68,28 @@ export class Pageserver {
     return end > start && authorAt(log, end) !== authors[end];
   }
 
+  /** Makes the timeline a branch at the ancestor's position. Its own WAL stays as it is. */
+  branch(timeline: Timeline, ancestor: Timeline): void {
+    const { memory, authors } = this.of(ancestor);
+    this.ancestors.set(timeline, [ancestor, memory, authors[memory]]);
+  }
+
+  /** Whether it was deleted, or lacks its own record at the branch point. */
+  cannotServe(timeline: Timeline): boolean {
+    const [ancestor, at = 0, author] = this.ancestors.get(timeline) ?? [];
+    const position = ancestor && this.of(ancestor);
+    return (
+      this.deleted.has(timeline) ||
+      (position !== undefined && (position.memory < at || position.authors[at] !== author))
+    );
+  }
+
   upload(): void {
     for (const position of this.positions.values()) position.uploaded = position.memory;
   }
 
   crash(): void {
+    this.startedMs = this.neon.time.wallMs;
     for (const position of this.positions.values()) position.memory = position.uploaded;
   }
 
@@ -71,7 +97,10 @@ export class Pageserver {
     if (this.isDown) return 'Dropped';
     const tenant = `/v1/tenant/${TENANT_ID}`;
     if (path === '/v1/tenant') return json([{ id: TENANT_ID, generation: 1, state: { slug: 'Active' } }]);
-    if (path === `${tenant}/timeline`) return json(this.neon.liveTimelines.map((timeline) => this.infoOf(timeline)));
+    if (path === `${tenant}/timeline`)
+      return json(this.neon.liveTimelines.flatMap((each) => (this.deleted.has(each) ? [] : this.infoOf(each))));
+    if (path === `${tenant}/timeline_and_offloaded`) return json({ offloaded: [] });
+    if (path.endsWith('/get_timestamp_of_lsn')) return this.timeOf(this.neon.timeline(path.split('/').at(-2))!);
     if (path === `${tenant}/config`)
       return json({ tenant_specific_overrides: { checkpoint_timeout: this.checkpointTimeout } });
     if (path.endsWith('/layer')) return json({ in_memory_layers: [{}] });
@@ -81,9 +110,23 @@ export class Pageserver {
     return json(null);
   };
 
+  private timeOf(timeline: Timeline) {
+    const { timesMs, memory } = this.of(timeline);
+    const headers = {
+      pageserver_launch_timestamp: new Date(this.startedMs).toISOString().replace('T', ' ').replace('Z', ' UTC'),
+    };
+    return {
+      ...(timesMs[memory] ? json(new Date(timesMs[memory]).toISOString()) : refusal(412, 'not found')),
+      headers,
+    };
+  }
+
   private infoOf(timeline: Timeline) {
     const { memory, uploaded } = this.of(timeline);
+    const [ancestor, branchPoint] = this.ancestors.get(timeline) ?? [];
     return {
+      ancestor_timeline_id: ancestor?.id ?? null,
+      ancestor_lsn: ancestor ? formatPosition(branchPoint!) : null,
       timeline_id: timeline.id,
       state: 'Active',
       last_record_lsn: formatPosition(memory),
@@ -125,6 +168,9 @@ export class Pageserver {
     const next = authorAt(log, memory + 1) as Partial<Author>;
     if (next !== authors[memory] && 'previous' in next && next.previous !== authors[memory])
       this.corrupted.add(timeline);
-    while (position.memory + 1 <= commit) authors[++position.memory] = authorAt(log, position.memory);
+    while (position.memory + 1 <= commit) {
+      authors[++position.memory] = authorAt(log, position.memory);
+      position.timesMs[position.memory] = this.neon.time.wallMs;
+    }
   }
 }

@@ -119,7 +119,11 @@ export class SafekeeperApi {
     return json(null);
   }
 
-  private patch(replica: Replica, { mconf, acceptor_state: votes, peer_horizon_lsn: horizon }): Response {
+  private patch(
+    replica: Replica,
+    { mconf, acceptor_state: votes, peer_horizon_lsn: horizon, commit_lsn: commit },
+  ): Response {
+    if (commit) replica.commit = parsePosition(commit);
     if (horizon) replica.horizon = parsePosition(horizon);
     if (mconf) replica.membership = parseMembership(mconf);
     const history = votes?.term_history.map(({ term, lsn }) => ({ term, start: parsePosition(lsn) }));
@@ -191,7 +195,7 @@ export class SafekeeperApi {
     const [host, mconf] = [hosts[0], this.isBeforeGenerations ? undefined : rest.mconf];
     const timeline = neon.timeline(timeline_id)!;
     const membership = mconf ? parseMembership(mconf) : NO_MEMBERSHIP;
-    const name = `Timeline ${TENANT_ID}/${timeline.id}`;
+    const name = `Timeline ${TENANT_ID}/${timeline_id}`;
     if (mconf && !allOf(membership).includes(recipient.id)) {
       const what = `refused to pull timeline with ${describeMembership(membership)}`;
       return refusal(400, `"${what}, node ${recipient.id} is not member of it"`);

@@ -35,6 +35,8 @@ export class Timeline {
   readonly pendingRemovals = new Set<number>();
   /** A leader was elected without acknowledged commits. */
   hasLostCommits = false;
+  /** No pageserver can serve it, and its status says so. */
+  isGivenUp = false;
 
   constructor(number: number, membership: Membership) {
     this.id = timelineId(number);

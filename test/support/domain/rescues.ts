@@ -2,7 +2,8 @@ import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { baselineFrom } from '../../../src/domain/replicas/baseline.ts';
-import { needsNobody, planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
+import { needsNobody } from '../../../src/domain/rescue/decision.ts';
+import { planRescue, type RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
 import { ids, LOST, planInput, present, statusOf } from './observations.ts';
 
 export type Answers = Record<number, Answer>;
@@ -11,6 +12,7 @@ export const at = (flushLsn: number, more = {}) => present({ flushLsn, commitLsn
 /** As a compute creates it again. */
 export const from = (start: bigint, flushLsn: number) =>
   ({ kind: 'Status', status: { ...statusOf({ flushLsn, commitLsn: flushLsn }), timelineStartLsn: start } }) as Answer;
+export const TIMELINE = { tenantId: 'a'.repeat(32), timelineId: 'b'.repeat(32) } as RescueInput['timeline'];
 export const ALL_LOST = { 1: LOST, 2: LOST, 3: LOST };
 
 export function position(lowestLsn: bigint, more = {}) {
@@ -23,7 +25,13 @@ export function situation(answers: Answers, { pageserver = position(1_000n), ...
   const input = planInput(answers, { ingested: pageserver.kind === 'Position' ? pageserver : undefined, ...changes });
   const planned = planRecovery(input);
   const { members, replicas, baseline } = planned;
-  const usual = { positionUnmovedMs: 60_000, remoteLsn: 0n, membership: NO_MEMBERSHIP, managed: ids(1, 2, 3) };
+  const usual = {
+    timeline: TIMELINE,
+    positionUnmovedMs: 60_000,
+    remoteLsn: 0n,
+    membership: NO_MEMBERSHIP,
+    managed: ids(1, 2, 3),
+  };
   const rescueInput = { ...usual, ...input, members, replicas, baseline, pageserver } as RescueInput;
   const plan = planRescue(rescueInput);
   return { input: rescueInput, planned, plan, needsNobody: needsNobody(rescueInput, plan) };

@@ -37,9 +37,11 @@ export class Pageservers implements Disposable {
     const controller =
       url === undefined ? undefined : new PageserverClient({ http: connection.storageController, url });
     this.directory = directory;
-    this.positions = new Positions({ ...options, directory, closed });
     this.uploads = new Uploads({ directory, controller, clock });
+    // An earlier operator may have left a setting changed.
+    this.positions = new Positions({ ...options, directory, closed, onFound: (tenant) => this.uploads.watch(tenant) });
     void this.positions.run();
+    void this.uploads.resetLeftSettings(closed);
   }
 
   [Symbol.dispose](): void {

@@ -3,7 +3,7 @@ import { Semaphore } from '../../../base/concurrency.ts';
 import { describeError } from '../../../base/failure.ts';
 import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { INVALID_LSN, maxLsn, minLsn } from '../../../domain/lsn.ts';
-import type { Ingested, PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
+import type { BranchPoint, Ingested, PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
 import type { ShardTimeline } from '../../../safekeeper/pageserver.ts';
 import { LASTING_MS, type ShardDirectory } from './shard-directory.ts';
 
@@ -13,6 +13,8 @@ export interface PositionsOptions {
   readonly tenants: () => Iterable<TenantId>;
   /** Called when a timeline's position is another than before. */
   readonly onMoved: (key: string, position: Ingested) => void;
+  /** Called when a tenant was read for the first time. */
+  readonly onFound: (tenant: TenantId) => void;
   readonly clock: Clock;
   readonly closed: AbortSignal;
 }
@@ -71,7 +73,7 @@ export class Positions {
   }
 
   /** The last position that was read, however long ago: what was committed then, a majority must still have. */
-  ingested({ tenantId, timelineId }: TenantTimelineId): Ingested | undefined {
+  ingested({ tenantId, timelineId }: TenantTimelineId): PageserverPosition | undefined {
     const known = this.tenants.get(tenantId)?.timelines.get(timelineId);
     return known === 'Inactive' ? undefined : known;
   }
@@ -172,7 +174,7 @@ export class Positions {
 
   /** Never rejects. */
   private async readTenant(tenantId: TenantId): Promise<void> {
-    const { directory, onMoved, clock, closed } = this.options;
+    const { directory, clock, closed } = this.options;
     const readAtMs = clock.monotonicMs();
     const read = async () =>
       await Promise.all(directory.shardsOf(tenantId).map((shard) => shard.client.timelinesOf(shard, closed)));
@@ -185,8 +187,16 @@ export class Positions {
       this.tenants.set(tenantId, failed);
       return;
     }
+    if ((before?.timelines.size ?? 0) === 0) this.options.onFound(tenantId);
+    this.keep(tenantId, readAtMs, lists);
+  }
+
+  private keep(tenantId: TenantId, readAtMs: number, lists: readonly (readonly ShardTimeline[])[]): void {
+    const { onMoved } = this.options;
+    const before = this.tenants.get(tenantId);
     const timelines = new Map<TimelineId, Known | 'Inactive'>();
     this.tenants.set(tenantId, { readAtMs, timelines, problem: undefined });
+    const branches = branchesOf(lists[0] ?? []);
     for (const [timelineId, shards] of byTimeline(lists)) {
       const position = shards.length === lists.length ? sumUp(shards) : undefined;
       const last = before?.timelines.get(timelineId);
@@ -196,7 +206,9 @@ export class Positions {
           : undefined;
       timelines.set(
         timelineId,
-        position === undefined ? 'Inactive' : { ...position, movedAtMs: unmoved?.movedAtMs ?? readAtMs },
+        position === undefined
+          ? 'Inactive'
+          : { ...position, branches: branches.get(timelineId), movedAtMs: unmoved?.movedAtMs ?? readAtMs },
       );
       if (position !== undefined && unmoved === undefined)
         onMoved(formatTenantTimelineId({ tenantId, timelineId }), position);
@@ -208,6 +220,17 @@ function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineI
   const timelines = new Map<TimelineId, ShardTimeline[]>();
   for (const each of lists.flat()) timelines.set(each.timelineId, [...(timelines.get(each.timelineId) ?? []), each]);
   return timelines;
+}
+
+function branchesOf(timelines: readonly ShardTimeline[]): Map<TimelineId, BranchPoint[]> {
+  const branches = new Map<TimelineId, BranchPoint[]>();
+  for (const { timelineId, ancestor } of timelines) {
+    if (ancestor === undefined) continue;
+    const siblings = branches.get(ancestor.timelineId) ?? [];
+    siblings.push({ timelineId, lsn: ancestor.lsn });
+    branches.set(ancestor.timelineId, siblings);
+  }
+  return branches;
 }
 
 /** Undefined while a shard does not serve the timeline. */
@@ -224,5 +247,6 @@ function sumUp(shards: readonly ShardTimeline[]): PageserverPosition | undefined
     // A compute starts from shard 0.
     isStartable: first.isStartable,
     pgVersion: first.pgVersion,
+    ancestor: first.ancestor,
   };
 }

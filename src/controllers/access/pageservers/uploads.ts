@@ -4,6 +4,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { Failure } from '../../../base/failure.ts';
 import type { TenantId, TenantTimelineId, TimelineId } from '../../../domain/ids.ts';
 import type { PageserverClient } from '../../../safekeeper/pageserver.ts';
+import { forcedInPlaceOf, isForced, replacedBy } from './forced-timeout.ts';
 import type { ShardDirectory } from './shard-directory.ts';
 
 export interface UploadsOptions {
@@ -13,8 +14,9 @@ export interface UploadsOptions {
   readonly clock: Clock;
 }
 
-/** No person chooses this value, so it is never taken for the one to put back. */
-export const HURRIED = '1s 1ms';
+/** A rescue that waits for an upload asks again within this time. */
+const WANTED_MS = 60_000;
+const LOOK_MS = 5_000;
 /** The timelines of a tenant are rescued together, and share its requests. */
 const SHARED_MS = 2_000;
 const TENANTS_MAX = 10_000;
@@ -25,31 +27,59 @@ export class Uploads {
   private readonly recent = new LRUCache<string, { readonly atMs: number; readonly done: Promise<unknown> }>({
     max: TENANTS_MAX,
   });
+  /** Tenants whose setting may be forced, and when that was last wanted. */
+  private readonly watched = new Map<TenantId, number>();
 
   constructor(options: UploadsOptions) {
     this.options = options;
   }
 
-  /** The tenant's own `checkpoint_timeout`: empty without one, or {@link HURRIED}. */
+  /** The tenant's own `checkpoint_timeout`, empty without one. It may be a forced one. */
   setting(tenant: TenantId, signal: AbortSignal): Promise<string> {
     return this.shared(`read ${tenant}`, () =>
       this.atOwner(tenant, (owner) => owner.checkpointTimeout(tenant, signal)),
     );
   }
 
-  /** Store the setting before. The upload follows within the tenant's `compaction_period`. */
-  async hurry(tenant: TenantId, signal: AbortSignal): Promise<void> {
-    await this.set(tenant, HURRIED, signal);
+  /** `own` is the setting, which was stored before. The upload follows within the tenant's `compaction_period`. */
+  async force(tenant: TenantId, own: string, signal: AbortSignal): Promise<void> {
+    await this.set(tenant, forcedInPlaceOf(own), signal);
   }
 
-  /** A value that somebody has set meanwhile stays. */
-  async putBack(tenant: TenantId, value: string, signal: AbortSignal): Promise<void> {
-    if ((await this.setting(tenant, signal)) === HURRIED) await this.set(tenant, value, signal);
+  /** A value that somebody has set meanwhile stays, and so does a forced one of which nothing says what it has replaced. */
+  async reset(tenant: TenantId, stored: string | undefined, signal: AbortSignal): Promise<void> {
+    const setting = await this.setting(tenant, signal);
+    const own = stored ?? replacedBy(setting);
+    if (isForced(setting) && own !== undefined) await this.set(tenant, own, signal);
   }
 
-  /** Whether the pageserver is beyond its upload by records without data alone. It never uploads such a position. */
-  async hasOnlyEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal): Promise<boolean> {
-    return await this.areEmpty(tenantId, (each) => each === timelineId, signal);
+  /** The tenant's setting is put back a minute after the last call, if no rescue has done that. */
+  watch(tenant: TenantId): void {
+    this.watched.set(tenant, this.options.clock.monotonicMs());
+  }
+
+  /** Until the cluster is closed. Never rejects. */
+  async resetLeftSettings(closed: AbortSignal): Promise<void> {
+    const { clock } = this.options;
+    while (!closed.aborted) {
+      for (const [tenant, wantedAtMs] of this.watched) {
+        if (closed.aborted || clock.monotonicMs() - wantedAtMs < WANTED_MS) continue;
+        this.watched.delete(tenant);
+        const isFinal = (error: unknown) =>
+          error instanceof Failure && ['TenantNotFound', 'BadUsage'].includes(error.reason);
+        await this.reset(tenant, undefined, closed).catch((error: unknown) => isFinal(error) || this.watch(tenant));
+      }
+      await clock.sleep(LOOK_MS, closed).catch(() => undefined);
+    }
+  }
+
+  /**
+   * Set if the pageserver is beyond its upload by records without data alone. It never uploads such a position. `Needed`: a branch
+   * of the tenant begins within such records.
+   */
+  async judgeEmptyRecords({ tenantId, timelineId }: TenantTimelineId, signal: AbortSignal) {
+    if (!(await this.areEmpty(tenantId, (each) => each === timelineId, signal))) return undefined;
+    return (await this.hasBranchInMemory(tenantId, signal)) ? 'Needed' : 'Droppable';
   }
 
   /**
@@ -64,8 +94,18 @@ export class Uploads {
     const isExposed = (each: TimelineId) => each === timelineId || !hasQuorum({ tenantId, timelineId: each });
     await this.shared(`reset ${tenantId}`, async () => {
       const [shard] = this.options.directory.shardsOf(tenantId);
-      if (await this.areEmpty(tenantId, isExposed, signal)) await shard?.client.reset(shard, signal);
+      if ((await this.areEmpty(tenantId, isExposed, signal)) && !(await this.hasBranchInMemory(tenantId, signal)))
+        await shard?.client.reset(shard, signal);
     });
+  }
+
+  private async hasBranchInMemory(tenant: TenantId, signal: AbortSignal): Promise<boolean> {
+    const [shard] = this.options.directory.shardsOf(tenant);
+    const timelines = (await shard?.client.timelinesOf(shard, signal)) ?? [];
+    const uploaded = new Map(timelines.map(({ timelineId, uploadedLsn }) => [timelineId, uploadedLsn]));
+    return timelines.some(
+      ({ ancestor }) => ancestor !== undefined && ancestor.lsn > (uploaded.get(ancestor.timelineId) ?? ancestor.lsn),
+    );
   }
 
   /** Whether some of these timelines are beyond their upload, and all of them by records without data. */
@@ -89,7 +129,7 @@ export class Uploads {
   }
 
   private async set(tenant: TenantId, value: string, signal: AbortSignal): Promise<void> {
-    const [own, other] = value === HURRIED ? ['hurry', 'put back'] : ['put back', 'hurry'];
+    const [own, other] = isForced(value) ? ['force', 'reset setting'] : ['reset setting', 'force'];
     await this.shared(`${own} ${tenant}`, async () => {
       this.recent.delete(`${other} ${tenant}`);
       try {

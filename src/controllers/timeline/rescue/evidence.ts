@@ -1,5 +1,5 @@
 import { Failure } from '../../../base/failure.ts';
-import type { SafekeeperId } from '../../../domain/ids.ts';
+import type { SafekeeperId, TimelineId } from '../../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, lsn, maxLsn } from '../../../domain/lsn.ts';
 import type { Members } from '../../../domain/members/members.ts';
 import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
@@ -8,15 +8,49 @@ import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
 import { hasWal } from '../../../domain/replicas/history.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
+import { borrowedBy } from '../../../domain/rescue/seed.ts';
 import type { Observed } from '../steps.ts';
 
-// What a rescue reads beyond the replicas' statuses.
+// What a rescue asks safekeepers and the storage controller, beyond the replicas' statuses.
 
 /** Segments between two looks at a long run of remote WAL. */
 const STRIDE = 64n;
 const STRIDES_MAX = 1_024;
 const TAIL_BYTES = 8n;
 const USUAL_PG_PORT = 5454;
+const TOMBSTONES_KNOWN_MS = 60_000;
+
+/** By client, so that the timelines of a rescue share one request. */
+const tombstones = new WeakMap<object, { readonly atMs: number; readonly isLasting: Promise<boolean> }>();
+
+/**
+ * See `RescueInput.hasLastingTombstones`. The release that gave tombstones a generation also began to refuse a pull with a
+ * configuration that lacks the safekeeper. Older ones only fail to find the timeline, which does not exist.
+ */
+export async function findLastingTombstones(
+  { cluster, timeline, clock }: Observed,
+  { all }: Members,
+  signal: AbortSignal,
+) {
+  const nowhere = { tenantId: timeline.tenantId, timelineId: '0'.repeat(32) as TimelineId };
+  const ask = (id: SafekeeperId) => {
+    const handle = cluster.safekeepers.get(id);
+    if (handle === undefined) return false;
+    const known = tombstones.get(handle.client);
+    if (known !== undefined && clock.monotonicMs() - known.atMs < TOMBSTONES_KNOWN_MS) return known.isLasting;
+    const request = { timeline: nowhere, hosts: [handle.peerUrl], membership: borrowedBy((id + 1n) as SafekeeperId) };
+    const isLasting = handle.client.pullTimeline(request, limits.probeTimeoutMs, signal).then(
+      ({ kind }) => kind !== 'NotMember',
+      () => {
+        tombstones.delete(handle.client);
+        return false;
+      },
+    );
+    tombstones.set(handle.client, { atMs: clock.monotonicMs(), isLasting });
+    return isLasting;
+  };
+  return (await Promise.all(all.map(async (id) => await ask(id)))).includes(true);
+}
 
 /**
  * See `RescueInput.remoteLsn`. A safekeeper reads from remote storage what is not on its disk, so the operator needs no access to

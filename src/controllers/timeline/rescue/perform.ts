@@ -3,40 +3,41 @@ import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from
 import { NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import type { Rescue, RescueStep } from '../../../domain/rescue/rescue.ts';
-import { borrowedBy, seedSettings, writerOf } from '../../../domain/rescue/seed.ts';
-import { HURRIED } from '../../access/pageservers/uploads.ts';
+import { borrowedBy, SEGMENT_BYTES, seedSettings, writerOf } from '../../../domain/rescue/seed.ts';
+import { encodeEmptyRecord } from '../../../safekeeper/wal/empty-record.ts';
+import { walPageMagic } from '../../../safekeeper/wal/wal-page.ts';
+import { isForced } from '../../access/pageservers/forced-timeout.ts';
 import type { Observed } from '../steps.ts';
 
 /** The steps that change a safekeeper or a pageserver. */
-export type Change = Extract<
+export type Change = Exclude<
   RescueStep,
-  { kind: 'Hurry' | 'PutBack' | 'Exclude' | 'Create' | 'GiveBack' | 'Name' | 'Fence' }
+  { kind: 'SaveState' | 'Wait' | 'Refuse' | 'Copy' | 'Restart' | 'MoveAway' | 'Reopen' }
 >;
-
-/** After this time a pageserver with the default `compaction_period` has flushed what it ever will. */
-const FLUSH_MS_MAX = 25_000;
 
 /** Each may be repeated. Returns what has to be stored; throws a Failure. */
 export async function perform(observed: Observed, rescue: Rescue, step: Change, signal: AbortSignal): Promise<Rescue> {
-  const { cluster, timeline, observation } = observed;
-  const clientOf = (id: SafekeeperId) => {
-    const client = cluster.safekeepers.get(id)?.client;
-    if (client === undefined) throw new Failure('Unreachable', `safekeeper ${id} is not in the cluster`);
-    return client;
-  };
-  const name = ({ kind, id, lsn, writer, vote }: Extract<RescueStep, { kind: 'Name' | 'GiveBack' }>) => {
+  const { timeline, observation } = observed;
+  const clientOf = (id: SafekeeperId) => clientIn(observed, id);
+  const name = ({
+    kind,
+    id,
+    lsn,
+    writer,
+    vote,
+  }: Extract<RescueStep, { kind: 'SetTermHistory' | 'ResetGeneration' }>) => {
     const votes = { term: vote, history: [{ term: writer, lsn }] };
     return clientOf(id).overwrite(
       timeline,
-      { votes, ...(kind === 'GiveBack' && { membership: NO_MEMBERSHIP }) },
+      { votes, ...(kind === 'ResetGeneration' && { membership: NO_MEMBERSHIP }) },
       signal,
     );
   };
   switch (step.kind) {
-    case 'Hurry':
-      return await hurry(observed, rescue, step.ifEmpty, signal);
-    case 'PutBack':
-      await uploadsOf(observed).putBack(timeline.tenantId, rescue.checkpointTimeout ?? '', signal);
+    case 'ForceUpload':
+      return await forceUpload(observed, rescue, step.dropsEmptyRecords === true, signal);
+    case 'ResetCheckpointTimeout':
+      await uploadsOf(observed).reset(timeline.tenantId, rescue.checkpointTimeout, signal);
       return { ...rescue, checkpointTimeout: undefined };
     case 'Exclude':
       if (step.seed !== undefined)
@@ -52,12 +53,18 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
       const membership = borrows ? borrowedBy(step.id) : settings.membership;
       await clientOf(step.id).createTimeline({ timeline, ...settings, membership }, signal);
       const writer = writerOf(step.seed);
-      if (borrows) await name({ kind: 'GiveBack', id: step.id, lsn: step.seed.lsn, writer, vote: writer });
+      if (borrows) await name({ kind: 'ResetGeneration', id: step.id, lsn: step.seed.lsn, writer, vote: writer });
       return rescue;
     }
-    case 'GiveBack':
-    case 'Name':
+    case 'ResetGeneration':
+    case 'SetTermHistory':
       await name(step);
+      return rescue;
+    case 'SetCommit':
+      await clientOf(step.id).setCommit(timeline, step.lsn, signal);
+      return rescue;
+    case 'AppendRecord':
+      await appendRecord(observed, step, signal);
       return rescue;
     case 'Fence':
       await Promise.all(step.ids.map((id) => clientOf(id).termBump(timeline, step.term, signal)));
@@ -66,30 +73,54 @@ export async function perform(observed: Observed, rescue: Rescue, step: Change, 
 }
 
 /** The value to put back is stored before it is changed. While another timeline has changed it, that one puts it back. */
-async function hurry(
-  observed: Observed,
-  rescue: Rescue,
-  ifEmpty: Rescue | undefined,
-  signal: AbortSignal,
-): Promise<Rescue> {
-  const { cluster, timeline, clock } = observed;
+async function forceUpload(observed: Observed, rescue: Rescue, drops: boolean, signal: AbortSignal): Promise<Rescue> {
+  const { cluster, timeline } = observed;
   const uploads = uploadsOf(observed);
+  uploads.watch(timeline.tenantId);
   const setting = await uploads.setting(timeline.tenantId, signal);
-  if (setting !== HURRIED) {
+  if (!isForced(setting)) {
     if (setting !== rescue.checkpointTimeout) return { ...rescue, checkpointTimeout: setting };
-    await uploads.hurry(timeline.tenantId, signal);
-  } else if (clock.wallTimeMs() - rescue.sinceMs >= FLUSH_MS_MAX) {
-    const hasQuorum = (other: TenantTimelineId) => {
-      const { isStale = true, verdict } = cluster.timelines.get(formatTenantTimelineId(other)) ?? {};
-      return (
-        !isStale &&
-        verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'True') === true
-      );
-    };
-    if (ifEmpty === undefined) await uploads.dropEmptyRecords(timeline, hasQuorum, signal);
-    else if (await uploads.hasOnlyEmptyRecords(timeline, signal)) return ifEmpty;
+    await uploads.force(timeline.tenantId, setting, signal);
   }
+  const hasQuorum = (other: TenantTimelineId) => {
+    const { isStale = true, verdict } = cluster.timelines.get(formatTenantTimelineId(other)) ?? {};
+    return (
+      !isStale && verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'True') === true
+    );
+  };
+  if (drops) await uploads.dropEmptyRecords(timeline, hasQuorum, signal);
   return rescue;
+}
+
+/** All store the record before any hears that it is committed. */
+async function appendRecord(observed: Observed, step: Extract<Change, { kind: 'AppendRecord' }>, signal: AbortSignal) {
+  const { timeline, observation } = observed;
+  const { ids, term, lsn: from, pgVersion } = step;
+  const magic = walPageMagic(pgVersion * 10_000);
+  if (magic === undefined) throw new Failure('UnexpectedAnswer', `the WAL of Postgres ${pgVersion} is not known`);
+  const record = {
+    timeline,
+    term,
+    from,
+    pgVersion,
+    segmentBytes: SEGMENT_BYTES,
+    wal: encodeEmptyRecord(from, magic, SEGMENT_BYTES),
+  };
+  for (const isCommitted of [false, true])
+    for (const id of ids) {
+      const { flushLsn = from, membership = NO_MEMBERSHIP } = statusOf(observation, id) ?? {};
+      const isStored = isCommitted || flushLsn > from;
+      await clientIn(observed, id).pushWal(
+        { ...record, generation: membership.generation, isStored, isCommitted },
+        signal,
+      );
+    }
+}
+
+function clientIn({ cluster }: Observed, id: SafekeeperId) {
+  const client = cluster.safekeepers.get(id)?.client;
+  if (client === undefined) throw new Failure('Unreachable', `safekeeper ${id} is not in the cluster`);
+  return client;
 }
 
 function uploadsOf({ cluster }: Observed) {

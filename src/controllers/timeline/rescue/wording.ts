@@ -1,15 +1,21 @@
-import { createHash } from 'node:crypto';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { nameAll } from '../../../base/text.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.ts';
 import { formatLsn } from '../../../domain/lsn.ts';
 import { summary } from '../../../domain/recovery/quorum-lost.ts';
+import { successorOf } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
-import type { Rescue, RescueStep } from '../../../domain/rescue/rescue.ts';
+import type { Rescue, RescueStep, RescueWait } from '../../../domain/rescue/rescue.ts';
 import type { Observed } from '../steps.ts';
 
 /** What a person has to do. */
 export type Obstacle = Pick<RescueEntry, 'refusal' | 'command'> & { readonly problem: string };
+
+export const DISABLED: Obstacle = {
+  problem: 'spec.recovery.mode is Disabled. Set it to Propose, with which nothing else is done without you.',
+};
+const BRANCH_POINT_LOST =
+  'It branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete it in Neon, and create it again.';
 
 /** What happened, what not to do, and the one command. */
 export function describeLoss({ cluster }: Observed, { replicas }: RescueInput, plan: RescuePlan): string {
@@ -17,7 +23,7 @@ export function describeLoss({ cluster }: Observed, { replicas }: RescueInput, p
     ? 'No member has this timeline any more.'
     : `Too few intact replicas are left (${summary(replicas)}).`;
   const ahead =
-    plan.survivor === undefined && plan.pageserverLsn !== undefined
+    plan.survivor === undefined && plan.source === undefined && plan.pageserverLsn !== undefined
       ? ` No replica reaches the pageserver's position, ${formatLsn(plan.pageserverLsn)}, so none can be a donor, and forgetting the loss would leave a database that does not start.`
       : '';
   const command = `kubectl safekeepers rescue -n ${cluster.namespace}`;
@@ -30,7 +36,10 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
   const flags = `-n ${cluster.namespace}`;
   const refuse = (problem: string, command: string) => ({ refusal, problem, command });
   const branch = (why: string) =>
-    refuse(`${why} Dump the data of a running compute, and go on in a branch.`, branchCommand(observed, input));
+    refuse(
+      `${why} Dump the data of a running compute, and go on in a branch, which retires this timeline.`,
+      branchCommand(observed, input),
+    );
   switch (refusal) {
     case 'PageserverNotNamed':
       return refuse(
@@ -65,9 +74,27 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
       return branch('Its shards are at different positions, and no WAL is left to level them.');
     case 'NoPreviousRecord':
       return branch(
-        'The pageserver has lost the record before its position in a crash, so Postgres cannot start there.',
+        "The pageserver has lost the record before its position in a crash, so Postgres cannot start there. The rescue writes a new one, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
       );
+    case 'SafekeeperTooOld':
+      return refuse(
+        'Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. Upgrade them, or protect the cluster, so that restore replaces the replicas.',
+        `kubectl safekeepers check ${flags}`,
+      );
+    case 'PodNotRestartable': {
+      const [why] = (input.unrestartable ?? []).map((id) => `${id}, but ${cluster.repairOutlooks.of(id).stranding}`);
+      return refuse(`It has to restart safekeeper ${why}.`, `kubectl get pods ${flags} -o wide`);
+    }
+    case 'BranchPointLost':
+      return { refusal, problem: BRANCH_POINT_LOST };
   }
+}
+
+/** As the end of "Retired: …". */
+export function describeRetirement({ refusal }: RescueEntry): string {
+  if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
+  if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
+  return `It cannot go on under its id (${refusal}). Its data stays on the pageserver for its branches.`;
 }
 
 export function describeMoveAway({ timeline, cluster }: Observed, id: SafekeeperId): Obstacle {
@@ -82,23 +109,45 @@ export function describeMoveAway({ timeline, cluster }: Observed, id: Safekeeper
 
 export function describeReopen(id: SafekeeperId): Obstacle {
   return {
-    problem: `More of the timeline has turned up than the plan knew. Restart safekeeper ${id}, which refuses the timeline until then, and run rescue again.`,
+    problem: `Safekeeper ${id} refuses the timeline, which the rescue has taken from it. Restart it, and run rescue again.`,
   };
 }
 
 /** What the rescue does now, as the end of "The rescue …". */
-export function describeStep(step: RescueStep, rescue: Rescue, { pageserver }: RescueInput): string {
+export function describeStep(step: RescueStep, rescue: Rescue, input: RescueInput): string {
   if (step.kind === 'Restart') return `waits for the restart of safekeeper ${step.id}`;
-  if (step.kind === 'Wait' && step.on === 'Member') return `waits for safekeeper ${step.id}`;
-  if (step.kind === 'Wait' && step.on === 'Refill') return `waits while a compute refills safekeeper ${step.id}`;
-  if (step.kind === 'Wait' && step.on === 'Pageserver')
-    return `waits for the pageserver${pageserver.kind === 'Unknown' ? ` (${pageserver.problem})` : ''}`;
-  if (step.kind === 'Wait' && step.on === 'Probe') return `waits until safekeeper ${step.id} can read remote storage`;
-  if (step.kind === 'Wait' && step.on === 'Replay')
-    return `waits until the pageserver, which finds safekeepers through the broker, has taken the remote WAL up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`;
+  return (step.kind === 'Wait' ? describeWait(step.on, step.id, rescue, input) : undefined) ?? describePhase(rescue);
+}
+
+function describeWait(
+  on: RescueWait,
+  id: SafekeeperId | undefined,
+  rescue: Rescue,
+  { pageserver, ancestry }: RescueInput,
+) {
+  const taken = 'waits until the pageserver, which finds safekeepers through the broker, has taken';
+  const waits: Partial<Record<RescueWait, string>> = {
+    Member: `waits for safekeeper ${id}`,
+    Refill: `waits while a compute refills safekeeper ${id}`,
+    Pageserver: `waits for the pageserver${pageserver.kind === 'Unknown' ? ` (${pageserver.problem})` : ''}`,
+    Probe: `waits until safekeeper ${id} can read remote storage`,
+    Replay: `${taken} the remote WAL up to ${formatLsn(rescue.remoteLsn ?? rescue.lsn)}`,
+    Ingest: `${taken} the WAL of the safekeepers`,
+    Ancestor: `waits until its ancestor ${ancestry?.ancestor} has the branch point again`,
+  };
+  return waits[on];
+}
+
+function describePhase(rescue: Rescue): string {
   switch (rescue.phase) {
     case 'Uploading':
       return 'has the pageserver upload its position';
+    case 'Feeding':
+      return `gives the pageserver the WAL of safekeeper ${rescue.source}`;
+    case 'Appending':
+      return 'writes the record that Postgres needs to start';
+    case 'Retired':
+      return 'has given the timeline up';
     case 'Copying':
       return `copies ${nameAll('safekeeper', [rescue.survivor ?? '?'])}`;
     case 'Probing':
@@ -112,14 +161,14 @@ export function describeStep(step: RescueStep, rescue: Rescue, { pageserver }: R
     case 'Done':
       return `has ended: the timeline goes on at ${formatLsn(rescue.lsn)}`;
     case 'Abandoned':
-      return 'is abandoned, because what is left of the timeline has changed';
+      return 'is abandoned: it was cancelled, or what is left of the timeline has changed';
   }
 }
 
 function branchCommand(observed: Observed, { pageserver }: RescueInput): string {
   const { timelineId } = observed.timeline;
   const at = pageserver.kind === 'Position' ? formatLsn(pageserver.lowestLsn) : 'LSN';
-  const id = createHash('sha256').update(`${timelineId} ${at}`).digest('hex').slice(0, timelineId.length);
+  const id = pageserver.kind === 'Position' ? successorOf(observed.timeline, pageserver.lowestLsn) : 'NEW';
   return curl(observed, 'POST', 'timeline', {
     new_timeline_id: id,
     ancestor_timeline_id: timelineId,

@@ -1,0 +1,34 @@
+// The `checkpoint_timeout` that forces an upload: a second and a millisecond, which no person chooses. Its nanoseconds say what the
+// tenant had before, so that any operator can put that back, also when the rescue's object is gone.
+
+const FORCED = /^1s 1ms(?: (\d+)us)?(?: (\d+)ns)?$/;
+const SECONDS = { days: 86_400, day: 86_400, h: 3_600, m: 60, s: 1 } as const;
+const NANOSECONDS_MAX = 999_999;
+
+export function isForced(setting: string): boolean {
+  return FORCED.test(setting);
+}
+
+/** `own` is empty for a tenant without a value. One that is no whole number of seconds, or above 11 days, is not noted. */
+export function forcedInPlaceOf(own: string): string {
+  const noted = own === '' ? 1 : secondsOf(own) + 2;
+  const parts = noted <= NANOSECONDS_MAX ? [`${Math.floor(noted / 1_000)}us`, `${noted % 1_000}ns`] : [];
+  return ['1s 1ms', ...parts.filter((part) => !part.startsWith('0'))].join(' ');
+}
+
+/** The tenant's own value; undefined if the setting does not say it. */
+export function replacedBy(setting: string): string | undefined {
+  const [, micro = 0, nano = 0] = FORCED.exec(setting) ?? [];
+  const seconds = Number(micro) * 1_000 + Number(nano) - 2;
+  if (seconds < 0) return seconds === -1 ? '' : undefined;
+  const parts = [`${Math.floor(seconds / 3_600)}h`, `${Math.floor(seconds / 60) % 60}m`, `${seconds % 60}s`];
+  return parts.filter((part) => !part.startsWith('0')).join(' ') || '0s';
+}
+
+function secondsOf(duration: string): number {
+  const each = duration.split(' ').map((part) => {
+    const [, count, unit] = /^(\d+)(days?|[hms])$/.exec(part) ?? [];
+    return Number(count) * SECONDS[unit as keyof typeof SECONDS];
+  });
+  return each.reduce((sum, seconds) => sum + seconds);
+}

@@ -1,0 +1,108 @@
+import { annotations } from '../../../api/names.ts';
+import { formatLsn, minLsn } from '../../../domain/lsn.ts';
+import type { Members } from '../../../domain/members/members.ts';
+import { parseDecision } from '../../../domain/rescue/decision.ts';
+import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
+import { isUnderWay, msInPhase } from '../../../domain/rescue/rescue.ts';
+import { FLUSH_MS_MAX } from '../../../domain/rescue/reseed.ts';
+import type { PageserverReading } from '../../access/pageservers/positions.ts';
+import { annotationOf } from '../decisions.ts';
+import type { Decision, Observed } from '../steps.ts';
+import { ancestryOf } from './ancestry.ts';
+import { findLastingTombstones, findMembership, findRemoteWal } from './evidence.ts';
+
+// Gathers what the rules of domain/rescue ask for.
+
+/** No step rests on an older position of the pageserver. */
+export const READING_AGE_MAX_MS = 5_000;
+export const NOT_ASKED: PageserverReading = { answer: { kind: 'NotConfigured' }, ageMs: 0, unmovedMs: 0 };
+
+export function readPageserver({ cluster, timeline, record, rescue }: Observed): PageserverReading | undefined {
+  if (cluster.pageservers === undefined) return NOT_ASKED;
+  const { positions } = cluster.pageservers;
+  const isRecent = (positions.read(timeline)?.ageMs ?? Infinity) <= READING_AGE_MAX_MS;
+  // A rescue that is under way looks again by itself.
+  return positions.read(timeline, isRecent || isUnderWay(rescue) ? undefined : () => cluster.enqueue(record, 'user'));
+}
+
+/** Reads only what the plan, or the phase of the rescue that is under way, can need. */
+export async function gatherInput(
+  observed: Observed,
+  { input, planned }: Pick<Decision, 'input' | 'planned'>,
+  members: Members,
+  { answer: pageserver, unmovedMs }: PageserverReading,
+  signal: AbortSignal,
+): Promise<RescueInput> {
+  const { cluster, timeline } = observed;
+  const rescue = isUnderWay(observed.rescue) ? observed.rescue : undefined;
+  const managed = cluster.spec.protection?.injectRestore === true ? members.all : [];
+  const mayPlant = pageserver.kind === 'Position' && rescue?.survivor === undefined;
+  const isFlushed = rescue !== undefined && msInPhase(input, rescue) >= FLUSH_MS_MAX;
+  const [remoteLsn, membership, hasLastingTombstones, emptyRecords] = await Promise.all([
+    mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,
+    mayPlant ? findMembership(observed, members, signal) : undefined,
+    mayPlant && managed.length === 0 ? findLastingTombstones(observed, members, signal) : undefined,
+    isFlushed && pageserver.kind === 'Position' && !pageserver.isUploaded
+      ? cluster.pageservers?.uploads.judgeEmptyRecords(timeline, signal).catch(() => undefined)
+      : undefined,
+  ]);
+  const given = pendingAnnotation(observed);
+  return {
+    ...input,
+    timeline,
+    members,
+    replicas: planned.replicas,
+    baseline: planned.baseline,
+    pageserver,
+    positionUnmovedMs: unmovedMs,
+    remoteLsn,
+    membership,
+    managed,
+    unrestartable: managed.filter((id) => cluster.repairOutlooks.of(id).stranding !== undefined),
+    hasLastingTombstones,
+    emptyRecords,
+    ancestry: ancestryOf(observed),
+    decision: given === undefined ? undefined : parseDecision(given),
+  };
+}
+
+export function pendingAnnotation({ object, status }: Observed): string | undefined {
+  const given = annotationOf(object, annotations.rescue);
+  return given === status.lastHandledRescue ? undefined : given;
+}
+
+/** Whether the pageserver knows the timeline not even as an archived one. */
+export async function isDeletedAtPageserver({ cluster, timeline }: Observed, signal: AbortSignal): Promise<boolean> {
+  try {
+    const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
+    return (await shard?.client.offloadedOf(shard, signal))?.includes(timeline.timelineId) === false;
+  } catch {
+    signal.throwIfAborted();
+    return false;
+  }
+}
+
+/** The times for a plan that goes on at `at`. Those of the stored plan stay while it says the same. */
+export async function findTimes(
+  { cluster, timeline, status }: Observed,
+  input: RescueInput,
+  plan: RescuePlan,
+  signal: AbortSignal,
+) {
+  const { pageserver, baseline } = input;
+  const stored =
+    status.rescue?.id === plan.id && status.rescue.lsn === formatLsn(plan.lsn) ? status.rescue.times : undefined;
+  if (stored?.pageserverStarted !== undefined) return stored;
+  const read = async () => {
+    if (pageserver.kind !== 'Position') return undefined;
+    const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
+    return await shard?.client.timesOf(shard, timeline.timelineId, minLsn(plan.lsn, pageserver.lowestLsn), signal);
+  };
+  const { lastCommitMs, startedMs } = (await read().catch(() => undefined)) ?? {};
+  const format = (ms = 0) => (ms > 0 ? new Date(ms).toISOString() : undefined);
+  return {
+    lastKept: format(lastCommitMs),
+    lastSeen: stored?.lastSeen ?? format(baseline?.readAtMs),
+    pageserverStarted: format(startedMs),
+  };
+}

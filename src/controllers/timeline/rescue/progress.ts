@@ -1,0 +1,201 @@
+import { cut } from '../../../api/bounds.ts';
+import { type RescueEntry, rescueEntry, rescueOf } from '../../../api/rescue.ts';
+import { blocked, type Plan } from '../../../domain/recovery/plan.ts';
+import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
+import type { Ancestry } from '../../../domain/rescue/branches.ts';
+import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
+import {
+  acceptanceOf,
+  awaitsCompute,
+  baselineAfter,
+  isUnderWay,
+  msInPhase,
+  type Rescue,
+  type RescueStep,
+} from '../../../domain/rescue/rescue.ts';
+import type { Acted, Observed, Rescuing } from '../steps.ts';
+import { describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
+
+// How a rescue shows in a reconcile's result: planned, in progress, ended or retired.
+
+/** A step that was taken, and the rescue after it. */
+export interface Shown {
+  readonly step: RescueStep;
+  readonly rescue: Rescue;
+  readonly obstacle?: Obstacle | undefined;
+}
+
+interface Offer {
+  readonly entry: RescueEntry;
+  readonly decision: string;
+  readonly obstacle: Obstacle | undefined;
+  /** An annotation that does not begin it. */
+  readonly ignored: string | undefined;
+  readonly handled: string | undefined;
+}
+
+const POLL_MS = 1_000;
+/** Of many rescues 50 a second are looked at while they wait. */
+const POLL_MS_EACH = 20;
+/** A phase that lasts longer needs a look by a person, and no longer holds back the restarts of others. */
+const PHASE_MS_MAX = 3 * 60_000;
+/** The same for one that keeps going back to earlier phases. */
+const RESCUE_MS_MAX = 15 * 60_000;
+const COMPUTE_POLL_MS = 3_000;
+const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'ForceUpload', 'SetCommit']);
+
+export function planned(observed: Observed, acted: Acted, input: RescueInput, plan: RescuePlan, offer: Offer): Acted {
+  const { decision, obstacle, ignored, handled } = offer;
+  const rescuing = {
+    entry: { ...offer.entry, ...(obstacle === undefined ? { decision } : stored(obstacle)) },
+    handled,
+  };
+  const ordinary = acted.planned.plan;
+  if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
+  const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
+  // It offers one command, also where force-donor could copy the survivor.
+  const message =
+    isPast || (ordinary.proposal !== undefined && obstacle === undefined)
+      ? describeLoss(observed, input, plan)
+      : ordinary.message;
+  const advised = { ...ordinary, message, remedy: isPast ? 'Rescue' : ordinary.remedy };
+  const note =
+    ignored === undefined ? '' : ` The annotation safekeeper.dev/rescue: "${ignored}" does not begin this plan.`;
+  return { ...acted, planned: { ...acted.planned, plan: { ...advised, message: advised.message + note } }, rescuing };
+}
+
+/** `decided` is the entry of its plan. */
+export function inProgress(
+  observed: Observed,
+  ordinary: Planned,
+  input: RescueInput,
+  { step, rescue, obstacle }: Shown,
+  decided = observed.status.rescue,
+): Acted & { readonly rescuing: Rescuing } {
+  const { cluster, rescue: before } = observed;
+  const { times, restarts, readsPartialSegments } = decided ?? {};
+  const entry = { ...rescueEntry(rescue), times, restarts, readsPartialSegments };
+  if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
+  const doing = `The rescue ${describeStep(step, rescue, input)}`;
+  const isLate = isOverdue(input, rescue);
+  const late = isLate && step.kind !== 'SaveState' ? { problem: `${doing}, ${whyLate(observed, step)}.` } : undefined;
+  const problem = obstacle ?? late;
+  const isWaiting = problem !== undefined || WAITS.has(step.kind);
+  const plan: Plan = {
+    kind: 'Wait',
+    reason: 'Rescuing',
+    ready: 'ReplicaLost',
+    stalled: problem === undefined ? undefined : 'Rescuing',
+    untilMs: input.nowMs + (isWaiting ? Math.max(POLL_MS, cluster.trackings.size * POLL_MS_EACH) : 0),
+    message: describeProblem(obstacle, late) ?? `${doing}. Keep computes and pageservers running.`,
+    ...(step.kind === 'Restart' ? { repair: { id: step.id, acceptedLoss: acceptanceOf(rescue) } } : {}),
+  };
+  return {
+    planned: { ...ordinary, plan, donor: undefined, missed: undefined },
+    rescuing: {
+      entry: { ...entry, ...(problem === undefined ? {} : stored(problem)) },
+      stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
+      seed: step.kind === 'Restart' ? step.seed : undefined,
+      baseline: rescue.phase === before?.phase ? undefined : baselineAfter(input, rescue),
+    },
+  };
+}
+
+/** The result of the last rescue stays in the status, and a plan that is no longer needed does not. */
+export function withResult({ status, rescue, settings, clock }: Observed, acted: Acted): Acted {
+  const { plan } = acted.planned;
+  const isKept = rescueOf(status.rescue) !== undefined && rescue?.phase !== 'Retired';
+  const rescuing = { entry: isKept ? status.rescue : undefined };
+  const listens =
+    rescue !== undefined &&
+    awaitsCompute(rescue) &&
+    Math.abs(clock.wallTimeMs() - rescue.sinceMs) < settings.unknownTimeoutMs;
+  if (!listens || plan.kind !== 'Settled') return { ...acted, rescuing };
+  const untilMs = Math.min(plan.untilMs ?? Infinity, clock.monotonicMs() + COMPUTE_POLL_MS);
+  return { ...acted, planned: { ...acted.planned, plan: { kind: 'Settled', untilMs } }, rescuing };
+}
+
+export function retired(
+  { clock }: Observed,
+  ordinary: Planned,
+  from: RescueEntry,
+): Acted & { readonly rescuing: Rescuing } {
+  const since = from.phase === 'Retired' ? from.since : undefined;
+  const cleared = { decision: undefined, problem: undefined, command: undefined };
+  const entry = {
+    ...from,
+    ...cleared,
+    phase: 'Retired',
+    since: since ?? new Date(clock.wallTimeMs()).toISOString(),
+  } as const;
+  const message = describeRetirement(entry);
+  return {
+    planned: {
+      ...ordinary,
+      plan: blocked('QuorumLost', message),
+      donor: undefined,
+      missed: undefined,
+    },
+    rescuing: { entry, retired: message },
+  };
+}
+
+/**
+ * Set for a branch that a rescue has cut off, however sound its own replicas are, and for a retired timeline until it is deleted or
+ * the reason is gone.
+ */
+export function keepRetired(observed: Observed, ordinary: Planned, ancestry: Ancestry | undefined): Acted | undefined {
+  const { cluster, timeline, status } = observed;
+  const { plan } = ordinary;
+  const { lostWith } = ancestry ?? {};
+  if (plan.kind === 'Blocked' && plan.reason === 'TimelineDeleted') return undefined;
+  if (lostWith !== undefined)
+    return retired(observed, ordinary, {
+      ...(status.rescue ?? { ...NO_PLAN, id: lostWith }),
+      refusal: 'BranchPointLost',
+      lostWith,
+    });
+  const entry = status.rescue;
+  if (entry?.phase !== 'Retired' || entry.refusal === 'BranchPointLost') return undefined;
+  const isBack =
+    entry.refusal === 'NotOnPageserver'
+      ? cluster.pageservers?.positions.ingested(timeline) !== undefined
+      : plan.kind === 'Settled' &&
+        ordinary.replicas.every(({ status }) => (status?.flushLsn ?? 0n) > (status?.timelineStartLsn ?? 0n));
+  return isBack ? undefined : retired(observed, ordinary, entry);
+}
+
+const NO_PLAN: Omit<RescueEntry, 'id'> = {
+  phase: 'Planned',
+  lsn: '0/0',
+  committedLsn: '0/0',
+  walLostBytes: 0,
+  hasCompute: false,
+  absent: [],
+  deletes: [],
+};
+
+function isOverdue(input: RescueInput, rescue: Rescue): boolean {
+  const ageMs = Math.abs(input.wallTimeMs - rescue.startedMs);
+  return isUnderWay(rescue) && (msInPhase(input, rescue) >= PHASE_MS_MAX || ageMs >= RESCUE_MS_MAX);
+}
+
+/** A branch that waits for its ancestor must not hold back the restarts of that one. */
+function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
+  const isHeld = step.kind === 'Restart' || (step.kind === 'Wait' && step.on === 'Ancestor');
+  return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Seeding'].includes(phase);
+}
+
+function describeProblem(obstacle: Obstacle | undefined, late: Obstacle | undefined): string | undefined {
+  if (obstacle === undefined) return late?.problem;
+  return `The rescue cannot go on. ${obstacle.problem}${obstacle.command === undefined ? '' : ` Run: ${obstacle.command}`}`;
+}
+
+function whyLate({ cluster }: Observed, step: RescueStep): string {
+  const obstacle = step.kind === 'Restart' ? cluster.repairOutlooks.of(step.id).obstacle : undefined;
+  return obstacle === undefined ? 'which takes long' : `which the operator does not do because ${obstacle}`;
+}
+
+function stored({ refusal, problem, command }: Obstacle): Pick<RescueEntry, 'refusal' | 'problem' | 'command'> {
+  return { refusal, problem: cut(problem), command: command === undefined ? undefined : cut(command) };
+}

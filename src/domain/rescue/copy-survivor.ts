@@ -1,0 +1,41 @@
+import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
+import { unmovedForMs } from '../recovery/recovery-memory.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
+import { isUnheard, REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
+import { enter, type Rescue, type RescueStep } from './rescue.ts';
+
+// The phases of a rescue that copies a survivor.
+
+export function uploadBeforeCopy(input: RescueInput, rescue: Rescue): RescueStep {
+  const { pageserver, emptyRecords } = input;
+  const survivor = survivorOf(input, rescue);
+  if (survivor !== undefined && isUnheard(survivor)) return { kind: 'Wait', on: 'Member', id: survivor.id };
+  const status = survivor?.status;
+  if (status === undefined || status.flushLsn < rescue.keepLsn) return enter(input, rescue, 'Abandoned');
+  if (pageserver.kind === 'Unknown') return { kind: 'Wait', on: 'Pageserver' };
+  // A compute has created the timeline again, where the pageserver would not find it after a crash.
+  const isExposed =
+    pageserver.kind === 'Position' && !pageserver.isUploaded && pageserver.uploadedLsn < status.timelineStartLsn;
+  if (!isExposed || emptyRecords === 'Needed') return enter(input, rescue, 'Copying', { lsn: status.flushLsn });
+  return emptyRecords === undefined ? { kind: 'ForceUpload' } : { kind: 'ForceUpload', dropsEmptyRecords: true };
+}
+
+export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
+  const { replicas, members, managed, memory, nowMs } = input;
+  const survivor = survivorOf(input, rescue);
+  const present = replicas.filter(({ id }) => !rescue.absent.includes(id));
+  if (present.every(isWitness)) return enter(input, rescue, 'Done');
+  if (hasWitnessBound(members, witnessesOf(replicas))) return { kind: 'Copy' };
+  if (survivor === undefined || !(isWitness(survivor) || isUnheard(survivor))) return enter(input, rescue, 'Abandoned');
+  const silent = [survivor, ...present].find(isUnheard);
+  if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
+  const [bad] = present.filter((replica) => !isWitness(replica));
+  if (bad === undefined || present.some(({ state }) => state === 'Lost')) return { kind: 'Copy' };
+  if (unmovedForMs(memory, bad.id, nowMs) < REFILL_STALL_MS && bad.status !== undefined)
+    return { kind: 'Wait', on: 'Refill', id: bad.id };
+  return managed.includes(bad.id) ? { kind: 'Restart', id: bad.id, seed: undefined } : { kind: 'MoveAway', id: bad.id };
+}
+
+function survivorOf({ replicas }: RescueInput, { survivor }: Rescue): Replica | undefined {
+  return replicas.find(({ id }) => id === survivor);
+}

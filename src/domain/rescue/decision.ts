@@ -1,0 +1,73 @@
+import type { TenantTimelineId } from '../ids.ts';
+import { formatLsn } from '../lsn.ts';
+import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
+import { gracePeriodOf } from '../recovery/recovery-rules.ts';
+import { lostBytesOf, type RescueInput, type RescuePlan } from './rescue-plan.ts';
+
+// What a person says about a rescue, and when nobody has to.
+
+/** The annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, `ID cancel` or `ID retire`. The id binds the first two. */
+export interface RescueDecision {
+  readonly id: string;
+  readonly order: 'Begin' | 'Cancel' | 'Retire';
+  readonly timeline: string | undefined;
+  readonly keep: string | undefined;
+  readonly gone: readonly string[];
+  readonly deletesOutdated: boolean;
+}
+
+/** The value that carries the plan out. */
+export function decisionFor({ timelineId }: TenantTimelineId, { id, keepLsn, absent, deletes }: RescuePlan): string {
+  return [
+    `${id} timeline=${timelineId} keep=${formatLsn(keepLsn)}`,
+    ...(absent.length > 0 ? [`gone=${absent.join(',')}`] : []),
+    ...(deletes.length > 0 ? ['delete-outdated'] : []),
+  ].join(' ');
+}
+
+export function parseDecision(text: string): RescueDecision {
+  const [id = '', ...words] = text.trim().toLowerCase().split(/\s+/);
+  const valuesOf = (name: string) => words.flatMap((word) => (word.startsWith(name) ? word.slice(name.length) : []));
+  return {
+    id,
+    order: words.includes('cancel') ? 'Cancel' : words.includes('retire') ? 'Retire' : 'Begin',
+    timeline: valuesOf('timeline=')[0],
+    keep: valuesOf('keep=')[0],
+    gone: valuesOf('gone=').flatMap((ids) => ids.split(',')),
+    deletesOutdated: words.includes('delete-outdated'),
+  };
+}
+
+/**
+ * `Decided`: the person has agreed to exactly this plan, and to all that it gives up. `Open`: the plan may still become the one that
+ * was meant, because a pageserver or a member is away. `Void`: it must never count again.
+ */
+export function judgeDecision(
+  { timelineId }: TenantTimelineId,
+  plan: RescuePlan,
+  { id, order, timeline = timelineId, keep, gone, deletesOutdated }: RescueDecision,
+): 'Decided' | 'Open' | 'Void' {
+  if (order !== 'Begin' || plan.refusal !== undefined || plan.absent.some((each) => !gone.includes(String(each))))
+    return 'Open';
+  const least = formatLsn(plan.keepLsn).toLowerCase();
+  if (id !== plan.id || timeline !== timelineId || (keep ?? least) !== least) return 'Void';
+  return plan.deletes.length === 0 || deletesOutdated ? 'Decided' : 'Open';
+}
+
+/** Whether going on gives up nothing that is known to exist, and the disks have had the grace period to return. */
+export function needsNobody(input: RescueInput, plan: RescuePlan): boolean {
+  const { memory, observation, nowMs, replicas, policy, ancestry, decision } = input;
+  return (
+    policy.mode === 'Automatic' &&
+    decision?.order !== 'Cancel' &&
+    plan.refusal === undefined &&
+    plan.pageserverLsn !== undefined &&
+    plan.foreignTerm === undefined &&
+    ancestry === undefined &&
+    plan.absent.length + plan.deletes.length + plan.lostBranches.length === 0 &&
+    lostBytesOf({ ...plan, remoteLsn: undefined }) === 0n &&
+    // A pageserver that gets WAL without any replica here gets it from other safekeepers.
+    (plan.survivor !== undefined || input.positionUnmovedMs >= gracePeriodOf(input) / 2) &&
+    replicas.every(({ id }) => sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input))
+  );
+}

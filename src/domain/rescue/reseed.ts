@@ -1,0 +1,255 @@
+import type { SafekeeperId } from '../ids.ts';
+import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
+import { answersOf, type ReplicaStatus } from '../observation.ts';
+import { unmovedForMs } from '../recovery/recovery-memory.ts';
+import { hasWal, soundEnd } from '../replicas/history.ts';
+import { hasFed, type PageserverPosition } from './pageserver.ts';
+import { REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
+import {
+  COMPUTE_RECONNECT_MS,
+  enter,
+  hasWaited,
+  msInPhase,
+  type Present,
+  presentOf,
+  type Rescue,
+  type RescueStep,
+  save,
+} from './rescue.ts';
+import { hasGoneOn, isBeyond, isRelay, isSeed, type Seed, SEGMENT_BYTES } from './seed.ts';
+import { learnWriter, nameWriter } from './take-over.ts';
+
+// The phases in which a timeline goes on from the pageserver: it gets all WAL that is left, uploads, and the members get seeds.
+
+/** What these phases see, once the pageserver and all members have responded. */
+interface Scene {
+  readonly input: RescueInput;
+  readonly rescue: Rescue;
+  readonly position: PageserverPosition;
+  readonly present: readonly Present[];
+  readonly replicas: readonly Holder[];
+  /** The replica that this phase plants. */
+  readonly seed: Seed;
+}
+
+interface Holder {
+  readonly id: SafekeeperId;
+  readonly status: ReplicaStatus;
+}
+
+/** After this time a pageserver with the default `compaction_period` has flushed what it ever will. */
+export const FLUSH_MS_MAX = 25_000;
+/** Dropping records takes all timelines of the tenant back, so each first gets time to store that it agrees. */
+const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
+const REPLAY_STALL_MS = 10_000;
+/** The last record in remote storage is cut off. A pageserver that stops further from the end may only be slow. */
+const LONG_RECORD_BYTES = 128n * 1024n;
+const REPLAY_UNMOVED_MS = 60_000;
+
+/** The pageserver uploads its position, which is at least what the decision keeps. */
+export const upload = phase((scene) => {
+  const { input, rescue, position, present } = scene;
+  if (position.lowestLsn < rescue.keepLsn)
+    return enter(input, rescue, sourceOf(scene) === undefined ? 'Abandoned' : 'Feeding');
+  if (!isSaved(scene)) {
+    // A relay would send the dropped records again.
+    const relay = present.find(({ status }) => status !== undefined && isRelay(status));
+    return plant(scene, rescue.isReplayed ? relay : undefined) ?? forceUpload(scene);
+  }
+  const hasRemoteWal = (rescue.remoteLsn ?? INVALID_LSN) > position.lowestLsn;
+  const next = rescue.isReplayed ? 'Seeding' : hasRemoteWal ? 'Replaying' : 'Probing';
+  return awaitRefill(scene) ?? enter(input, rescue, next, { lsn: position.lowestLsn });
+});
+
+/** The pageserver takes the WAL of a replica that is not copied. The record proves that WAL to be committed. */
+export const feed = phase((scene) => {
+  const { input, rescue, position } = scene;
+  const source = sourceOf(scene);
+  if (source === undefined || position.lowestLsn >= rescue.keepLsn) return enter(input, rescue, 'Uploading');
+  const lsn = rescue.keepLsn;
+  return source.status.commitLsn < lsn ? { kind: 'SetCommit', id: source.id, lsn } : { kind: 'Wait', on: 'Ingest' };
+});
+
+/** One member gets a seed, and looks for later WAL in remote storage. */
+export const probe = phaseWithSeed((scene, first) => {
+  const { input, rescue, seed } = scene;
+  const { remoteLsn } = input;
+  const planting = plant(scene, first);
+  if (planting !== undefined) return planting;
+  if (remoteLsn === undefined) return { kind: 'Wait', on: 'Probe', id: first.id };
+  return remoteLsn > seed.lsn
+    ? enter(input, rescue, 'Replaying', { remoteLsn })
+    : enter(input, rescue, 'Seeding', { remoteLsn, isReplayed: true });
+});
+
+/** The relay stays until the pageserver has uploaded what it took, because a crash would lose that again. */
+export const replay = phaseWithSeed((scene, relay) => {
+  const { input, rescue, position } = scene;
+  const { lowestLsn, uploadedLsn, isUploaded } = position;
+  const planting = plant(scene, relay);
+  if (planting !== undefined) return planting;
+  if (!hasReplayEnded(scene, relay)) return { kind: 'Wait', on: 'Replay' };
+  if (isUploaded) return enter(input, rescue, 'Seeding', { isReplayed: true, lsn: lowestLsn });
+  if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
+  const keepsEmptyRecords = input.emptyRecords === 'Needed';
+  const lsn = keepsEmptyRecords ? lowestLsn : uploadedLsn;
+  return enter(input, rescue, 'Uploading', {
+    isReplayed: true,
+    lsn,
+    keepsEmptyRecords,
+    keepLsn: minLsn(rescue.keepLsn, lsn),
+  });
+});
+
+/** Every member gets a seed at the final position. */
+export const seed = phaseWithSeed((scene, first) => {
+  const { input, rescue, position, present } = scene;
+  // Only a running compute can level the shards.
+  if (position.lowestLsn !== position.highestLsn && rescue.compute !== 'Found') {
+    const hasNone = hasWaited(input, first.id, COMPUTE_RECONNECT_MS);
+    return (
+      plant(scene, first) ?? (hasNone ? { kind: 'Refuse', refusal: 'ShardsDiffer' } : { kind: 'Wait', on: 'Compute' })
+    );
+  }
+  const [planting] = [first, ...present].flatMap((member) => plant(scene, member) ?? []);
+  return planting ?? enter(input, rescue, 'Resuming');
+});
+
+/** Before each of these phases: all is read, and the plan is still the best one. */
+function phase(step: (scene: Scene) => RescueStep) {
+  return (input: RescueInput, rescue: Rescue): RescueStep => {
+    const { pageserver: position, observation, membership } = input;
+    const news = learnWriter(input, rescue);
+    if (news !== undefined) return save(rescue, news);
+    if (position.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
+    if (membership === undefined) return { kind: 'Refuse', refusal: 'ConfigurationUnknown' };
+    const present = presentOf(input, rescue);
+    const silent = present.find(({ answer }) => answer?.kind !== 'Status' && answer?.kind !== 'NotFound');
+    if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
+    const replicas = answersOf(observation).filter(({ id }) => present.some((each) => each.id === id));
+    const { lsn, term, foreignTerm, absent: gone } = rescue;
+    const relayUntilLsn = rescue.phase === 'Replaying' ? rescue.remoteLsn : undefined;
+    const planted = { lsn, relayUntilLsn, term, foreignTerm, membership, pgVersion: position.pgVersion, gone };
+    const scene = { input, rescue, position, present, replicas, seed: planted };
+    return followCompute(scene) ?? abandonIfOutdated(scene) ?? step(scene);
+  };
+}
+
+/** Before each phase that plants seeds. One replica is no majority, so no compute starts while only `first` has one. */
+function phaseWithSeed(step: (scene: Scene, first: Present) => RescueStep) {
+  return phase((scene) => {
+    const { input, rescue, present, seed } = scene;
+    const preparation = awaitRefill(scene) ?? uploadAgain(scene) ?? keepComputesAway(scene);
+    if (preparation !== undefined) return preparation;
+    const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, input.baseline));
+    const first = candidates.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? candidates[0];
+    return first === undefined ? enter(input, rescue, 'Abandoned') : step(scene, first);
+  });
+}
+
+/** A compute was elected on the seeds. Only the rescue can undo its exclusions. */
+function followCompute(scene: Scene): RescueStep | undefined {
+  const { input, rescue, present, replicas } = scene;
+  const hasSeeds = rescue.phase !== 'Uploading' && rescue.phase !== 'Feeding';
+  if (!hasSeeds || !replicas.some(({ status }) => hasGoneOn(status, rescue))) return undefined;
+  const excluded = present.find(({ isExcluded }) => isExcluded);
+  return plant(scene, excluded) ?? enter(input, rescue, 'Resuming');
+}
+
+/** A disk has come back, or a compute has refilled a replica: there is a better plan. */
+function abandonIfOutdated({ input, rescue, position, replicas }: Scene): RescueStep | undefined {
+  const { isReplayed, remoteLsn = INVALID_LSN, keepLsn, foreignTerm } = rescue;
+  const lsn = maxLsn(maxLsn(position.highestLsn, keepLsn), isReplayed ? INVALID_LSN : remoteLsn);
+  const isBetter = ({ status }: Holder) =>
+    isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
+    (status.lastLogTerm === foreignTerm && hasFed(status, input.ingested));
+  return replicas.some(isBetter) ? enter(input, rescue, 'Abandoned') : undefined;
+}
+
+function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {
+  const growing = replicas.find(
+    ({ id, status }) =>
+      hasWal(status) && status.lastLogTerm !== rescue.foreignTerm && unmovedForMs(memory, id, nowMs) < REFILL_STALL_MS,
+  );
+  return growing === undefined || growing.status.compute === 'None'
+    ? undefined
+    : { kind: 'Wait', on: 'Refill', id: growing.id };
+}
+
+function uploadAgain(scene: Scene): RescueStep | undefined {
+  const { input, rescue, position } = scene;
+  const isSettled = rescue.phase === 'Replaying' || (position.lowestLsn === rescue.lsn && isSaved(scene));
+  return isSettled ? undefined : enter(input, rescue, 'Uploading');
+}
+
+/**
+ * Outdated replicas that stay in a majority could elect a compute. Nor must one find a place for an empty replica: it could be
+ * elected beside the relay, or when a borrowed generation has restarted its walproposer.
+ */
+function keepComputesAway(scene: Scene): RescueStep | undefined {
+  const { input, rescue, present, replicas, seed } = scene;
+  const outdated = replicas.find(
+    ({ id, status }) => !input.managed.includes(id) && !isSeed(status, seed) && !isBeyond(status, seed, input.baseline),
+  );
+  if (outdated !== undefined) return remove(scene, outdated);
+  const mustClose =
+    seed.membership.generation === 0 && (rescue.phase === 'Replaying' || present.some(({ isExcluded }) => isExcluded));
+  const open = present.find(({ answer }) => answer?.kind === 'NotFound' && !answer.isExcluded && !answer.seal);
+  if (!mustClose || open === undefined) return undefined;
+  if (input.hasLastingTombstones === true) return { kind: 'Refuse', refusal: 'SafekeeperTooOld' };
+  return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
+}
+
+/** The plan's source, while it has all that the decision keeps. */
+function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
+  return replicas.find(({ id, status }) => id === rescue.source && soundEnd(input.baseline, status) >= rescue.keepLsn);
+}
+
+function isSaved({ position, rescue }: Scene): boolean {
+  return position.isUploaded || (rescue.keepsEmptyRecords && position.lowestLsn === rescue.lsn);
+}
+
+function forceUpload(scene: Scene): RescueStep {
+  const { input, rescue, position } = scene;
+  if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
+  // A source would send the dropped records again.
+  const source = sourceOf(scene);
+  if (source?.status.flushLsn === rescue.keepLsn && rescue.lostBranches.length === 0)
+    return save(rescue, { survivor: source.id, source: undefined, deletes: [] });
+  if (input.emptyRecords === 'Needed' || source !== undefined)
+    return save(rescue, { keepsEmptyRecords: true, lsn: position.lowestLsn });
+  if (rescue.keepLsn > position.uploadedLsn) return save(rescue, { keepLsn: position.uploadedLsn });
+  return msInPhase(input, rescue) < DROP_AFTER_MS
+    ? { kind: 'ForceUpload' }
+    : { kind: 'ForceUpload', dropsEmptyRecords: true };
+}
+
+function hasReplayEnded({ input, rescue, position: { lowestLsn } }: Scene, relay: Present): boolean {
+  const leftBytes = (rescue.remoteLsn ?? lowestLsn) - lowestLsn;
+  const isShort = leftBytes < LONG_RECORD_BYTES;
+  const hasStopped =
+    leftBytes < SEGMENT_BYTES &&
+    // A pageserver that is not connected has not seen how the WAL ends.
+    (relay.status?.isRead === true || (isShort && lowestLsn > rescue.lsn)) &&
+    input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
+    hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);
+  return leftBytes <= 0n || hasStopped;
+}
+
+/** Undefined when the member has the seed, or there is none. */
+function plant(scene: Scene, member: Present | undefined): RescueStep | undefined {
+  if (member === undefined) return undefined;
+  const { input, rescue, seed } = scene;
+  const { id, answer, status, isExcluded } = member;
+  if (status !== undefined && isSeed(status, seed))
+    return seed.relayUntilLsn === undefined ? nameWriter(input, rescue, id, status) : undefined;
+  if (isExcluded && input.hasLastingTombstones === true) return { kind: 'Reopen', id };
+  if (answer?.kind === 'NotFound' && answer.seal === undefined) return { kind: 'Create', id, seed, isExcluded };
+  if (input.managed.includes(id)) return { kind: 'Restart', id, seed };
+  return status === undefined ? { kind: 'MoveAway', id } : remove(scene, { id, status });
+}
+
+function remove({ input, rescue }: Scene, { id, status }: Holder): RescueStep {
+  const isAllowed = input.hasLastingTombstones !== true && (!hasWal(status) || rescue.deletes.includes(id));
+  return { kind: isAllowed ? 'Exclude' : 'MoveAway', id };
+}

@@ -1,0 +1,154 @@
+import type { RescueEntry } from '../../api/rescue.ts';
+import { countOf } from '../../base/text.ts';
+import { mayCancel } from '../../domain/rescue/rescue.ts';
+import { formatBytes } from '../../terminal/quantities.ts';
+import { nameSafekeepers } from './words.ts';
+
+// The plan of a rescue in words, for the command, the status and the page.
+
+export interface StoryPart {
+  readonly label: 'Left' | 'Goes on' | 'Lost' | 'Unknown' | 'Changes' | 'Cancel';
+  readonly texts: readonly string[];
+}
+
+/** A time of another day gets its date. */
+const SAME_DAY_MS = 12 * 60 * 60_000;
+
+/** What all timelines with the same kind of plan share. {@link describePosition} has the rest. */
+export function storyOf(entry: RescueEntry, nowMs: number): StoryPart[] {
+  const parts = [
+    ['Left', [whatIsLeft(entry)]],
+    ['Goes on', howItGoesOn(entry)],
+    ['Lost', whatIsLost(entry, nowMs)],
+    ['Unknown', whatIsUnknown(entry)],
+    ['Changes', whatChanges(entry)],
+    ['Cancel', [untilWhen(entry)]],
+  ] as const;
+  return parts
+    .map(([label, texts]) => ({ label, texts: texts.flatMap((text) => (text === false ? [] : text)) }))
+    .filter(({ texts }) => texts.length > 0);
+}
+
+/** `at 0/16E0028, last commit 02:14:07 UTC; without 7.7 KiB of committed WAL, seen at about 02:21:40 UTC` */
+export function describePosition(entry: RescueEntry, nowMs: number): string {
+  const { lsn, walLostBytes, times, lostBranches = [], phase, pageserverLsn, compute } = entry;
+  const isPlan = phase === 'Planned';
+  // The time is that of the pageserver's position at the plan.
+  const isExact = lsn === pageserverLsn && compute !== 'Resumed';
+  const kept =
+    times?.lastKept === undefined
+      ? ''
+      : `, ${isExact ? 'last commit' : 'commits to at least'} ${clockOf(times.lastKept, nowMs)}`;
+  const seen = times?.lastSeen === undefined ? '' : ` at about ${clockOf(times.lastSeen, nowMs)}`;
+  const lost =
+    walLostBytes > 0
+      ? `; without ${formatBytes(walLostBytes)} of committed WAL${seen === '' ? '' : `, last seen${seen}`}`
+      : isPlan && seen !== '' && hasForgotten(entry)
+        ? `; nothing was read since${seen.replace(' at', '')}`
+        : '';
+  const branches =
+    lostBranches.length === 0
+      ? ''
+      : `; cuts off ${countOf(lostBranches.length, 'branch', 'branches')}: ${lostBranches.slice(0, 3).join(', ')}`;
+  return `at ${lsn}${kept}${lost}${branches}`;
+}
+
+function whatIsLeft({
+  survivor,
+  source,
+  pageserverLsn,
+  remoteLsn,
+  hasCompute,
+  foreignTerm,
+  restarts = [],
+}: RescueEntry): string {
+  const replica = survivor ?? source;
+  return [
+    replica !== undefined && `the replica of safekeeper ${replica}`,
+    hasCompute && foreignTerm === undefined && 'a running compute',
+    survivor === undefined && (remoteLsn ?? '0/0') !== '0/0' && 'WAL in remote storage',
+    pageserverLsn !== undefined && 'the pageserver',
+    !hasCompute && survivor === undefined && restarts.length > 0 && 'any compute that still runs (the seals hide it)',
+  ]
+    .filter((each) => each !== false)
+    .join(', ');
+}
+
+function howItGoesOn({ survivor, source, waitsFor, lacksPreviousRecord, readsPartialSegments }: RescueEntry) {
+  const remote = readsPartialSegments === true ? 'remote storage' : 'whole segments in remote storage';
+  const from = source === undefined ? "at the pageserver's position" : `behind the WAL of safekeeper ${source}`;
+  return [
+    survivor === undefined
+      ? `${from}, with what ${remote} and a running compute add`
+      : `from safekeeper ${survivor}, which is copied to the others`,
+    waitsFor !== undefined && 'only if its ancestor gets the branch point back; otherwise it is retired',
+    lacksPreviousRecord === true &&
+      'if they add nothing, behind an empty record that Postgres needs to start; a compute that comes later cannot join',
+  ];
+}
+
+function whatIsLost(entry: RescueEntry, nowMs: number) {
+  const { survivor, remoteLsn, walLostBytes, walReplacedBytes, foreignTerm, lostBranches, times } = entry;
+  const others =
+    survivor === undefined && remoteLsn === undefined ? 'remote storage or a running compute' : 'a running compute';
+  const unless = walLostBytes === walReplacedBytes ? '' : `, unless ${others} has it`;
+  const texts = [
+    walLostBytes > 0 && `committed WAL as listed${unless}`,
+    lostBranches !== undefined && 'the listed branches, which begin in that WAL',
+    foreignTerm !== undefined && 'the commits of a compute that has started on outdated replicas',
+    hasForgotten(entry) &&
+      `perhaps up to 10 minutes of commits, which the pageserver had only in memory: it restarted at ${clockOf(times?.pageserverStarted ?? '', nowMs)}`,
+  ];
+  return texts.some((text) => text !== false) ? texts : ['no commit that the operator or the pageserver has seen'];
+}
+
+function whatIsUnknown(entry: RescueEntry) {
+  const { survivor, pageserverLsn, remoteLsn, absent, hasCompute, times, walLostBytes, readsPartialSegments } = entry;
+  const mayLack = hasForgotten(entry) || walLostBytes > 0;
+  const isUnwatched = !hasCompute && (hasForgotten(entry) || times?.pageserverStarted === undefined);
+  return [
+    isUnwatched && 'whether the lost disks had later commits',
+    mayLack &&
+      survivor !== undefined &&
+      pageserverLsn !== undefined &&
+      remoteLsn === undefined &&
+      "whether remote storage has more of the survivor's last segment",
+    mayLack &&
+      (survivor !== undefined || readsPartialSegments !== true) &&
+      'what partial segments in remote storage have: inspect --remote-storage shows that',
+    absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
+    pageserverLsn === undefined && 'whether the pageserver is ahead, so that no compute starts: set spec.pageservers',
+  ];
+}
+
+function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
+  const pods = restarts.length === 1 ? 'the pod of' : 'the pods of';
+  return [
+    restarts.length > 0 &&
+      `${pods} ${nameSafekeepers(restarts)} ${restarts.length === 1 ? 'restarts' : 'restart, one at a time'}; bad replicas go to quarantine/`,
+    deletes.length > 0 &&
+      `the outdated replicas of ${nameSafekeepers(deletes)} are deleted, once the pageserver has uploaded their WAL`,
+    pageserverLsn !== undefined &&
+      "for an upload: the tenant's checkpoint_timeout, which is put back, and if need be its attachment",
+  ];
+}
+
+function untilWhen({ phase, survivor, isReplayed = false }: RescueEntry): string | false {
+  const isOpen = phase === 'Planned' || mayCancel({ phase, isReplayed });
+  return isOpen && `with rescue --cancel, until the ${survivor === undefined ? 'seeding' : 'copying'} begins`;
+}
+
+/** Whether the pageserver has started since anybody last knew how far the timeline went. */
+function hasForgotten({ times, hasCompute, walLostBytes }: RescueEntry): boolean {
+  const { pageserverStarted = '', lastKept = '', lastSeen = '' } = times ?? {};
+  return !hasCompute && pageserverStarted > lastKept && (walLostBytes > 0 || pageserverStarted > lastSeen);
+}
+
+function clockOf(timestamp: string, nowMs: number): string {
+  const ms = Date.parse(timestamp);
+  if (Number.isNaN(ms)) return 'an unknown time';
+  return `${new Date(ms)
+    .toISOString()
+    .slice(Math.abs(nowMs - ms) < SAME_DAY_MS ? 11 : 0, 19)
+    .replace('T', ' ')} UTC`;
+}
