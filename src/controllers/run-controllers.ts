@@ -129,6 +129,8 @@ export async function runControllers(
     },
     signal: stop,
   });
+  const scanned = (key: ObjectKey) => (stop.aborted ? undefined : scannedCluster(registry.get(key)));
+  if (options.webhook !== undefined) options.webhook.scanned = scanned;
   const protection: ProtectionReconciler = new ProtectionReconciler({
     ...shared,
     client,
@@ -138,7 +140,7 @@ export async function runControllers(
     namespace: options.namespace,
     isLeading: options.isLeading,
     clusters: clusters.store,
-    scanned: (key) => scannedCluster(registry.get(key)),
+    scanned,
     enqueue: {
       protection: (key) => protectionController.enqueue(key, 'user'),
       status: (key) => summaryController.enqueue(key, 'routine'),

@@ -3,6 +3,7 @@ import type { Identity, ProtectionStatus, RepairBackoff, TimelineGroup } from '.
 import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { TenantTimelineId } from '../domain/ids.ts';
 import type { Clock } from '../base/clock.ts';
+import type { ObjectKey } from '../kube/object.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { WantedRepairs } from './disruptions/repair-plan.ts';
 
@@ -16,6 +17,8 @@ export interface RepairOutlook {
   /** What its `restore` container has last failed at. */
   readonly failure?: RestoreFailure | undefined;
 }
+
+export type ScannedClusters = (key: ObjectKey) => ScannedCluster | undefined;
 
 /** All that protection needs of the cluster controller, beside the status. */
 export interface ScannedCluster {

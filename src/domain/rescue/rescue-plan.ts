@@ -241,13 +241,12 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
 }
 
 /**
- * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. There may be more in it if commits
- * have filled it, or as a partial segment.
+ * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. If it is known to lag, nobody knows
+ * how far the others got. Without `restore` looking there deletes the replica, which takes commits that are known to fill the segment.
  */
-function mayHideMore({ remoteLsn, readsPartialSegments }: RescueInput, endLsn: Lsn, committedLsn: Lsn): boolean {
+function mayHideMore({ remoteLsn, managed }: RescueInput, endLsn: Lsn, committedLsn: Lsn): boolean {
   const size = BigInt(SEGMENT_BYTES);
-  const isFilled = remoteLsn === undefined && committedLsn / size > endLsn / size;
-  return isFilled || (readsPartialSegments === true && committedLsn > endLsn);
+  return managed.length > 0 ? committedLsn > endLsn : remoteLsn === undefined && committedLsn / size > endLsn / size;
 }
 
 /**

@@ -4,7 +4,9 @@ import { type ClusterView, idOf, isWithheldFrom } from '../pods/cluster-view.ts'
 import { findRestore, readsRoster } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import { injectionFor, injectionPatch } from '../pods/restore-container.ts';
+import { objectKey } from '../../kube/object.ts';
 import { rosterFor } from '../pods/roster.ts';
+import type { ScannedClusters } from '../scanned-cluster.ts';
 import { disksFor, steeringPatch } from '../pods/steering.ts';
 
 export interface PodMutation {
@@ -21,6 +23,15 @@ export type DryRunOrder = 'Inject' | 'Skip' | 'Echo';
 export const ECHO = 'safekeeper-operator has received this dry run';
 
 export const UNCHANGED: PodMutation = { patch: [] };
+
+/** A new pod may run its `restore` before the status, and then its roster, has been renewed for the loss of the old one. */
+export function withNewestPositions(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
+  const { protection } = view.status;
+  const timelines = protection === undefined ? undefined : scanned?.(objectKey(view))?.timelines(undefined);
+  return protection === undefined || timelines === undefined
+    ? view
+    : { ...view, status: { ...view.status, protection: { ...protection, timelines } } };
+}
 
 /** What happens to a pod that is being created. No pod is refused. */
 export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false, nowMs = Date.now()): PodMutation {

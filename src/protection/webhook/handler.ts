@@ -18,7 +18,8 @@ import { unlessMissing } from '../api-calls.ts';
 import type { Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
 import { reviewEviction } from '../review-eviction.ts';
-import { admit, ECHO, UNCHANGED } from './admit.ts';
+import type { ScannedClusters } from '../scanned-cluster.ts';
+import { admit, ECHO, UNCHANGED, withNewestPositions } from './admit.ts';
 import { clusterOfPath, WEBHOOK_TIMEOUT_SECONDS } from './registration.ts';
 
 export interface HandlerOptions {
@@ -26,10 +27,11 @@ export interface HandlerOptions {
   readonly clock: Pick<Clock, 'wallTimeMs'>;
   readonly image: string;
   readonly log: Logger;
+  readonly scanned?: ScannedClusters;
 }
 
 /**
- * Serves AdmissionReviews. It reads everything from the API server, so a replica that does not lead responds alike. After
+ * Serves AdmissionReviews. It reads everything from the API server, so a replica that does not lead responds alike, if with older positions. After
  * an error the cluster's failure policy decides.
  */
 export function admissionHandler(options: HandlerOptions): RequestListener {
@@ -75,14 +77,15 @@ async function review(options: HandlerOptions, turns: Semaphore, message: Incomi
 type Request = Readonly<Record<string, unknown>>;
 
 async function answerCreation(
-  { client, image }: HandlerOptions,
+  { client, image, scanned }: HandlerOptions,
   at: ObjectName,
   { dryRun, object: pod }: Request,
   signal: AbortSignal,
 ): Promise<object> {
   if (!isPod(pod)) throw new Failure('BadReview', EXPECTED);
   const view = await readCluster(client, at, signal);
-  const { patch, warning, refusal } = view === undefined ? UNCHANGED : admit(view, pod, image, dryRun === true);
+  const { patch, warning, refusal } =
+    view === undefined ? UNCHANGED : admit(withNewestPositions(view, scanned), pod, image, dryRun === true);
   const encoded = { patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') };
   return {
     allowed: refusal === undefined,

@@ -4,9 +4,12 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import type { BuiltIn, ObjectName, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import type { LabelSelector, PodSelector } from '../../api/pod-selection.ts';
+import type { ScannedClusters } from '../scanned-cluster.ts';
 
 /** How the API server reaches the webhook. The MutatingWebhookConfiguration has the name of the Service. */
 export interface WebhookEndpoint {
+  /** The controllers set it while they run in this process. */
+  scanned?: ScannedClusters | undefined;
   readonly service: { readonly namespace: string; readonly name: string; readonly port: number };
   /** PEM. Throws why the webhook is not served. */
   caBundle(): string;

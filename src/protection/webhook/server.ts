@@ -32,6 +32,7 @@ const CONNECTIONS_MAX = 64;
 export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
   readonly service: WebhookEndpoint['service'];
   operator: OperatorImage | undefined;
+  scanned: WebhookEndpoint['scanned'];
   private readonly options: WebhookOptions;
   private readonly stop = new AbortController();
   private readonly running: Promise<void>;
@@ -87,7 +88,10 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     if (image === undefined) throw new Failure('WebhookUnavailable', `pod ${podName} has no container named operator`);
     const current = async () => this.certificate ?? certificate;
     const address = { host, port: service.port, connectionsMax: CONNECTIONS_MAX, tls: { current, refresh: current } };
-    this.server = await listen(admissionHandler({ client, image, clock, log }), address);
+    this.server = await listen(
+      admissionHandler({ client, image, clock, log, scanned: (key) => this.scanned?.(key) }),
+      address,
+    );
     const pullSecrets = spec.imagePullSecrets?.flatMap(({ name }) => name ?? []) ?? [];
     this.operator = { image, namespace: service.namespace, pullSecrets };
     log.info({ url: this.server.url, image }, 'Serving the webhook');

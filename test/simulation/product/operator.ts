@@ -4,6 +4,7 @@ import { fixedAccess } from '../../../src/kube/access/kube-access.ts';
 import { KubeClient } from '../../../src/kube/kube-client.ts';
 import { EventRecorder } from '../../../src/kube/reporting/events.ts';
 import { createRegistry, createRuntimeMetrics } from '../../../src/observability/metrics.ts';
+import type { WebhookEndpoint } from '../../../src/protection/webhook/registration.ts';
 import { NAMESPACE } from '../machine/kubernetes.ts';
 import { type Host, loggerOf } from './host.ts';
 
@@ -25,6 +26,7 @@ export class Operator {
   isLeading = true;
   /** The messages of its warnings and errors. */
   readonly complaints = new Set<string>();
+  readonly webhook: WebhookEndpoint = { ...WEBHOOK };
   private readonly host: Host;
   private readonly name: string;
   private readonly hasWebhook: boolean;
@@ -98,7 +100,7 @@ export class Operator {
       openHttp,
       registry,
       namespace: NAMESPACE,
-      webhook: this.hasWebhook ? WEBHOOK : undefined,
+      webhook: this.hasWebhook ? this.webhook : undefined,
       isLeading: () => this.isLeading && !killed.aborted,
     };
     await Promise.all([events.run(AbortSignal.any([drain, killed])), runControllers(options, drain, killed)]);
