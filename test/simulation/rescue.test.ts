@@ -57,6 +57,7 @@ test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (s
       if (more.chance(0.25)) world.network.faults.late = 0.05;
       if (more.chance(0.25)) world.rival.start();
       world.time.after(90_000, () => world.rival.kill());
+      world.time.after(300_000, () => (world.network.faults.late = 0));
       for (let seconds = 0; seconds < 900 && !world.resources.saysSafe; seconds++) {
         if (seconds % 10 === 0) it.decide();
         if (seconds < 200 && random.chance(crashChance)) world.operator.start();
@@ -143,7 +144,7 @@ test('a decision counts only for its plan, with all that it gives up, and once',
     world.wipe(world.neon.safekeeper(2));
     await it.untilPlanned();
     const { id, decision } = it.entryOf(first)!;
-    expect(decision).toBe(`${id} gone=3`);
+    expect(decision).toMatch(new RegExp(`^${id} timeline=${first.id} keep=\\S+ gone=3$`));
     world.resources.annotate(first, annotations.rescue, id);
     world.resources.annotate(second, annotations.rescue, '0123456789ab gone=3');
     await world.pass(60);

@@ -14,8 +14,8 @@ export interface UploadsOptions {
   readonly clock: Clock;
 }
 
-/** A rescue that waits for an upload asks again within this time. */
-const WANTED_MS = 60_000;
+/** Longer than the default `compaction_period`, so that the upload has begun. */
+const WANTED_MS = 30_000;
 const LOOK_MS = 5_000;
 /** The timelines of a tenant are rescued together, and share its requests. */
 const SHARED_MS = 2_000;
@@ -53,7 +53,7 @@ export class Uploads {
     if (isForced(setting) && own !== undefined) await this.set(tenant, own, signal);
   }
 
-  /** The tenant's setting is put back a minute after the last call, if no rescue has done that. */
+  /** The tenant's setting is put back half a minute after the last call, if no rescue has done that. */
   watch(tenant: TenantId): void {
     this.watched.set(tenant, this.options.clock.monotonicMs());
   }
