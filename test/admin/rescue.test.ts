@@ -101,3 +101,31 @@ test('a cluster without objects is told how to get them', async () => {
     notes: [{ command: expect.stringContaining('UnderReplicated') }],
   });
 });
+
+test('that no rescue is needed is not said while the pods of all lost disks are starting', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.change((world) => world.inService.forEach((each) => world.deletePod(each)));
+  await cluster.pass(5);
+  const { code, timelines, notes } = await rescue(cluster, '--yes');
+  expect([code, timelines, notes[0].problem]).toEqual([3, [], expect.stringContaining('not known yet')]);
+});
+
+test('a rescue is cancelled, until its point of no return', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.loseDisks(1, 2, 3);
+  await cluster.pass(60);
+  const { name } = objectsOf(cluster)[0]!.metadata;
+  const phase = () => objectsOf(cluster)[0]!.status!.rescue!.phase;
+  await rescue(cluster, name, '--yes', '--timeout=2s');
+  const cancelled = await rescue(cluster, '--cancel');
+  expect([cancelled.code, resultsOf(cancelled), phase()]).toEqual([0, ['Cancelled'], 'Planned']);
+  expect(await rescue(cluster, '--retire', '--yes')).toMatchObject({ code: 0, timelines: [] });
+  await rescue(cluster, name, '--yes', '--timeout=2s');
+  await cluster.until(() => phase() === 'Seeding');
+  expect(await rescue(cluster, '--cancel')).toMatchObject({
+    code: 3,
+    timelines: [{ problem: expect.stringContaining('no return') }],
+  });
+});

@@ -22,10 +22,10 @@ export interface WalPush {
 
 const COMMAND = "START_WAL_PUSH (proto_version '3', allow_timeline_creation 'false')";
 const RESPONSE_BYTES_MAX = 64 * 1024;
-/** `a`, the generation, the term, and the positions up to which WAL is stored and committed. */
-const APPEND_RESPONSE_BYTES = 29;
+/** `a`, the generation, the term, and the position up to which WAL is stored. */
+const APPEND_RESPONSE_BYTES = 21;
 
-/** Speaks to a safekeeper as the elected walproposer does. Resolves once it has confirmed all; throws a Failure otherwise. */
+/** Speaks to a safekeeper as the elected walproposer does. Resolves once it has confirmed the WAL; throws a Failure otherwise. */
 export async function pushWal(connection: WalConnection, token: string | undefined, push: WalPush): Promise<void> {
   const { timeline, generation, term, from, wal, isStored, isCommitted } = push;
   const messages = await startCopy(connection, timeline, token, COMMAND);
@@ -43,7 +43,8 @@ export async function pushWal(connection: WalConnection, token: string | undefin
     const response = await receive(messages);
     if (response.length < APPEND_RESPONSE_BYTES || response.toString('latin1', 0, 1) !== 'a') continue;
     if (response.readBigUInt64BE(5) !== term) throw new Failure('WalNotStreamed', 'a compute was elected meanwhile');
-    if (response.readBigUInt64BE(13) >= end && (!isCommitted || response.readBigUInt64BE(21) >= end)) return;
+    // It names only the commit position in its control file, which follows minutes later.
+    if (response.readBigUInt64BE(13) >= end) return;
   }
 }
 

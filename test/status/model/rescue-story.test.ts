@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import type { RescueEntry } from '../../../src/api/rescue.ts';
+import { describePosition, storyOf } from '../../../src/status/model/rescue-story.ts';
+
+const NOW_MS = Date.parse('2030-01-02T02:30:00Z');
+const at = (time: string) => `2030-01-02T${time}.000Z`;
+const TIMES = { lastKept: at('02:14:07'), lastSeen: at('02:21:40'), pageserverStarted: '2029-12-20T10:00:00.000Z' };
+const RESTARTED = { ...TIMES, pageserverStarted: at('02:23:00') };
+const PLAN: RescueEntry = {
+  id: 'a',
+  phase: 'Planned',
+  lsn: '0/100',
+  pageserverLsn: '0/100',
+  committedLsn: '0/100',
+  walLostBytes: 0,
+  hasCompute: false,
+  absent: [],
+  deletes: [],
+  times: TIMES,
+};
+
+const told = (more: Partial<RescueEntry>) =>
+  Object.fromEntries(storyOf({ ...PLAN, ...more }, NOW_MS).map(({ label, texts }) => [label, texts.join('; ')]));
+
+test('a pageserver that has run throughout leaves nothing unknown', () => {
+  expect(told({})).toMatchObject({ Lost: 'no commit that the operator or the pageserver has seen' });
+  expect(told({})).not.toHaveProperty('Unknown');
+});
+
+test('one that has restarted since the last read may have forgotten commits', () => {
+  expect(told({ times: RESTARTED })).toMatchObject({
+    Lost: expect.stringMatching(/^perhaps .* restarted at 02:23:00 UTC$/),
+    Unknown: expect.stringMatching(/later commits.*partial segments/),
+  });
+  expect(told({ times: RESTARTED, readsPartialSegments: true })['Unknown']).not.toContain('partial');
+  expect(told({ times: undefined })['Unknown']).toContain('later commits');
+});
+
+test('a position says what it means in time', () => {
+  const describe = (more: Partial<RescueEntry>, nowMs = NOW_MS) => describePosition({ ...PLAN, ...more }, nowMs);
+  expect(describe({ walLostBytes: 2_048 })).toBe(
+    'at 0/100, last commit 02:14:07 UTC; without 2.0 KiB of committed WAL, last seen at about 02:21:40 UTC',
+  );
+  expect(describe({ lsn: '0/200' }, NOW_MS + 86_400_000)).toBe('at 0/200, commits to at least 2030-01-02 02:14:07 UTC');
+});
+
+test('the plan names the pods that restart, and how long it can be cancelled', () => {
+  expect(told({ restarts: [2, 3], survivor: 1 })).toMatchObject({
+    Changes: expect.stringContaining('the pods of safekeepers 2 and 3 restart'),
+    Cancel: expect.stringContaining('copying'),
+  });
+  expect(told({ phase: 'Seeding' })).not.toHaveProperty('Cancel');
+});
