@@ -103,7 +103,8 @@ export class InventoryObjects {
     if (object === undefined || !prune || cluster.paused !== undefined) return;
     const isOver = isGone
       ? waitedMs >= CONFIRMING_SCANS * intervalMs
-      : outcome.kind === 'Settled' && isPastRetention(context);
+      : // A lost branch that no compute has started yet has no object of its own.
+        outcome.kind === 'Settled' && isPastRetention(context) && context.status.rescue?.lostBranches === undefined;
     if (isOver) await this.remove(object, cluster, signal);
   }
 

@@ -66,7 +66,7 @@ export class Uploads {
         if (closed.aborted || clock.monotonicMs() - wantedAtMs < WANTED_MS) continue;
         this.watched.delete(tenant);
         const isFinal = (error: unknown) =>
-          error instanceof Failure && ['TenantNotFound', 'BadUsage'].includes(error.reason);
+          error instanceof Failure && ['TenantNotFound', 'BadUsage', 'CredentialsInvalid'].includes(error.reason);
         await this.reset(tenant, undefined, closed).catch((error: unknown) => isFinal(error) || this.watch(tenant));
       }
       await clock.sleep(LOOK_MS, closed).catch(() => undefined);

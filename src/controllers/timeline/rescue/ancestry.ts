@@ -43,7 +43,7 @@ export function tellBranches(
   const { id: rescue, phase, lostWith } = entry;
   const lostBranches = {
     rescue,
-    ids: (entry.lostBranches ?? []) as TimelineId[],
+    ids: (phase === 'Abandoned' ? [] : (entry.lostBranches ?? [])) as TimelineId[],
     isFinal: phase === 'Done' || phase === 'Retired',
   };
   const before = record.verdict;
