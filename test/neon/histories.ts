@@ -5,6 +5,7 @@ import type { Branch } from './branch.ts';
 import { ask, seconds, sleep, until, within } from './machine.ts';
 import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
 import { ONE_NODE_HISTORIES } from './one-node.ts';
+import { REMOTE_WAL_HISTORIES } from './remote-wal.ts';
 import { RESCUE_HISTORIES } from './rescues.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 
@@ -329,5 +330,6 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   },
 
   ...RESCUE_HISTORIES,
+  ...REMOTE_WAL_HISTORIES,
   ...ONE_NODE_HISTORIES,
 };

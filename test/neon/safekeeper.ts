@@ -13,6 +13,12 @@ export const POD_LABELS = { app: 'safekeeper' };
 
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
 const POLL_S = 0.2;
+export const REMOTE = join(DIRECTORY, 'remote');
+
+interface InitContainer {
+  readonly args: readonly string[];
+  readonly env: ReadonlyArray<{ readonly name: string; readonly value?: string }>;
+}
 
 /** A real safekeeper, and what StatefulSet and kubelet do for its pod. Without Kubernetes it is only the process. */
 export class Safekeeper {
@@ -22,6 +28,8 @@ export class Safekeeper {
   starts = 0;
   /** From its next pod on. */
   hasRemoteStorage = true;
+  /** Further flags, from its next pod on. */
+  flags: readonly string[] = [];
   private readonly name: string;
   private readonly kubernetes: Kubernetes | undefined;
   private readonly connections = new Set<Socket>();
@@ -140,7 +148,7 @@ export class Safekeeper {
     await setStatus({ phase: 'Pending', podIP: addressOf(this.id), ...initStatus({ running: {} }) });
     await readPod();
     const message = join(DIRECTORY, `termination-log-${this.id}`);
-    if (init === undefined || (await follow(this.startContainer(init.args, roster, message)))) {
+    if (init === undefined || (await follow(this.startContainer(init, roster, message)))) {
       const terminated = init && {
         exitCode: 0,
         message: readFileSync(message, 'utf8'),
@@ -158,11 +166,12 @@ export class Safekeeper {
   }
 
   /** With the injected arguments, but for its mount and its address: all pods share one interface. */
-  private startContainer(args: readonly string[], roster: string, message: string): ChildProcess {
+  private startContainer({ args, env: variables }: InitContainer, roster: string, message: string): ChildProcess {
     const own = args.map((each) =>
       each.replace(/^--roster=.*/, `--roster=${roster}`).replace('0.0.0.0', addressOf(this.id)),
     );
     const env = {
+      ...Object.fromEntries(variables.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]]))),
       POD_NAME: this.name,
       POD_NAMESPACE: 'default',
       POD_IP: addressOf(this.id),
@@ -183,7 +192,8 @@ export class Safekeeper {
       `--listen-pg=${address}:${WAL_PORT}`,
       `--listen-http=${address}:${HTTP_PORT}`,
       `--broker-endpoint=http://${BROKER}`,
-      ...(this.hasRemoteStorage ? [`--remote-storage={local_path='${join(DIRECTORY, 'remote')}'}`] : []),
+      ...(this.hasRemoteStorage ? [`--remote-storage={local_path='${REMOTE}'}`] : []),
+      ...this.flags,
     ];
   }
 
@@ -192,7 +202,10 @@ export class Safekeeper {
       name: 'safekeeper',
       image: 'neon',
       command: this.command(),
-      volumeMounts: [{ name: 'data', mountPath: this.disk }],
+      volumeMounts: [
+        { name: 'data', mountPath: this.disk },
+        { name: 'remote', mountPath: REMOTE },
+      ],
     };
     return {
       apiVersion: 'v1',
@@ -202,7 +215,10 @@ export class Safekeeper {
         nodeName: `node-${this.id}`,
         terminationGracePeriodSeconds: 0,
         containers: [container],
-        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: this.name } }],
+        volumes: [
+          { name: 'data', persistentVolumeClaim: { claimName: this.name } },
+          { name: 'remote', nfs: { server: 'storage.invalid', path: '/wal' } },
+        ],
       },
     };
   }

@@ -213,6 +213,11 @@ export class ClusterRuntime {
     return sealed.isManaged && this.spec.protection?.injectRestore === true ? 'Managed' : 'Unmanaged';
   }
 
+  storageReaderOf(id: SafekeeperId): SafekeeperPod['storageReader'] {
+    const url = this.safekeepers.get(id)?.url;
+    return url === undefined ? undefined : this.podSearch?.pods?.find((pod) => pod.url === url)?.storageReader;
+  }
+
   enqueue({ name }: TimelineRecord, priority: Priority): void {
     this.options.enqueueTimeline(timelineKey(this.key, name.key), priority);
   }

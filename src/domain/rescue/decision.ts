@@ -2,19 +2,25 @@ import type { TenantTimelineId } from '../ids.ts';
 import { formatLsn } from '../lsn.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf } from '../recovery/recovery-rules.ts';
-import { lostBytesOf, type RescueInput, type RescuePlan } from './rescue-plan.ts';
+import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from './rescue-plan.ts';
 
 // What a person says about a rescue, and when nobody has to.
 
-/** The annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, `ID cancel` or `ID retire`. The id binds the first two. */
+/** The annotation: `ID timeline=TIMELINE keep=LSN gone=3 delete-outdated`, or `ID` and one of {@link ORDERS}. The id binds the first two. */
 export interface RescueDecision {
   readonly id: string;
-  readonly order: 'Begin' | 'Cancel' | 'Retire';
+  readonly order: RescueOrder;
   readonly timeline: string | undefined;
   readonly keep: string | undefined;
   readonly gone: readonly string[];
   readonly deletesOutdated: boolean;
 }
+
+const ORDERS: ReadonlyMap<string, RescueOrder> = new Map([
+  ['cancel', 'Cancel'],
+  ['retire', 'Retire'],
+  ['skip-partial-segments', 'SkipPartialSegments'],
+]);
 
 /** The value that carries the plan out. */
 export function decisionFor({ timelineId }: TenantTimelineId, { id, keepLsn, absent, deletes }: RescuePlan): string {
@@ -30,7 +36,7 @@ export function parseDecision(text: string): RescueDecision {
   const valuesOf = (name: string) => words.flatMap((word) => (word.startsWith(name) ? word.slice(name.length) : []));
   return {
     id,
-    order: words.includes('cancel') ? 'Cancel' : words.includes('retire') ? 'Retire' : 'Begin',
+    order: [...ORDERS].find(([word]) => words.includes(word))?.[1] ?? 'Begin',
     timeline: valuesOf('timeline=')[0],
     keep: valuesOf('keep=')[0],
     gone: valuesOf('gone=').flatMap((ids) => ids.split(',')),

@@ -40,15 +40,24 @@ export interface RescueInput
   readonly managed: readonly SafekeeperId[];
   /** Those of them whose pod would not come back. */
   readonly unrestartable?: readonly SafekeeperId[] | undefined;
-  /** Whether `restore` looks for partial segments in remote storage. */
-  readonly readsPartialSegments?: boolean | undefined;
+  /** Those of them whose `restore` can list remote storage, and so finds partial segments. */
+  readonly readers?: ReadonlyMap<SafekeeperId, StorageReader> | undefined;
   /** Whether a member never creates a timeline again from which it was excluded, until it is restarted. */
   readonly hasLastingTombstones?: boolean | undefined;
   /** Set if the pageserver is beyond its upload by records without data alone. `Needed`: dropping them would cut a branch off. */
   readonly emptyRecords?: 'Droppable' | 'Needed' | undefined;
   readonly ancestry?: Ancestry | undefined;
   /** The annotation, unless it was handled. */
-  readonly decision?: { readonly id: string; readonly order: 'Begin' | 'Cancel' | 'Retire' } | undefined;
+  readonly decision?: { readonly id: string; readonly order: RescueOrder } | undefined;
+}
+
+export type RescueOrder = 'Begin' | 'Cancel' | 'Retire' | 'SkipPartialSegments';
+
+export interface StorageReader {
+  /** False while only the `restore` of its next pod would have access. */
+  readonly hasAccess: boolean;
+  /** Why its last start could not read the timeline's remote WAL. */
+  readonly problem: string | undefined;
 }
 
 /** What no rescue can mend, or not yet. */
@@ -84,6 +93,8 @@ export interface RescuePlan {
   readonly pageserverLsn: Lsn | undefined;
   /** See {@link RescueInput.remoteLsn}. */
   readonly remoteLsn: Lsn | undefined;
+  /** Whether `restore` looks for partial segments before the seeds are planted. */
+  readonly readsPartialSegments: boolean;
   /** Whether a compute has shown its term on a replica. Behind seals none can. */
   readonly hasCompute: boolean;
   /** See {@link foreignTermOf}. */
@@ -137,6 +148,7 @@ export function planRescue(input: RescueInput, salt = '', earlier?: EarlierPlan)
     lostBranches: lostBranchesOf(input, lsn, earlier),
     pageserverLsn: position?.highestLsn,
     remoteLsn,
+    readsPartialSegments: survivor === undefined && readerOf(input) !== undefined,
     hasCompute: replicas.some(({ status }) => status !== undefined && showsCompute(status)),
     foreignTerm,
     replacedBytes: (baseline?.replacedBytes ?? 0n) + tailBytes,
@@ -249,6 +261,13 @@ function mayHideMore({ remoteLsn, managed }: RescueInput, endLsn: Lsn, committed
   return managed.length > 0 ? committedLsn > endLsn : remoteLsn === undefined && committedLsn / size > endLsn / size;
 }
 
+/** The member that looks for partial segments. */
+export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | undefined {
+  return replicas.find(
+    (replica) => readers?.has(replica.id) === true && !isUnheard(replica) && replica.state !== 'Corrupt',
+  )?.id;
+}
+
 /**
  * The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. The record shows
  * that, unless it is too old. Then the compute does, by having nothing more to send where the pageserver has more.
@@ -314,16 +333,19 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
     !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);
   if (input.hasLastingTombstones === true && replicas.some(needsExclusion)) return 'SafekeeperTooOld';
   // Remote WAL may still change the position, and a running compute levels the shards.
-  const isFinal = plan.remoteLsn === INVALID_LSN && !plan.hasCompute && plan.source === undefined;
+  const isFinal =
+    plan.remoteLsn === INVALID_LSN && !plan.readsPartialSegments && !plan.hasCompute && plan.source === undefined;
   return isFinal && pageserver.lowestLsn !== pageserver.highestLsn ? 'ShardsDiffer' : undefined;
 }
 
-/** The members whose pod the plan restarts, to replace a seal or a replica. */
+/** The members whose pod the plan restarts, to replace a seal or a replica, or to look for partial segments. */
 export function restartsOf(
-  { replicas, managed, observation }: RescueInput,
+  input: RescueInput,
   { survivor, absent }: Pick<RescuePlan, 'survivor' | 'absent'>,
 ): SafekeeperId[] {
+  const { replicas, managed, observation } = input;
   const isInTheWay = (replica: Replica) => {
+    if (survivor === undefined && replica.id === readerOf(input)) return true;
     const answer = observation.get(replica.id)?.answer;
     if (answer?.kind === 'NotFound') return answer.seal !== undefined;
     return survivor === undefined || (replica.id !== survivor && !isWitness(replica));

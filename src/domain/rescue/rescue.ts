@@ -92,6 +92,8 @@ export type RescueStep =
   | { readonly kind: 'Copy' }
   /** `restore` moves the replica to quarantine, and puts the seed or a copy of the survivor in its place. */
   | { readonly kind: 'Restart'; readonly id: SafekeeperId; readonly seed: Seed | undefined }
+  /** The plan has promised to look for partial segments, and this member cannot. A person has to give them up. */
+  | { readonly kind: 'CannotProbe'; readonly id: SafekeeperId }
   /** The same has to be done by a person. */
   | { readonly kind: 'MoveAway'; readonly id: SafekeeperId }
   /** A person has to restart the safekeeper, which then forgets its tombstone. */

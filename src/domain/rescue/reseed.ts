@@ -16,7 +16,7 @@ import {
   type RescueStep,
   save,
 } from './rescue.ts';
-import { hasGoneOn, isBeyond, isRelay, isSeed, type Seed, SEGMENT_BYTES } from './seed.ts';
+import { hasGoneOn, isBeyond, isRelay, isRelayFrom, isSeed, type Seed, SEGMENT_BYTES } from './seed.ts';
 import { learnWriter, nameWriter } from './take-over.ts';
 
 // The phases in which a timeline goes on from the pageserver: it gets all WAL that is left, uploads, and the members get seeds.
@@ -45,6 +45,8 @@ const REPLAY_STALL_MS = 10_000;
 /** The last record in remote storage is cut off. A pageserver that stops further from the end may only be slow. */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
+/** What is known of a pod may be that of its predecessor for so long. */
+const POD_AGE_MAX_MS = 15_000;
 
 /** The pageserver uploads its position, which is at least what the decision keeps. */
 export const upload = phase((scene) => {
@@ -56,7 +58,7 @@ export const upload = phase((scene) => {
     const relay = present.find(({ status }) => status !== undefined && isRelay(status));
     return plant(scene, rescue.isReplayed ? relay : undefined) ?? forceUpload(scene);
   }
-  const hasRemoteWal = (rescue.remoteLsn ?? INVALID_LSN) > position.lowestLsn;
+  const hasRemoteWal = !rescue.readsPartialSegments && (rescue.remoteLsn ?? INVALID_LSN) > position.lowestLsn;
   const next = rescue.isReplayed ? 'Seeding' : hasRemoteWal ? 'Replaying' : 'Probing';
   return awaitRefill(scene) ?? enter(input, rescue, next, { lsn: position.lowestLsn });
 });
@@ -70,11 +72,11 @@ export const feed = phase((scene) => {
   return source.status.commitLsn < lsn ? { kind: 'SetCommit', id: source.id, lsn } : { kind: 'Wait', on: 'Ingest' };
 });
 
-/** One member gets a seed, and looks for later WAL in remote storage. */
+/** One member gets a seed, and looks for later WAL in remote storage: its `restore` for all of it, its safekeeper for whole segments. */
 export const probe = phaseWithSeed((scene, first) => {
   const { input, rescue, seed } = scene;
   const { remoteLsn } = input;
-  const planting = plant(scene, first);
+  const planting = probeByRestore(scene, first) ?? plant(scene, first);
   if (planting !== undefined) return planting;
   if (remoteLsn === undefined) return { kind: 'Wait', on: 'Probe', id: first.id };
   return remoteLsn > seed.lsn
@@ -87,6 +89,9 @@ export const replay = phaseWithSeed((scene, relay) => {
   const { input, rescue, position } = scene;
   const { lowestLsn, uploadedLsn, isUploaded } = position;
   const planting = plant(scene, relay);
+  // Only a probe can give a new relay its partial segment.
+  if (planting !== undefined && rescue.readsPartialSegments && (rescue.remoteLsn ?? 0n) % BigInt(SEGMENT_BYTES) !== 0n)
+    return enter(input, rescue, 'Uploading', { remoteLsn: undefined });
   if (planting !== undefined) return planting;
   if (!hasReplayEnded(scene, relay)) return { kind: 'Wait', on: 'Replay' };
   if (isUploaded) return enter(input, rescue, 'Seeding', { isReplayed: true, lsn: lowestLsn });
@@ -142,7 +147,9 @@ function phaseWithSeed(step: (scene: Scene, first: Present) => RescueStep) {
     const preparation = awaitRefill(scene) ?? uploadAgain(scene) ?? keepComputesAway(scene);
     if (preparation !== undefined) return preparation;
     const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, input.baseline));
-    const first = candidates.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? candidates[0];
+    const readers = candidates.filter(({ id }) => isProbedByRestore(rescue) && input.readers?.has(id) === true);
+    const able = readers.length > 0 ? readers : candidates;
+    const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? able[0];
     return first === undefined ? enter(input, rescue, 'Abandoned') : step(scene, first);
   });
 }
@@ -192,12 +199,31 @@ function keepComputesAway(scene: Scene): RescueStep | undefined {
     ({ id, status }) => !input.managed.includes(id) && !isSeed(status, seed) && !isBeyond(status, seed, input.baseline),
   );
   if (outdated !== undefined) return remove(scene, outdated);
-  const mustClose =
-    seed.membership.generation === 0 && (rescue.phase === 'Replaying' || present.some(({ isExcluded }) => isExcluded));
+  const mayHaveRelay = rescue.phase === 'Replaying' || isProbedByRestore(rescue);
+  const mustClose = seed.membership.generation === 0 && (mayHaveRelay || present.some(({ isExcluded }) => isExcluded));
   const open = present.find(({ answer }) => answer?.kind === 'NotFound' && !answer.isExcluded && !answer.seal);
   if (!mustClose || open === undefined) return undefined;
   if (input.hasLastingTombstones === true) return { kind: 'Refuse', refusal: 'SafekeeperTooOld' };
   return { kind: 'Exclude', id: open.id, seed: { ...seed, relayUntilLsn: undefined } };
+}
+
+function isProbedByRestore({ phase, readsPartialSegments }: Rescue): boolean {
+  return phase === 'Probing' && readsPartialSegments;
+}
+
+/** Undefined when `restore` has found nothing, or is not to look. It plants a relay if it finds WAL, and nothing if it fails. */
+function probeByRestore({ input, rescue, seed }: Scene, { id, status }: Present): RescueStep | undefined {
+  const { decision, readers } = input;
+  if (!rescue.readsPartialSegments) return undefined;
+  if (status !== undefined && isRelayFrom(status, seed))
+    return enter(input, rescue, 'Replaying', { remoteLsn: status.flushLsn });
+  const reader = readers?.get(id);
+  const hasSeed = status !== undefined && isSeed(status, seed);
+  if (hasSeed && reader?.hasAccess === true) return undefined;
+  if (decision?.order === 'SkipPartialSegments' && decision.id === rescue.id)
+    return save(rescue, { readsPartialSegments: false });
+  if (reader !== undefined && !hasSeed) return { kind: 'Restart', id, seed: { ...seed, isProbe: true } };
+  return hasWaited(input, id, POD_AGE_MAX_MS) ? { kind: 'CannotProbe', id } : { kind: 'Wait', on: 'Probe', id };
 }
 
 /** The plan's source, while it has all that the decision keeps. */
@@ -215,7 +241,7 @@ function forceUpload(scene: Scene): RescueStep {
   // A source would send the dropped records again.
   const source = sourceOf(scene);
   if (source?.status.flushLsn === rescue.keepLsn && rescue.lostBranches.length === 0)
-    return save(rescue, { survivor: source.id, source: undefined, deletes: [] });
+    return save(rescue, { survivor: source.id, source: undefined, deletes: [], readsPartialSegments: false });
   if (input.emptyRecords === 'Needed' || source !== undefined)
     return save(rescue, { keepsEmptyRecords: true, lsn: position.lowestLsn });
   if (rescue.keepLsn > position.uploadedLsn) return save(rescue, { keepLsn: position.uploadedLsn });

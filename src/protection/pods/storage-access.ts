@@ -1,12 +1,20 @@
 import { INHERITED_PREFIX, STORAGE_VARIABLE } from '../../api/roster.ts';
-import { commandOf, mayAssign, mountOf } from './layout.ts';
-import type { Container, VolumeMount } from './pod.ts';
+import { REMOTE_WAL_UNREADABLE, type RestoreFailure } from '../../domain/start/restore-failure.ts';
+import { commandOf, findRestore, findSafekeeper, mayAssign, mountOf, readsRoster, restoreReport } from './layout.ts';
+import type { Container, Pod, VolumeMount } from './pod.ts';
 
 /** What another container of the pod needs to read the safekeeper's remote storage. */
 export interface StorageAccess {
   readonly env: Variable[];
   readonly envFrom?: Container['envFrom'];
   readonly mounts: VolumeMount[];
+}
+
+export interface PodStorageReader {
+  /** False while only the container of a new pod would have access. */
+  readonly hasAccess: boolean;
+  /** Why its last start could not read the storage. */
+  readonly failure: RestoreFailure | undefined;
 }
 
 type Variable = NonNullable<Container['env']>[number];
@@ -39,6 +47,17 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
     })),
     mounts: mountsOf(safekeeper, files),
   };
+}
+
+/** Undefined unless the pod's `restore` container has that access, or the one that is injected today would. */
+export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
+  const [safekeeper, restore] = [findSafekeeper(pod), findRestore(pod)];
+  const hasAccess = restore?.env?.some(({ name }) => name === STORAGE_VARIABLE) === true;
+  const isInjected = restore === undefined || readsRoster(pod);
+  if (!hasAccess && (!isInjected || safekeeper === undefined || storageAccessOf(safekeeper) === undefined))
+    return undefined;
+  const { failure } = restoreReport(pod) ?? {};
+  return { hasAccess, failure: failure?.reason === REMOTE_WAL_UNREADABLE ? failure : undefined };
 }
 
 /** With constants filled in, and other variables as `$(NAME)`. */

@@ -6,6 +6,7 @@ import { podTrouble } from '../../../kube/pod-trouble.ts';
 import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
 import { podMarks } from '../../../api/protection.ts';
 import { parseRestoreReport, parseRoster, type RestoreReport } from '../../../api/roster.ts';
+import { type PodStorageReader, storageReaderOf } from '../../../protection/pods/storage-access.ts';
 
 /** A pod of a safekeeper, ready or not. */
 export interface SafekeeperPod {
@@ -25,6 +26,8 @@ export interface SafekeeperPod {
   readonly waitingId?: number | undefined;
   /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
   readonly sealed?: RestoreReport['sealed'];
+  /** Set if its `restore` container reads remote storage for a rescue, or that of its successor would. */
+  readonly storageReader?: PodStorageReader | undefined;
 }
 
 export type PodList =
@@ -66,6 +69,7 @@ export async function listPods(
         trouble: restoreTrouble(pod) ?? podTrouble(pod),
         waitingId: waitingIdOf(pod),
         sealed: sealedBy(pod),
+        storageReader: storageReaderOf(pod),
       });
   }
   return { kind: 'Pods', pods: [...pods.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };

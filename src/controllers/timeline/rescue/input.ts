@@ -1,8 +1,10 @@
 import { annotations } from '../../../api/names.ts';
 import { formatLsn, minLsn } from '../../../domain/lsn.ts';
+import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.ts';
 import type { Members } from '../../../domain/members/members.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
-import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
+import type { RescueInput, RescuePlan, StorageReader } from '../../../domain/rescue/rescue-plan.ts';
+import { covers } from '../../../domain/start/restore-failure.ts';
 import { isUnderWay, msInPhase } from '../../../domain/rescue/rescue.ts';
 import { FLUSH_MS_MAX } from '../../../domain/rescue/reseed.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
@@ -41,7 +43,7 @@ export async function gatherInput(
   const [remoteLsn, membership, hasLastingTombstones, emptyRecords] = await Promise.all([
     mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,
     mayPlant ? findMembership(observed, members, signal) : undefined,
-    mayPlant && managed.length === 0 ? findLastingTombstones(observed, members, signal) : undefined,
+    mayPlant && mayExclude(observed, managed) ? findLastingTombstones(observed, members, signal) : undefined,
     isFlushed && pageserver.kind === 'Position' && !pageserver.isUploaded
       ? cluster.pageservers?.uploads.judgeEmptyRecords(timeline, signal).catch(() => undefined)
       : undefined,
@@ -59,6 +61,7 @@ export async function gatherInput(
     membership,
     managed,
     unrestartable: managed.filter((id) => cluster.repairOutlooks.of(id).stranding !== undefined),
+    readers: findReaders(observed, managed, hasLastingTombstones),
     hasLastingTombstones,
     emptyRecords,
     ancestry: ancestryOf(observed),
@@ -105,4 +108,21 @@ export async function findTimes(
     lastSeen: stored?.lastSeen ?? format(baseline?.readAtMs),
     pageserverStarted: format(startedMs),
   };
+}
+
+/** Protected members are excluded only where they have neither a replica nor a seal. */
+function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[]): boolean {
+  const answers = managed.map((id) => observation.get(id)?.answer);
+  return managed.length === 0 || answers.some((answer) => answer?.kind === 'NotFound' && answer.seal === undefined);
+}
+
+/** See `RescueInput.readers`. None if the exclusions before a probe could not be undone. */
+function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
+  const readers = new Map<SafekeeperId, StorageReader>();
+  for (const id of hasLastingTombstones ? [] : managed) {
+    const { hasAccess, failure } = cluster.storageReaderOf(id) ?? {};
+    const hasFailed = failure !== undefined && covers(failure, [formatTenantTimelineId(timeline)]);
+    if (hasAccess !== undefined) readers.set(id, { hasAccess, problem: hasFailed ? failure.message : undefined });
+  }
+  return readers;
 }

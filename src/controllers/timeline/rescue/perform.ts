@@ -12,7 +12,7 @@ import type { Observed } from '../steps.ts';
 /** The steps that change a safekeeper or a pageserver. */
 export type Change = Exclude<
   RescueStep,
-  { kind: 'SaveState' | 'Wait' | 'Refuse' | 'Copy' | 'Restart' | 'MoveAway' | 'Reopen' }
+  { kind: 'SaveState' | 'Wait' | 'Refuse' | 'Copy' | 'Restart' | 'CannotProbe' | 'MoveAway' | 'Reopen' }
 >;
 
 /** Each may be repeated. Returns what has to be stored; throws a Failure. */

@@ -73,8 +73,8 @@ export function inProgress(
   decided = observed.status.rescue,
 ): Acted & { readonly rescuing: Rescuing } {
   const { cluster, rescue: before } = observed;
-  const { times, restarts, readsPartialSegments } = decided ?? {};
-  const entry = { ...rescueEntry(rescue), times, restarts, readsPartialSegments };
+  const { times, restarts } = decided ?? {};
+  const entry = { ...rescueEntry(rescue), times, restarts };
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);

@@ -28,7 +28,14 @@ import {
 } from './input.ts';
 import { type Change, perform } from './perform.ts';
 import { inProgress, keepRetired, planned, retired, type Shown, withResult } from './progress.ts';
-import { describeMoveAway, describeRefusal, describeReopen, describeStep, DISABLED } from './wording.ts';
+import {
+  describeMoveAway,
+  describeRefusal,
+  describeReopen,
+  describeStep,
+  describeUnreadStorage,
+  DISABLED,
+} from './wording.ts';
 
 export interface RescuerOptions {
   readonly veto: (observed: Observed) => Veto | undefined;
@@ -135,8 +142,10 @@ export class Rescuer {
       case 'Wait':
         return { step, rescue, obstacle: veto === 'RecoveryDisabled' ? DISABLED : undefined };
       case 'Copy':
-      case 'Restart':
         return { step, rescue };
+      case 'Restart':
+      case 'CannotProbe':
+        return { step, rescue, obstacle: describeUnreadStorage(observed, input, rescue, step) };
       case 'Refuse':
         return { step, rescue, obstacle: describeRefusal(observed, input, step.refusal) };
       case 'MoveAway':
@@ -174,7 +183,6 @@ async function entryOf(
     phase: 'Planned',
     times: await findTimes(observed, input, plan, signal),
     restarts: restartsOf(input, plan).map(Number),
-    readsPartialSegments: input.readsPartialSegments,
     waitsFor: ancestry?.ancestor,
     lacksPreviousRecord:
       (plan.survivor === undefined && pageserver.kind === 'Position' && !pageserver.isStartable) || undefined,

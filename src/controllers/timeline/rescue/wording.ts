@@ -113,6 +113,22 @@ export function describeReopen(id: SafekeeperId): Obstacle {
   };
 }
 
+/** Undefined unless a probe has failed. The restart is tried again meanwhile. */
+export function describeUnreadStorage(
+  { cluster, object }: Observed,
+  { readers }: RescueInput,
+  rescue: Rescue,
+  step: Extract<RescueStep, { kind: 'Restart' | 'CannotProbe' }>,
+): Obstacle | undefined {
+  const failure = step.kind === 'Restart' && step.seed?.isProbe === true ? readers?.get(step.id)?.problem : undefined;
+  const why = step.kind === 'CannotProbe' ? 'Its restore container has no access.' : failure;
+  if (why === undefined) return undefined;
+  return {
+    problem: `Safekeeper ${step.id} cannot look for partial segments in remote storage. Correct that, or give up their commits with the command. ${why}`,
+    command: `kubectl annotate --overwrite safekeepertimeline ${object?.metadata.name} -n ${cluster.namespace} safekeeper.dev/rescue='${rescue.id} skip-partial-segments'`,
+  };
+}
+
 /** What the rescue does now, as the end of "The rescue …". */
 export function describeStep(step: RescueStep, rescue: Rescue, input: RescueInput): string {
   if (step.kind === 'Restart') return `waits for the restart of safekeeper ${step.id}`;

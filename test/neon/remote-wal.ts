@@ -1,0 +1,71 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseLsn } from '../../src/domain/lsn.ts';
+import type { Branch } from './branch.ts';
+import type { History } from './histories.ts';
+import { sleep, until } from './machine.ts';
+import { IDS } from './neon.ts';
+import { reboot, untilPlanned, upload } from './one-node.ts';
+import { REMOTE } from './safekeeper.ts';
+import type { Site } from './site.ts';
+
+// The safekeepers' upload timer has run out later than the pageserver's, so remote storage has the newest rows.
+
+const A_SEGMENT_OF_WAL =
+  "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 260)";
+
+function partialSegments({ neon }: Site, { timeline }: Branch): string[] {
+  return readdirSync(join(REMOTE, neon.tenant, timeline)).filter((name) => name.endsWith('.partial'));
+}
+
+async function commitAndUpload(site: Site, branch: Branch): Promise<void> {
+  await branch.commits(30);
+  branch.isWriting = false;
+  await sleep(1);
+  const end = parseLsn((await branch.replica(1)).flush_lsn)!;
+  const reaches = (name: string) => BigInt(`0x${name.split('_')[2]}`) >= end;
+  await until('a partial segment', () => partialSegments(site, branch).some(reaches));
+}
+
+async function rescueAll(site: Site): Promise<void> {
+  await reboot(site);
+  const uploads = site.branches.map((branch) => partialSegments(site, branch));
+  for (const branch of site.branches)
+    site.check((await untilPlanned(site, branch)).readsPartialSegments, 'the plan does not look for partial segments');
+  await site.kubernetes!.command('rescue', '--yes');
+  for (const [at, branch] of site.branches.entries())
+    for (const name of uploads[at]!) site.check(partialSegments(site, branch).includes(name), `${name} is gone`);
+  await site.neon.killPageserver();
+  await site.neon.startPageserver();
+}
+
+export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
+  'rescue: the node reboots twice, and only partial segments have the newest rows': {
+    isRescue: true,
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      for (const safekeeper of IDS.map((id) => site.safekeeper(id))) {
+        safekeeper.flags = ['--partial-backup-timeout=3s'];
+        await safekeeper.stop();
+        await safekeeper.start();
+      }
+      const long = await site.branch('long');
+      await long.start();
+      await long.commits();
+      long.isWriting = false;
+      await upload(site, main, 'AtRest');
+      long.isWriting = true;
+      await long.sql(A_SEGMENT_OF_WAL);
+      for (const branch of site.branches) await commitAndUpload(site, branch);
+      await rescueAll(site);
+      // Now remote storage also has the uploads of the lost disks, and those of the relays.
+      for (const branch of site.branches) {
+        branch.isWriting = true;
+        await branch.start();
+        await commitAndUpload(site, branch);
+      }
+      await rescueAll(site);
+    },
+  },
+};
