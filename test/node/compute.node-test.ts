@@ -111,6 +111,11 @@ test.runIf(isReal)('all disks are lost, and one command has the same compute go 
   await kubectl(`patch skc neon --type=merge --patch='{"spec": {"pageservers": {"urls": ["${PAGESERVER}"]}}}'`);
   await kubectl('delete pvc --all --wait=false; kubectl -n neon delete pods --all');
   await expect.poll(() => status('message'), SLOW).toContain('kubectl safekeepers rescue');
+  // The pods start one after another, and a rescue refuses while one of them may have more.
+  await expect.poll(() => status('safekeepers[*].reachable'), SLOW).toBe('true true true');
+  await expect
+    .poll(() => kubectl('get skt -o jsonpath={..replicas[*].state}'), SLOW)
+    .not.toMatch(/Unreachable|Unknown/);
   console.log(await run('kubectl safekeepers rescue -n neon --yes 2>&1'));
   await compute.untilCommitting();
   await untilOpen();
