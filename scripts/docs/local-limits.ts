@@ -33,7 +33,10 @@ export const LOCAL_LIMITS: Readonly<Record<string, readonly LocalLimit[]>> = {
     ['RESUME_MS_MAX', 'Wait for a running compute to send its WAL; up to ten times as long while WAL arrives.'],
     ['PHASE_MS_MAX', 'Time in one phase after which a rescue reports `Stalled`. It goes on trying.'],
     ['RESCUE_MS_MAX', 'The same for all its phases together.'],
-    ['LOST_BRANCHES_MAX', 'Lost branches that a rescue names. With that many, all branches of the timeline count as lost.'],
+    [
+      'LOST_BRANCHES_MAX',
+      'Lost branches that a rescue names. With that many, all branches of the timeline count as lost.',
+    ],
   ],
   'The webhook': [
     [
