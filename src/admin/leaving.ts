@@ -36,6 +36,7 @@ export interface Survey {
   readonly recoveryMs: number | undefined;
 }
 
+// oxlint-disable-next-line complexity
 export async function survey(
   { client, signal }: Session,
   { metadata, spec, status }: SafekeeperCluster,

@@ -113,6 +113,7 @@ export function addStatusOptions(command: Command, invocation: StatusInvocation)
   ]);
 }
 
+// oxlint-disable-next-line complexity
 async function showStatus(names: readonly string[], flags: StatusFlags, invocation: StatusInvocation): Promise<number> {
   const format = flags.output === 'json' || flags.output === 'yaml' ? flags.output : undefined;
   if (format !== undefined && flags.watch === true)

@@ -38,6 +38,7 @@ class MemberScanner {
   }
 
   /** Returns the part of the chunk that belongs to the member's value, if there is any. */
+  // oxlint-disable-next-line complexity
   scan(chunk: Buffer): Buffer | undefined {
     let start = this.place === 'Inside' ? 0 : undefined;
     let end = chunk.length;

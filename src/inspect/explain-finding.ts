@@ -71,6 +71,7 @@ function explainOfDirectory(finding: DirectoryFinding): string {
   }
 }
 
+// oxlint-disable-next-line complexity
 function explainOfTimeline(finding: TimelineFinding): string {
   switch (finding.kind) {
     case 'Sealed':

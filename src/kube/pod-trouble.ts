@@ -6,6 +6,7 @@ export const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageN
  * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
  * the cause: the kubelet's own messages alternate between an attempt and the pause after it.
  */
+// oxlint-disable-next-line complexity
 export function podTrouble({ metadata, status }: Pod): string | undefined {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
   if (scheduled?.status === 'False') {

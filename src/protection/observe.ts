@@ -93,6 +93,7 @@ export class Observer {
   }
 
   /** Undefined without the pods. */
+  // oxlint-disable-next-line complexity
   async observe(
     round: Round,
     spec: ClusterSpec,

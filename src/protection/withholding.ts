@@ -96,6 +96,7 @@ function judgeDisk({ sites, identities }: Evidence, pod: Pod, sinceMs: number): 
 }
 
 /** Undefined for a container that is at work, or has reported: it lets an intact disk start, so it has reasons. */
+// oxlint-disable-next-line complexity
 function describeFailure({ restoring, spec }: Evidence, pod: Pod): string | undefined {
   const status = pod.status?.initContainerStatuses?.find(({ name }) => name === findRestore(pod)?.name);
   const { running, waiting, terminated } = status?.state ?? {};

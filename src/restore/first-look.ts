@@ -86,6 +86,7 @@ export async function takeFirstLook(given: Options, signal: AbortSignal): Promis
   return { departedCount: departures.length, positions: reports, missing: await findMissing(options, ids, reports) };
 }
 
+// oxlint-disable-next-line complexity
 async function findMissing(
   { ownId, declared, memberSets = [], readTold }: Identified,
   ids: readonly TenantTimelineId[],

@@ -41,6 +41,7 @@ const RECOVERING: ReadonlySet<Reason | undefined> = new Set(['Queued', 'Pulling'
  * do running migrations: the storage controller deletes the replica of a safekeeper that was away when it had to give it up,
  * and with that WAL in remote storage.
  */
+// oxlint-disable-next-line complexity
 export function takeCensus(
   table: TimelineTable,
   isMigrating: (record: TimelineRecord) => boolean,

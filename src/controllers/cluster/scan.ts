@@ -40,6 +40,7 @@ export async function scan(cluster: ClusterRuntime, clock: Clock, signal: AbortS
 }
 
 /** Has the timelines reconciled for which something has changed since `before`, possible losses first. */
+// oxlint-disable-next-line complexity
 export function dispatch(
   cluster: ClusterRuntime,
   voided: Invalidated | undefined,

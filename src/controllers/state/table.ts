@@ -153,6 +153,7 @@ export class TimelineTable {
   }
 
   /** Takes a scan. `expected` are the safekeepers that should respond; none while some are unknown. */
+  // oxlint-disable-next-line complexity
   follow(
     now: Inventory,
     expected: readonly SafekeeperView[],

@@ -75,6 +75,7 @@ function undeclaredHolders({ spec, record, cluster, observation }: Observed, { m
     .flatMap(({ id }) => (cluster.safekeepers.has(id) && !cluster.spec.replace.has(id) ? [id] : []));
 }
 
+// oxlint-disable-next-line complexity
 function verdictOf(
   observed: Observed,
   planned: Planned,

@@ -14,6 +14,7 @@ const FAILURES_MAX = 3;
  * The plan of a timeline with a bad replica advises a person, because it knows nothing of pods. This says instead whether the
  * operator restarts the pod, when, and what came of the last time.
  */
+// oxlint-disable-next-line complexity
 export function withRepair(
   context: ReconcileContext,
   planned: Planned,

@@ -66,6 +66,7 @@ export class UnmanagedObjects {
   }
 
   /** The object's problem, or the time in ms until it may have one. */
+  // oxlint-disable-next-line complexity
   private async judge(
     object: SafekeeperTimeline,
     leading: SafekeeperTimeline | undefined,

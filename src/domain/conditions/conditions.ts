@@ -164,6 +164,7 @@ export function redundancyWithoutReplicas({ kind }: Outcome, before: string | un
 }
 
 /** The conditions of each outcome. */
+// oxlint-disable-next-line complexity
 function verdictOf(outcome: Outcome): OutcomeVerdict {
   switch (outcome.kind) {
     case 'Observing':

@@ -38,6 +38,7 @@ export type Confirmation =
  * Decides whether a plan is still valid behind its fence, and chooses the donor. The donor depends only on what was
  * read behind the fence.
  */
+// oxlint-disable-next-line complexity
 export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirmation {
   const { reads } = recheck;
   const { recipient, fence } = intent;

@@ -40,6 +40,7 @@ const NEW_CLUSTER_GRACE_MS = 5_000;
 const ROSTER_TIMEOUT_MS = 5_000;
 
 /** What a pod does first. An id is never guessed. */
+// oxlint-disable-next-line complexity
 export function planPodStart({ roster, peers, id, podIp, isUsed, waitedMs }: PodStart): PodStartPlan {
   if (id !== undefined && roster?.replaced.includes(id) === true)
     return wait(`safekeeper ${id} was replaced and must not run again`);

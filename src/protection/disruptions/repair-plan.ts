@@ -33,6 +33,7 @@ type Trouble = { readonly timelines: readonly string[]; readonly cause: string }
  * The cluster's one repair, and what came of earlier ones, as it should be recorded now. `wanted` has the safekeepers that
  * their timelines can spare, and `mayBegin` says whether the pod's successor would repair anything.
  */
+// oxlint-disable-next-line complexity
 export function planRepair(
   view: ClusterView,
   wanted: WantedRepairs,

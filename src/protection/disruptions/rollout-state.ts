@@ -59,6 +59,7 @@ export function comesBackOutdated(pod: Pod, owners: Owners, states: RolloutState
   );
 }
 
+// oxlint-disable-next-line complexity
 export function rolloutStateOf(pod: Pod, workload: Workload | undefined, replicaSet?: Workload): RolloutState {
   if (workload === undefined || workload.metadata.deletionTimestamp !== undefined) return 'Released';
   const { replicas = 1, ordinals, updateStrategy, strategy } = workload.spec;

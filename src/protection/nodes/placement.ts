@@ -108,6 +108,7 @@ function hasVolume(facts: DiskFacts, claim: Claim, node: Node): boolean {
   );
 }
 
+// oxlint-disable-next-line complexity
 function isAvailableFor({ metadata, spec = {} }: PersistentVolume, claim: Claim): boolean {
   const { storageClassName = '', resources, accessModes = [], selector = {} } = claim.spec;
   const { claimRef } = spec;

@@ -8,6 +8,7 @@ import { whyNotRestartable } from './restartable.ts';
 import { comesAfter, type Workload } from './workloads.ts';
 
 /** What the `restore` container of a pod needs to know about the cluster. The webhook does not read the pod's workload. */
+// oxlint-disable-next-line complexity
 export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
   const { identities, status, spec, namespace } = view;
   const repair = status.protection?.repair;

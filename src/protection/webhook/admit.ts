@@ -34,6 +34,7 @@ export function withNewestPositions(view: ClusterView, scanned: ScannedClusters 
 }
 
 /** What happens to a pod that is being created. No pod is refused. */
+// oxlint-disable-next-line complexity
 export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false, nowMs = Date.now()): PodMutation {
   const { source, protection } = view.spec;
   const { labels = {}, annotations } = pod.metadata;

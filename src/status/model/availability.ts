@@ -7,6 +7,7 @@ import { sizeOf } from './groups.ts';
 import { nameSafekeepers } from './words.ts';
 
 /** Can the databases commit? The operator sees safekeepers, not computes, so a no is only probable. */
+// oxlint-disable-next-line complexity
 export function answerCommits({ cluster, groups }: ClusterFacts): Answer {
   const { timelines, conditions } = cluster.status ?? {};
   const counts: { readonly total?: number; readonly unavailable?: number | undefined } = timelines ?? {};

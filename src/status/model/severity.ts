@@ -22,6 +22,7 @@ export const SEVERITIES = [
 ] as const;
 export type Severity = (typeof SEVERITIES)[number];
 
+// oxlint-disable-next-line complexity
 export function severityOf(object: SafekeeperTimeline | SafekeeperCluster): Severity {
   let worst: Severity = 'Unseen';
   // In one pass, because a picture checks up to 100,000 timelines.

@@ -86,6 +86,7 @@ export async function scanCluster(
   return { views: new Map(dated), startedMs };
 }
 
+// oxlint-disable-next-line complexity
 async function scanSafekeeper(
   safekeeper: SafekeeperHandle,
   before: SafekeeperView | undefined,
