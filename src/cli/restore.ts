@@ -5,6 +5,7 @@ import { badUsage, describeError, Failure } from '../base/failure.ts';
 import { createLogger, type Logger } from '../base/log.ts';
 import { randomName } from '../base/random-name.ts';
 import { RateLimit } from '../base/rate-limit.ts';
+import { countOf } from '../base/text.ts';
 import { nodeDiskUsage } from '../disk/disk-usage.ts';
 import { nodeFileSystem, openDataFileSystem } from '../disk/node-file-system.ts';
 import { HttpClient } from '../http/client.ts';
@@ -181,7 +182,8 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
 }
 
 /**
- * Runs the restore and prints its result: text on a terminal, otherwise one line of JSON. Throws only for bad usage.
+ * Runs the restore and prints its result: text on a terminal, otherwise one line of JSON. People read a pod's log, too, so
+ * there the text follows on standard error. Throws only for bad usage.
  */
 async function tell(
   view: RestoreView,
@@ -190,40 +192,40 @@ async function tell(
   work: () => Promise<RestoreResult>,
   stop: AbortSignal,
 ): Promise<number> {
+  const hasPodLog = (flags.roster !== undefined || isInPod()) && flags.logLevel !== 'silent';
+  const printResult = (json: string, lines: readonly string[]) => {
+    const text = `${lines.join('\n')}\n`;
+    print(process.stdout, view.isTerminal ? text : `${json}\n`);
+    if (hasPodLog && !view.isTerminal) print(process.stderr, text);
+  };
   let result: RestoreResult;
   try {
     result = await work().finally(() => view[Symbol.dispose]());
   } catch (thrown) {
     const error = stop.aborted ? interrupted(stop, 'restored') : thrown;
     const refusal = asRefusal(error, REFUSALS);
-    if (exitCodeOfError(refusal) === EXIT.usage) throw refusal;
-    if (view.isTerminal || isDebug) process.stderr.write(`${finalText(refusal, isDebug)}\n`);
     const exitCode = exitCodeOfError(refusal);
+    if (exitCode === EXIT.usage) throw refusal;
     if (!view.isTerminal) {
       const result = exitCode === EXIT.refused ? 'Refused' : 'Nothing';
-      printJson({ result, reason: reasonOf(error), message: describeError(error) });
+      print(process.stdout, `${JSON.stringify({ result, reason: reasonOf(error), message: describeError(error) })}\n`);
     }
+    if (view.isTerminal || isDebug || hasPodLog) process.stderr.write(`${finalText(refusal, isDebug)}\n`);
     return exitCode;
   }
   if (result.kind === 'NotNeeded') {
     const { timelines, departed } = result;
-    const text = `There are ${timelines} timelines already, and none is known to be bad or missing.`;
-    if (view.isTerminal) print(process.stdout, `${[text, ...describeDeparted(departed)].join('\n')}\n`);
-    else printJson({ result: 'NotNeeded', timelines, departed });
+    const text = `Nothing to restore: the disk has ${countOf(timelines, 'timeline')}, and none is known to be bad or missing.`;
+    printResult(JSON.stringify({ result: 'NotNeeded', timelines, departed }), [text, ...describeDeparted(departed)]);
     return EXIT.done;
   }
   const { summary } = result;
-  if (view.isTerminal) print(process.stdout, `${summaryLines(summary).join('\n')}\n`);
-  else print(process.stdout, `${summaryJson(summary)}\n`);
+  printResult(summaryJson(summary), summaryLines(summary));
   return exitCodeOf(summary, flags.onPartial);
 }
 
 function reasonOf(error: unknown): string {
   return error instanceof Failure ? error.reason : 'Failed';
-}
-
-function printJson(fields: Readonly<Record<string, unknown>>): void {
-  print(process.stdout, `${JSON.stringify(fields)}\n`);
 }
 
 async function openClaims({ peerClaim: template, ownUrl }: RestoreFlags, log: Logger) {

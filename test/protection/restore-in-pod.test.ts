@@ -82,6 +82,20 @@ test('in a cluster of four it waits for a member without a pod, and restores whe
   expect(readFileSync(join(pod.data, 'safekeeper.id'), 'utf8')).toBe('3');
 });
 
+test("a pod's log ends with a summary for people, and standard output stays one line of JSON", async () => {
+  const [pod, { peers }] = [openPod(), await startPeers(1, 2)];
+  pod.annotate({ id: 3, peers });
+  const refill = await pod.restore(pod.roster);
+  expect(JSON.parse(refill.output.toString())).toMatchObject({ result: 'Everything', restored: 1 });
+  expect(refill.errors).toMatch(/\nEverything is there: 1 timeline restored; [\d.]+ \w+ in [\d.]+ s\.\n$/);
+
+  const restart = await pod.restore(pod.roster);
+  expect(JSON.parse(restart.output.toString())).toMatchObject({ result: 'NotNeeded', timelines: 1 });
+  expect(restart.errors).toMatch(
+    /Nothing to restore: the disk has 1 timeline, and none is known to be bad or missing\.\n$/,
+  );
+});
+
 test.runIf(process.getuid?.() === 0)("root restores a volume that everybody may write for Neon's user", async () => {
   using program = publicProgram();
   using data = publicDirectory();

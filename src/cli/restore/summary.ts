@@ -1,3 +1,4 @@
+import { countOf } from '../../base/text.ts';
 import { formatTenantTimelineId } from '../../domain/ids.ts';
 import type { OnPartial } from '../../domain/start/start-rule.ts';
 import { isComplete, type Lacking, type RestoreSummary, type Verdict, verdictOf } from '../../restore/outcome.ts';
@@ -33,7 +34,7 @@ const VERDICT_TEXT: Readonly<Record<Verdict, string>> = {
 export function summaryLines(summary: RestoreSummary): string[] {
   const { restored, kept, refused, failed, untried, notOurs, bytes, durationMs, lacking, unknown, stopped } = summary;
   const counts = [
-    `${restored} restored`,
+    `${countOf(restored, 'timeline')} restored`,
     ...(kept > 0 ? [`${kept} there already`] : []),
     ...(refused > 0 ? [`${refused} refused`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),

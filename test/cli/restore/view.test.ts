@@ -125,9 +125,9 @@ describe('the result', () => {
   });
 
   test('has a few lines', () => {
-    expect(summaryLines(all)).toEqual(['Everything is there: 3 restored; 3.0 MiB in 1.5 s.']);
+    expect(summaryLines(all)).toEqual(['Everything is there: 3 timelines restored; 3.0 MiB in 1.5 s.']);
     expect(summaryLines({ ...nothing, notOurs: 2 })).toEqual([
-      'No timeline belongs to this safekeeper: 0 restored, 2 of others; 3.0 MiB in 1.5 s.',
+      'No timeline belongs to this safekeeper: 0 timelines restored, 2 of others; 3.0 MiB in 1.5 s.',
       'There are timelines (2), but safekeeper 3 is a member of none: right for a new safekeeper, otherwise the ' +
         'id is wrong.',
     ]);
@@ -142,7 +142,7 @@ describe('the result', () => {
       outcome: { ...REFUSED, message: index < 6 ? 'Safekeeper 2 does not answer.' : `Too few members: ${index}.` },
     }));
     const lines = summaryLines({ ...all, refused: 30, lacking });
-    expect(lines[0]).toBe('Only some timelines are there: 3 restored, 30 refused; 3.0 MiB in 1.5 s.');
+    expect(lines[0]).toBe('Only some timelines are there: 3 timelines restored, 30 refused; 3.0 MiB in 1.5 s.');
     expect(lines[1]).toBe('6 timelines: QuorumLost: Safekeeper 2 does not answer.');
     expect(lines[2]).toBe(`${id.tenantId}/${id.timelineId}: QuorumLost: Too few members: 6.`);
     expect(lines.slice(-2)).toEqual(['and 5 more', 'Run the same command again to continue.']);
