@@ -1,7 +1,4 @@
-/**
- * Sizes are in bytes, times in milliseconds. `make docs` turns the entries and their comments into
- * docs/reference/limits.md.
- */
+/** Sizes are in bytes, times in milliseconds. docs/reference/limits.md has those that users meet. */
 export const limits = {
   // HTTP and JSON
 
