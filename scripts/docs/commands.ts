@@ -41,7 +41,10 @@ const EXIT_CODES = [
 export async function commandsPage(): Promise<string> {
   const program = await loadProgram(undefined);
   const commands = program.commands.filter((command) => command.name() !== 'help');
-  const ofPlugin = kubectlProgram().commands.map((command) => code(command.name()));
+  const plugin = kubectlProgram().commands;
+  const ofPlugin = plugin.map((command) => code(command.name()));
+  // The plugin's `inspect` is another command than the program's.
+  const inspectPod = plugin.filter((command) => command.name() === 'inspect');
   return [
     MADE,
     '',
@@ -51,23 +54,24 @@ export async function commandsPage(): Promise<string> {
     'Every command also has `--help` and `--debug`, and the [exit codes](#exit-codes) below.',
     '',
     `\`kubectl safekeepers\` has ${ofPlugin.join(', ')}.`,
+    'Its `inspect` takes a pod instead of a directory, and has [options of its own](#kubectl-safekeepers-inspect).',
     '',
     '| command | |',
     '|---|---|',
     ...commands.map((command) => `| [\`${command.name()}\`](#${command.name()}) | ${cell(command.description())} |`),
     '',
-    ...commands.flatMap(section),
+    ...commands.flatMap((command) => section(command)),
+    ...inspectPod.flatMap((command) => section(command, 'kubectl safekeepers inspect')),
     ...EXIT_CODES,
     '',
   ].join('\n');
 }
 
-function section(command: Command): string[] {
-  const name = command.name();
-  const guide = GUIDES[name];
+function section(command: Command, title = command.name()): string[] {
+  const guide = GUIDES[command.name()];
   const options = command.options.filter(({ long }) => long !== '--debug');
   return [
-    `## ${name}`,
+    `## ${title}`,
     '',
     `${capitalize(command.description())}.${guide === undefined ? '' : ` [More](${guide})`}`,
     '',

@@ -51,7 +51,11 @@ function rows(path: string, schema): string[] {
 
 function form(field): string {
   if (field.enum !== undefined) return field.enum.map((value) => code(String(value))).join(', ');
-  if (field.type === 'array') return `list of ${field.items.type === 'object' ? 'objects' : `${form(field.items)}s`}`;
+  if (field.type === 'array') {
+    const item = form(field.items);
+    if (field.items.enum !== undefined) return `list of ${item}`;
+    return /^\w+$/.test(item) ? `list of ${item}s` : `list, each ${item}`;
+  }
   if (field.type === undefined) return 'number or text';
   const accepted = (field['x-kubernetes-validations'] ?? []).find((rule) => rule.message?.startsWith('must be '));
   if (accepted !== undefined) return describeForm(accepted.message);
