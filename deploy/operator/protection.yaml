@@ -45,7 +45,7 @@ rules:
     resources: [persistentvolumes]
     verbs: [get]
 ---
-# Bound in each namespace with protected safekeepers.
+# Bound in each namespace whose cluster has spec.protection.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -118,7 +118,7 @@ function caseOf(
     );
   if (entry.deletes.length > 0 && !deleteOutdated)
     return refuse(
-      'No restore container can move the outdated replicas to quarantine. Protect the cluster, or allow their deletion.',
+      'No restore container can move the outdated replicas to quarantine. Give the pods restore, or allow their deletion.',
       again(gone, true),
     );
   return { timeline, result: 'Ready' };

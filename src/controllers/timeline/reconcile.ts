@@ -92,7 +92,7 @@ export class TimelineReconciler {
     const [object] = byPrecedence(objects.byIndex('timeline', key));
     const message = describeUnexpected(
       error,
-      `${object === undefined ? `timeline ${name}` : 'this timeline'} is not protected`,
+      `${object === undefined ? `timeline ${name}` : 'this timeline'} is not healed`,
     );
     const problem = { kind: 'Problem', reason: 'InternalError', message } as const;
     // Statuses may be what the API server refuses.

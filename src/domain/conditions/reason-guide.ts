@@ -191,11 +191,11 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ["kubectl exec POD -- sh -c 'cat /data/*/*/safekeeper-operator.sealed'"],
   },
   ReplicaRecreated: {
-    todo: 'Protect the cluster, so that the next lost disk is refilled before its safekeeper starts. If no compute was started meanwhile, no commit is lost.',
+    todo: 'Give the pods `restore` with `kubectl safekeepers check`, so that the next lost disk is refilled before its safekeeper starts. If no compute was started meanwhile, no commit is lost.',
     commands: ['kubectl safekeepers check'],
   },
   ReplicaSealed: {
-    todo: 'If its message says why `restore` has failed, remove that cause; then restart the safekeeper with `restore`, which replaces the seal. In a protected cluster the operator restarts the pod, unless the message says that it does not.',
+    todo: 'If its message says why `restore` has failed, remove that cause; then restart the safekeeper with `restore`, which replaces the seal. With `protection.injectRestore` the operator restarts the pod, unless the message says that it does not.',
     commands: ['kubectl safekeepers repair ID'],
   },
   ReplicaStuck: {
@@ -234,6 +234,6 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator'],
   },
   SafekeeperIdZero: {
-    todo: 'Nothing now: the timelines are protected. Computes that use membership generations do not count a safekeeper 0, so [replace it](../guides/replacing.md) by one with another id before you turn them on. Never change the id of a safekeeper.',
+    todo: 'Nothing now: the timelines are healed like any others. Computes that use membership generations do not count a safekeeper 0, so [replace it](../guides/replacing.md) by one with another id before you turn them on. Never change the id of a safekeeper.',
   },
 };

@@ -78,7 +78,7 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
       );
     case 'SafekeeperTooOld':
       return refuse(
-        'Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. Upgrade them, or protect the cluster, so that restore replaces the replicas.',
+        'Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. Upgrade them, or give their pods restore, which replaces the replicas.',
         `kubectl safekeepers check ${flags}`,
       );
     case 'PodNotRestartable': {
