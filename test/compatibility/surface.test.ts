@@ -1,7 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { isRelease } from './releases.ts';
+import { version } from '../../package.json';
+import { isRelease, releases } from './releases.ts';
 import { publicSurface } from './surface.ts';
 
 const RELEASED = join(import.meta.dirname, 'released.txt');
@@ -18,4 +19,11 @@ test('everything that was released is still there, and every release is recorded
     due.filter((fact) => !released.has(fact)),
     'run RECORD_SURFACE=1 make test FILE=test/compatibility at the commit of the release',
   ).toEqual([]);
+});
+
+test('only the commit of a release calls itself by that version', () => {
+  const versions = releases().map((release) => release.version);
+  expect(versions.indexOf(version), 'the version in package.json, among those of the changelog').toBe(
+    isRelease() ? 0 : -1,
+  );
 });
