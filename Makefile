@@ -61,6 +61,10 @@ envtest: node_modules/.installed
 test-node: test-tools build
 	@test/node/machine during npx vitest run --config test/vitest.node.config.ts $(VITEST_ARGS)
 
+## test-release: publish to a registry on this machine, and install from there on a real node (as test-node, on amd64)
+test-release:
+	@test/node/release
+
 ## test-neon: lose disks under a whole Neon, with and without the operator (needs NEON_BIN and POSTGRES_DISTRIB_DIR; HISTORIES=all for more)
 test-neon: test-tools build
 	@npx vitest run --config test/vitest.neon.config.ts $(VITEST_ARGS)
@@ -106,9 +110,15 @@ crds: build
 	@node dist/safekeeper-operator.js crds --output-dir crds
 	@cp crds/safekeeper.dev_*.yaml $(addprefix deploy/monitoring/,dashboard.json pod-monitor.yaml prometheus-rule.yaml) deploy/chart/files/
 
-## release: build all files of a release in release/, with checksums (VERSION=1.2.3, IMAGE=address of your image)
+VERSION ?= $(shell node -p "require('./package.json').version")
+
+## release: build all files of a release in release/, with checksums (IMAGE=address of your image)
 release:
 	@deploy/release.sh "$(VERSION)" $(if $(IMAGE),"$(IMAGE)")
+
+## publish: make release, then push the image for amd64 and arm64 and the chart, and sign them (IMAGE=address, KEY=cosign.key)
+publish:
+	@deploy/publish.sh "$(VERSION)" "$(IMAGE)"
 
 ## docs: generate the pages of docs/ that come from the code, and the samples of output in all pages
 docs: test-tools build
@@ -119,4 +129,4 @@ docs: test-tools build
 picture: node_modules/.installed
 	@npx tsx scripts/docs/picture.ts
 
-.PHONY: picture test-tools image deploy example undeploy docs help demo release test test-real test-node test-neon envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-release test-real test-node test-neon envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

@@ -1,6 +1,6 @@
-# make image IMG=registry.example.com/safekeeper-operator:0.1.0
-# `make release` prints the command for several platforms.
-FROM docker.io/library/node:24-bookworm-slim AS build
+# make image IMG=registry.example.com/safekeeper-operator:0.2.0
+# The first stage runs on the builder's own CPU, and the second runs no command, so no platform needs emulation.
+FROM --platform=$BUILDPLATFORM docker.io/library/node:24-bookworm-slim AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
@@ -9,6 +9,8 @@ COPY scripts ./scripts
 COPY src ./src
 COPY demo ./demo
 RUN npm run build
+ARG TARGETARCH
+RUN npm ci --ignore-scripts --omit=dev --cpu="$(echo "$TARGETARCH" | sed s/amd64/x64/)"
 # The bundle contains everything except packages with machine code. dist/ also has the SBOM and the third-party notices.
 RUN mkdir -p /app/node_modules
 RUN cp -RL dist package.json LICENSE /app/

@@ -1,11 +1,12 @@
 #!/bin/sh
-# Builds all files of a release from the last commit in release/. Called by `make release`.
+# Builds all files of a release from the last commit in release/. Called by `make release` and publish.sh.
 set -eu
 version=${1:-}
 image=${2:-$(sed -n 's/^ *newName: *//p' deploy/image/kustomization.yaml)}
 fail() { echo "release: $*" >&2; exit 2; }
 printf %s "$version" | grep -Eq '^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$' || fail "VERSION must be like 1.2.3, not \"$version\""
-grep -q "^## $version" CHANGELOG.md || fail "CHANGELOG.md has no section \"## $version\""
+newest=$(git show HEAD:CHANGELOG.md | awk '$1 == "##" && !seen++ { print $2 }')
+[ "$newest" = "$version" ] || fail "the last commit is not $version: the first section of its CHANGELOG.md is \"$newest\""
 git show HEAD:test/compatibility/released.txt | grep -Fxq "release $version" ||
   fail "the public names of $version are not recorded: run RECORD_SURFACE=1 make test FILE=test/compatibility, and commit"
 printf %s "$image" | grep -Eq '^[a-z0-9][a-z0-9.:-]*(/[a-z0-9._-]+)*$' || fail "IMAGE must be an address without a tag, not \"$image\""
@@ -16,7 +17,6 @@ trap 'rm -rf "$work"' EXIT
 rm -rf release
 mkdir release
 out=$(cd release && pwd)
-revision=$(git rev-parse HEAD)
 git archive HEAD | tar -x -C "$work"
 cd "$work"
 npm version "$version" --no-git-tag-version --allow-same-version >/dev/null
@@ -36,10 +36,4 @@ cp dist/sbom.spdx.json dist/THIRD-PARTY-NOTICES.txt "$out"
 cd "$out"
 sha256sum -- * >SHA256SUMS
 cat SHA256SUMS
-cat <<END
-In $out. The image is built and pushed with:
-  mkdir source && tar -xzf $out/$source -C source
-  docker buildx build --platform linux/amd64,linux/arm64 --sbom=true \\
-    --label org.opencontainers.image.version=$version --label org.opencontainers.image.revision=$revision \\
-    -f source/deploy/Dockerfile -t $image:$version --push source
-END
+echo "These files are in $out."

@@ -18,21 +18,21 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
           # The tests build the earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24
           cache: npm
       # For the S3 server of the tests.
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version: stable
           cache: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
       - run: .ci/run
 
   neon:
@@ -42,14 +42,14 @@ jobs:
       NEON_IMAGE: ghcr.io/neondatabase/neon:release-9129
       COMPUTE_IMAGE: ghcr.io/neondatabase/compute-node-v17:release-compute-9073
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24
           cache: npm
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
       - name: Take the programs out of Neon's images
         run: |
           container=$(docker create "$NEON_IMAGE")
@@ -66,7 +66,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
       - run: npm audit --omit=dev --audit-level=high
@@ -82,65 +82,28 @@ jobs:
       # cosign signs with the identity of this workflow, so there is no key to keep.
       id-token: write
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with:
           node-version: 24
-      - uses: azure/setup-helm@v4
-      - uses: sigstore/cosign-installer@v4.0.0
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
-      - uses: docker/login-action@v3
+      # The runner has buildah, helm and kubectl.
+      - uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
         with:
-          registry: ghcr.io
-          username: ${{ github.actor }}
-          password: ${{ github.token }}
-      - name: Name the release
+          cosign-release: v3.0.4
+      - name: Log in to the registry
+        # buildah, helm and cosign all read Docker's credentials.
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+      - name: Publish the image and the chart, and sign them
         # Registries take lower case only.
-        run: |
-          echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
-          echo "VERSION=${GITHUB_REF_NAME#v}" >>"$GITHUB_ENV"
-      - run: make release
-      - name: Publish the image
-        run: |
-          mkdir source
-          tar -xzf "release/safekeeper-operator-source-$VERSION.tar.gz" -C source
-          docker buildx build --platform linux/amd64,linux/arm64 --sbom=true \
-            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
-            --label "org.opencontainers.image.version=$VERSION" \
-            --label "org.opencontainers.image.revision=$GITHUB_SHA" \
-            --file source/deploy/Dockerfile --tag "$IMAGE:$VERSION" --metadata-file image.json --push source
-          digest=$(jq -er '."containerimage.digest"' image.json)
-          echo "IMAGE_BY_DIGEST=$IMAGE@$digest" >>"$GITHUB_ENV"
-      - name: Publish the chart
-        run: |
-          helm push "release/safekeeper-operator-chart-$VERSION.tgz" "oci://$IMAGE/charts" 2>&1 | tee pushed.txt
-          digest=$(grep -oP '^Digest: \Ksha256:[0-9a-f]{64}$' pushed.txt)
-          echo "CHART_BY_DIGEST=$IMAGE/charts/safekeeper-operator@$digest" >>"$GITHUB_ENV"
-      - name: Sign both, and attest their SBOM
-        # By digest, because a tag could have moved. The chart has no dependencies, so its SBOM is that of the program it runs.
-        run: |
-          cosign sign --yes --recursive "$IMAGE_BY_DIGEST"
-          cosign sign --yes "$CHART_BY_DIGEST"
-          for subject in "$IMAGE_BY_DIGEST" "$CHART_BY_DIGEST"; do
-            cosign attest --yes --type spdxjson --predicate release/sbom.spdx.json "$subject"
-          done
-          cosign sign-blob --yes --bundle release/SHA256SUMS.sigstore.json release/SHA256SUMS
-      - name: Verify them as SECURITY.md tells users to
-        run: |
-          signer=(--certificate-oidc-issuer https://token.actions.githubusercontent.com
-            --certificate-identity "$GITHUB_SERVER_URL/$GITHUB_WORKFLOW_REF")
-          for subject in "$IMAGE:$VERSION" "$IMAGE/charts/safekeeper-operator:$VERSION"; do
-            cosign verify "${signer[@]}" "$subject" >/dev/null
-            cosign verify-attestation "${signer[@]}" --type spdxjson "$subject" >/dev/null
-          done
-          cosign verify-blob "${signer[@]}" --bundle release/SHA256SUMS.sigstore.json release/SHA256SUMS
+        run: make publish VERSION="${GITHUB_REF_NAME#v}" IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}"
       - name: Publish the manifest and the other files
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           flags=(--verify-tag --generate-notes)
-          if [[ $VERSION == *-* ]]; then flags+=(--prerelease); fi
+          if [[ $GITHUB_REF_NAME == *-* ]]; then flags+=(--prerelease); fi
           gh release create "$GITHUB_REF_NAME" "${flags[@]}" release/*

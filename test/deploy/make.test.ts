@@ -37,8 +37,17 @@ test.each([
   [['image', 'IMG=operator:1'], 'names no registry'],
   [['image', 'IMG=localhost:5000/operator', 'LOAD=kind'], 'a tag other than latest'],
   [['image', `IMG=${IMG}`, 'LOAD=yes'], 'LOAD must be kind or minikube'],
+  [['publish', 'KEY=cosign.key'], 'IMAGE must be an address in a registry'],
+  [['publish', 'IMAGE=registry.example.com/operator'], 'KEY must name a private key'],
+  [['release', 'VERSION=0.1.0'], 'the last commit is not 0.1.0'],
 ])('make %j is refused before anything runs', (args, message) => {
   expect(make(...args)).toMatchObject({ status: 2, stdout: '', stderr: expect.stringContaining(message) });
+});
+
+test('every action of the workflow is pinned by its hash', () => {
+  const actions = readFileSync(join(ROOT, '.github/workflows/ci.yaml'), 'utf8').match(/(?<=uses: ).*/g) ?? [];
+  expect(actions.length).toBeGreaterThan(0);
+  expect(actions.filter((action) => !/@[0-9a-f]{40} # v[\d.]+$/.test(action))).toEqual([]);
 });
 
 test.each(readdirSync(join(ROOT, 'deploy/chart/files')))(

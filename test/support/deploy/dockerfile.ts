@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cp, mkdir, symlink } from 'node:fs/promises';
+import { cp, mkdir, rm, symlink } from 'node:fs/promises';
 import { basename, join, posix } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -25,7 +25,7 @@ export async function followDockerfile(text: string, context: string, scratch: s
   let current: StageState | undefined;
   for (const { name, rest } of instructionsOf(text)) {
     if (name === 'FROM') {
-      const [, image, alias] = /^(\S+)(?:\s+AS\s+(\S+))?$/.exec(rest) ?? [];
+      const [, image, alias] = /^(?:--platform=\S+\s+)?(\S+)(?:\s+AS\s+(\S+))?$/.exec(rest) ?? [];
       if (image === undefined) throw new Error(`FROM ${rest}`);
       const root = join(scratch, `stage-${stages.size}`);
       await mkdir(root, { recursive: true });
@@ -83,6 +83,7 @@ async function follow(
     case 'CMD':
       stage.command = JSON.parse(rest) as string[];
       return;
+    case 'ARG':
     case 'ENV':
     case 'LABEL':
     case 'EXPOSE':
@@ -114,7 +115,10 @@ async function copy(
 
 async function run(stage: StageState, command: string, context: string): Promise<void> {
   const cwd = join(stage.root, stage.workdir);
-  if (/^npm ci\b/.test(command)) return await symlink(join(context, 'node_modules'), join(cwd, 'node_modules'));
+  if (/^npm ci\b/.test(command)) {
+    await rm(join(cwd, 'node_modules'), { force: true });
+    return await symlink(join(context, 'node_modules'), join(cwd, 'node_modules'));
+  }
   const below = command.replaceAll(/(?<=\s)\/(?=\w)/g, `${stage.root}/`);
   await promisify(execFile)('sh', ['-ec', below], { cwd });
 }
