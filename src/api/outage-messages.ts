@@ -50,5 +50,7 @@ export function withOutages(
   const added = describeOutages(protection).map(({ text, command }) =>
     command === undefined ? text : `${text} "kubectl safekeepers ${command} -n ${namespace}".`,
   );
-  return message === undefined ? undefined : cut([message, ...added].join(' '));
+  if (message === undefined || added.length === 0) return message;
+  // What is known of the node replaces the guess from the scheduler's message.
+  return cut([message.replace(/; if the node of its volume is gone for good, run `[^`]*`/, ''), ...added].join(' '));
 }

@@ -95,7 +95,16 @@ function factsWith({
     },
   };
   const operator = { delayMs: 600_000, heldBy: undefined };
-  const around = { nodes, candidates: nodes, neighbours: [], volumes: [], classes: [LOCAL], next: PENDING };
+  const around = {
+    nodes,
+    candidates: nodes,
+    neighbours: [],
+    ended: [],
+    foreign: [],
+    volumes: [],
+    classes: [LOCAL],
+    next: PENDING,
+  };
   const own = { id: 3, claim: CLAIM, volume: VOLUME, outage: OUTAGE, decided: undefined, successorProblem: undefined };
   return { view, operator, nowMs, ...around, ...own, ...rest };
 }
@@ -156,6 +165,7 @@ describe('the decision', () => {
     ['on no PersistentVolumeClaim', { claim: undefined }],
     ['nothing would create', { pods: [pod(3, { metadata: { ownerReferences: [] }, status: UNREADY })] }],
     ['uses claim data-sk-0, too', { claim: { ...CLAIM, metadata: { name: 'data-sk-0' } } }],
+    ['pod backup uses claim', { foreign: [pod(3, { metadata: { name: 'backup' } })] }],
     ['replaced by another one', { spec: { replace: [{ safekeeper: 3, by: 4 }] } }],
   ])('nobody begins: %s', (why, changes) => {
     expect(planNewDisk(factsWith({ ...changes, ...PERSON }))).toEqual(refusal(why));
@@ -228,6 +238,7 @@ describe('the steps', () => {
     ['a pending pod goes before it', { pods: [PENDING] }, { kind: 'DeletePod', pod: PENDING, how: 'Delete' }],
     ['and need not be back', { pods: [], next: undefined }, { kind: 'DeleteClaim' }],
     ['the old pod goes by force', { claim: ENDING }, { kind: 'DeletePod', pod: OLD_POD, how: 'Force' }],
+    ['so does one that has ended', { claim: ENDING, pods: [fit], ended: [OLD_POD] }, { pod: OLD_POD, how: 'Force' }],
     ['not while another is down', { claim: ENDING, second: { reachable: false } }, { kind: 'Hold' }],
     ['nor after a sign of life', { claim: ENDING, outage: { ...OUTAGE, signOfLife: 'it responds' } }, { kind: 'Hold' }],
     ['a kubelet is asked', { claim: ENDING, ...back }, { kind: 'DeletePod', how: 'Delete' }],

@@ -99,6 +99,7 @@ test.each([
     nodes.deleteObject('node-3');
     await world.pass(3 * DELAY_S);
     expect(outageOf(world)).toMatchObject({ state: 'Deleted', signOfLife: expect.stringContaining(sign) });
+    expect(world.resources.status.message).toMatch(/^(?!.*--new-disk).*cannot be scheduled.*still runs there/);
     await expect(orderNewDisk(world)).rejects.toThrow('still runs on node node-3');
     expect(nodes.writes).toEqual([]);
     nodes.fail('node-3', 'Off');

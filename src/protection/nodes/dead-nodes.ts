@@ -143,6 +143,7 @@ export class DeadNodes {
     if (confirmed === undefined || !isLeading()) return { facts, step };
     const done = await takeStep(client, evidence.namespace, confirmed, round.signal);
     if (done === undefined) return { facts, step };
+    this.recent.surroundings.forget();
     requestReconcile();
     const result = { facts, step: { kind: 'Await', what: 'Release' } } as const;
     if (confirmed.kind === 'DeletePod') {

@@ -1,5 +1,6 @@
 import type { V1StorageClass } from '@kubernetes/client-node';
 import type { NewDisk, Outage } from '../../api/outages.ts';
+import { matchesSelector } from '../../api/pod-selection.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { type Claim, CLAIMS } from '../../kube/core-objects.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
@@ -8,7 +9,7 @@ import { listAll, unlessMissing } from '../api-calls.ts';
 import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
-import { type Pod, PODS } from '../pods/pod.ts';
+import { hasEnded, type Pod, PODS } from '../pods/pod.ts';
 import { whyNotOn } from '../pods/scheduling.ts';
 import { successorOf } from '../pods/successor.ts';
 import { readOwners } from '../pods/workloads.ts';
@@ -37,6 +38,9 @@ export interface Surroundings {
   /** Nodes that it may fit, and the pods on them. */
   readonly candidates: readonly Node[];
   readonly neighbours: readonly Pod[];
+  /** Pods of the namespace that a view leaves out: the cluster's that have ended, and those of others. Both hold their claims. */
+  readonly ended: readonly Pod[];
+  readonly foreign: readonly Pod[];
 }
 
 /** All that the replacement of one safekeeper's volume is decided on. */
@@ -88,18 +92,23 @@ export async function readSurroundings(
   signal: AbortSignal,
 ): Promise<Surroundings> {
   const pods = podsOf(view, id).slice(0, 1);
-  const [nodes, volumes, classes, owners] = await Promise.all([
+  const [nodes, volumes, classes, owners, all] = await Promise.all([
     listAll(client, NODES, undefined, signal),
     listAll(client, VOLUMES, undefined, signal),
     listAll(client, STORAGE_CLASSES, undefined, signal),
     readOwners(client, view.namespace, pods, signal),
+    listAll(client, PODS, view.namespace, signal),
   ]);
   const [next] = pods.map((pod) => successorOf(pod, owners.get(pod)?.workload));
   const candidates = nodes
     .filter((node) => next !== undefined && whyNotOn(next, node, { nodes: [node], pods: [] }) === undefined)
     .slice(0, CANDIDATES_MAX);
   const neighbours = await mapBounded(candidates, READ_CONCURRENCY, (node) => podsOn(client, node, signal));
-  return { nodes, volumes, classes, next, candidates, neighbours: neighbours.flat() };
+  const { source } = view.spec;
+  const isOurs = (pod: Pod) =>
+    source.kind === 'pods' && matchesSelector(source.pods.selector, pod.metadata.labels ?? {});
+  const [ended, foreign] = [all.filter((pod) => isOurs(pod) && hasEnded(pod)), all.filter((pod) => !isOurs(pod))];
+  return { nodes, volumes, classes, next, candidates, neighbours: neighbours.flat(), ended, foreign };
 }
 
 /** With the permissions of one namespace, what the others use is unknown. */

@@ -51,9 +51,10 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
   const retain = volume !== undefined && volume.spec?.persistentVolumeReclaimPolicy !== 'Retain';
   if (retain) return { kind: 'Retain', volume };
   // A pod without a node does not hold the claim, and would take the new one as it is.
-  const [holder, unfit] = [usersOf(facts, decided).find(isScheduled), unfitPod(facts, decided)];
+  const unfit = unfitPod(facts, decided);
   if (unfit !== undefined) return deletePod(facts, unfit);
   if (isIntact) return { kind: 'DeleteClaim', claim };
+  const holder = [...facts.view.pods, ...facts.ended].find((pod) => usesClaim(pod, decided.claim) && isScheduled(pod));
   return holder === undefined ? { kind: 'Await', what: 'Release' } : deletePod(facts, holder);
 }
 
@@ -91,10 +92,12 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
 }
 
-function whyNotOurs({ view, id }: DiskFacts, pod: Pod, { metadata: { name } }: Claim): string | undefined {
+function whyNotOurs({ view, id, foreign }: DiskFacts, pod: Pod, { metadata: { name } }: Claim): string | undefined {
   if (isReplaced(view, id)) return `safekeeper ${id} is replaced by another one`;
   if (workloadOf(pod) === undefined) return `nothing would create pod ${pod.metadata.name} again`;
-  const sharing = view.pods.find((other) => idOf(view, other) !== id && usesClaim(other, name));
+  const sharing = [...view.pods.filter((other) => idOf(view, other) !== id), ...foreign].find((other) =>
+    usesClaim(other, name),
+  );
   return sharing === undefined ? undefined : `pod ${sharing.metadata.name} uses claim ${name}, too`;
 }
 

@@ -54,7 +54,7 @@ export class Outages {
       const stored = view.status.internal?.places?.find(({ safekeeper }) => safekeeper === id);
       const last = stored ?? { safekeeper: id, podUid, node, url: url === '' ? undefined : url };
       const same = serving ?? pods.find(({ metadata }) => metadata.uid === last.podUid);
-      const place = same === undefined ? last : placeOf(view, id, same);
+      const place = same?.status?.podIP === undefined ? last : placeOf(view, id, same);
       const outage = serving === undefined ? await this.outageAt(place, view, cluster, signal) : undefined;
       const next = pods.find(({ metadata, spec }) => metadata.uid !== place.podUid && spec.nodeName !== undefined);
       const hasMoved = next !== undefined && same === undefined && (outage === undefined || this.isSilent(id));

@@ -237,7 +237,7 @@ export class Nodes {
     const metadata = { name: nameOf(safekeeper), labels: POD_LABELS };
     const status = {
       phase: 'Pending',
-      conditions: [{ type: 'PodScheduled', status: 'False', message: 'no node fits' }],
+      conditions: [{ type: 'PodScheduled', status: 'False', message: "didn't match PersistentVolume's node affinity" }],
     };
     kubernetes.put('pods', { ...protection!.admit({ apiVersion: 'v1', kind: 'Pod', metadata }), status });
   }
