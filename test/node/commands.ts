@@ -57,6 +57,11 @@ export async function clone(): Promise<void> {
   await run(`mkdir -p ${CLONE}; ${files} | tar -x -C ${CLONE}; ln -sfn "$PWD/node_modules" ${CLONE}/`, REPOSITORY);
 }
 
+/** `on`, `off`, `cut api` and so on, as `machine` explains. */
+export async function onNode(name: string, order: string): Promise<void> {
+  await promisify(execFile)(MACHINE, ['node', name, ...order.split(' ')]);
+}
+
 export async function cutPower(): Promise<void> {
   await promisify(execFile)(MACHINE, ['power-cut']);
 }

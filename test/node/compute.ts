@@ -16,6 +16,9 @@ const DIRECTORY = join(NODE_VOLUMES, '../compute');
 const LOGS = join(NODE_VOLUMES, '../../log');
 const PSQL = [join(POSTGRES_DISTRIB_DIR, 'v17/bin/psql'), '-XAtq', 'postgresql://cloud_admin@127.0.0.1:55433/postgres'];
 const COMMIT_INTERVAL_MS = 100;
+/** What the manual promises. Waiting for a cached name would take up to 30 s. */
+const PAUSE_MAX_S = 2;
+const BASELINE_MS = 10_000;
 
 /**
  * A compute that commits ten rows a second, and finds its safekeepers by names that the node's DNS caches for 30 s. With NEON_BIN it
@@ -43,8 +46,20 @@ export class Compute {
     await expect.poll(() => this.rowCount).toBeGreaterThan(goal);
   }
 
+  /** A busy machine pauses commits by itself. The baseline is the longest such pause, before the steps and after them. */
+  async expectNoPause(what: string, steps: () => Promise<unknown>): Promise<void> {
+    const beforeS = await this.longestPauseDuring(() => sleep(BASELINE_MS));
+    const pauseS = await this.longestPauseDuring(steps);
+    const baselineS = Math.max(beforeS, await this.longestPauseDuring(() => sleep(BASELINE_MS)));
+    const who = isReal ? "Neon's compute" : 'stand-in';
+    console.log(
+      `${what}: commits paused for at most ${pauseS.toFixed(1)} s, and ${baselineS.toFixed(1)} s at rest (${who})`,
+    );
+    expect(pauseS).toBeLessThan(PAUSE_MAX_S + baselineS);
+  }
+
   /** The longest time without an acknowledged commit. */
-  async longestPauseDuring(steps: () => Promise<unknown>): Promise<number> {
+  private async longestPauseDuring(steps: () => Promise<unknown>): Promise<number> {
     const first = this.rowCount - 1;
     await steps();
     await this.untilCommitting();

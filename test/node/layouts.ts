@@ -94,11 +94,17 @@ export const LAYOUTS: readonly Layout[] = [
   },
 ];
 
+export interface Placement {
+  readonly storageClassName?: string;
+  readonly affinity?: object;
+}
+
 /**
  * One StatefulSet whose pods computes find by the names of a headless Service. Without a storage broker they are agents, behind the
  * stand-in for a WAL service.
  */
-export function namedSafekeepers(image: string, broker: string | undefined): object[] {
+export function namedSafekeepers(image: string, broker: string | undefined, placement: Placement = {}): object[] {
+  const { storageClassName, affinity } = placement;
   const pod = podSpec(image, '${HOSTNAME##*-}');
   const [container] = pod.containers;
   const line = container!.command[2]!;
@@ -109,6 +115,7 @@ export function namedSafekeepers(image: string, broker: string | undefined): obj
   const volumeMounts = [...container!.volumeMounts, { name: 'stand-in', mountPath: '/stand-in' }];
   const spec = {
     ...pod,
+    affinity,
     containers: [{ ...container, command: ['sh', '-c', command], volumeMounts }],
     volumes: [{ name: 'stand-in', configMap: { name: 'stand-in' } }],
   };
@@ -118,7 +125,7 @@ export function namedSafekeepers(image: string, broker: string | undefined): obj
       replicas: 3,
       serviceName: 'sk',
       updateStrategy: { type: 'RollingUpdate' },
-      volumeClaimTemplates: [{ metadata: { name: 'wal' }, spec: CLAIM }],
+      volumeClaimTemplates: [{ metadata: { name: 'wal' }, spec: { ...CLAIM, storageClassName } }],
     }),
   ];
 }

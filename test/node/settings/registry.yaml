@@ -1,3 +1,3 @@
 version: 0.1
-http: { addr: "127.0.0.1:5000" }
+http: { addr: ":5000" }
 storage: { filesystem: {} }

@@ -1,0 +1,143 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { HOSTNAME, volumeOn } from '../support/protection/nodes.ts';
+import { follow, onNode, run } from './commands.ts';
+import { Compute, isReal } from './compute.ts';
+import { kubectl, NAMES, SLOW, startNamedSafekeepers, status, untilOpen, volumeOf } from './named-safekeepers.ts';
+import { explainFailure, removeAll } from './safekeepers.ts';
+
+// Safekeepers 1, 2 and 3 begin on node2, node3 and node4. node1 has the operator and the compute, and is the spare.
+const FURTHER = ['node2', 'node3', 'node4'];
+const DELAY_S = 20;
+const REPAIR = 'kubectl safekeepers repair 3 --new-disk -n neon --yes';
+
+const compute = new Compute();
+const outage = (field: string) => status(`protection.outages[0].${field}`);
+const nodes = () => kubectl('get pods -o jsonpath={..nodeName}');
+const setDelay = (value: string | null) =>
+  kubectl(
+    `patch skc neon --type=merge --patch='${JSON.stringify({ spec: { protection: { replaceVolumesAfter: value } } })}'`,
+  );
+
+function volume(name: string, node: string, claim?: string): object {
+  mkdirSync(join(process.env['NODE_VOLUMES'] ?? '', name));
+  const { spec, ...rest } = volumeOn(name, node);
+  const claimRef = claim === undefined ? undefined : { namespace: 'neon', name: claim };
+  return { ...rest, spec: { ...spec, claimRef, local: { path: `/var/lib/volumes/${name}` } } };
+}
+
+async function untilSafe(): Promise<void> {
+  await expect.poll(() => status('message'), SLOW).toMatch(/^Safe/);
+  await untilOpen();
+}
+
+/** For twice the delay. */
+async function expectSignOfLife(sign: string): Promise<void> {
+  await expect.poll(() => outage('signOfLife'), SLOW).toContain(sign);
+  for (
+    const endMs = performance.now() + 2 * DELAY_S * 1_000;
+    performance.now() < endMs;
+    await compute.untilCommitting()
+  )
+    expect(await kubectl('get pvc -o jsonpath={..deletionTimestamp}')).toBe('');
+}
+
+beforeAll(async () => {
+  await removeAll();
+  await run('make build image deploy; npm install --global --ignore-scripts .; kubectl create namespace neon');
+  for (const node of FURTHER) await onNode(node, 'on');
+  const type = { apiVersion: 'storage.k8s.io/v1', kind: 'StorageClass', metadata: { name: 'local' } };
+  const items = [
+    { ...type, provisioner: 'kubernetes.io/no-provisioner', volumeBindingMode: 'WaitForFirstConsumer' },
+    ...FURTHER.map((node, ordinal) => volume(`first-${node}`, node, `wal-sk-${ordinal}`)),
+    ...['node1', ...FURTHER].map((node) => volume(`spare-${node}`, node)),
+  ];
+  await run(`kubectl create -f - <<<'${JSON.stringify({ apiVersion: 'v1', kind: 'List', items })}'`);
+  // Left alone, the scheduler would put a successor beside safekeeper 2.
+  const preference = { matchExpressions: [{ key: HOSTNAME, operator: 'In', values: ['node3'] }] };
+  const nodeAffinity = { preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, preference }] };
+  await startNamedSafekeepers({ storageClassName: 'local', affinity: { nodeAffinity } });
+});
+beforeEach(explainFailure);
+afterAll(async () => {
+  compute.stop();
+  for (const node of FURTHER) await onNode(node, 'off');
+  await run(`kubectl delete nodes ${FURTHER.join(' ')} --ignore-not-found
+    kubectl delete statefulset,pods --all -n neon --force --ignore-not-found`);
+});
+
+test('one command protects the safekeepers, and turns the replacement of volumes on', async () => {
+  await compute.start(NAMES);
+  await follow('docs/start/install.md', 'Protect them', { '^kubectl': 'set +o pipefail; kubectl' });
+  await untilSafe();
+  expect(await kubectl('get skc neon -o jsonpath={.spec.protection.replaceVolumesAfter}')).toBe('10m');
+  expect(await nodes()).toBe('node2 node3 node4');
+  await setDelay(`${DELAY_S}s`);
+});
+
+test('a partition replaces nothing', async () => {
+  await compute.expectNoPause('a partition', async () => {
+    await onNode('node2', 'cut api');
+    await expectSignOfLife('it responds at');
+    // The stand-in acknowledges no WAL.
+    if (isReal) {
+      await onNode('node2', 'cut node1-pods');
+      await expectSignOfLife('it acknowledges WAL');
+    }
+    await onNode('node2', 'reconnect');
+    await untilSafe();
+  });
+  expect(await volumeOf(0)).toBe('first-node2');
+});
+
+test('a node dies: three replicas within two minutes after the delay, on nodes of their own', async () => {
+  await compute.expectNoPause('a dead node', async () => {
+    await onNode('node2', 'off');
+    await expect
+      .poll(() => status('message'), SLOW)
+      .toMatch(/Node node2 of safekeeper 1 has been NotReady.*beginning at/);
+    const dueMs = Date.parse(await outage('silentSince')) + DELAY_S * 1_000;
+    await untilSafe();
+    console.log(`safe ${Math.round((Date.now() - dueMs) / 1_000)} s after the delay`);
+    expect(Date.now() - dueMs).toBeLessThan(120_000);
+  });
+  expect(await nodes()).toBe('node1 node3 node4');
+  expect(await status('protection.retainedVolumes[*].volume')).toBe('first-node2');
+  expect(await run("kubectl get pv first-node2 -o jsonpath='{.status.phase} {..persistentVolumeReclaimPolicy}'")).toBe(
+    'Released Retain',
+  );
+});
+
+test('it returns with its old disk', async () => {
+  await compute.expectNoPause('a node that returns', () => onNode('node2', 'on'));
+  expect([await nodes(), await status('message')]).toEqual(['node1 node3 node4', expect.stringMatching(/^Safe/)]);
+});
+
+test('without the setting, the command refuses while a deleted Node still confirms commits', async () => {
+  await setDelay(null);
+  await onNode('node4', 'cut api');
+  await run('kubectl delete node node4');
+  await expect.poll(nodes, SLOW).toBe('node1 node3');
+  await expect
+    .poll(() => status('message'), SLOW)
+    .toMatch(/Node node4 of safekeeper 3 has been deleted.*still runs there/);
+  await expect(run(REPAIR)).rejects.toThrow('refused: safekeeper 3 still runs on node node4');
+  expect(await volumeOf(2)).toBe('first-node4');
+});
+
+test('once it is silent, the status names a command that works, and the old process may return', async () => {
+  await compute.expectNoPause('repair --new-disk', async () => {
+    await onNode('node4', 'cut all');
+    await expect.poll(() => status('message'), SLOW).toContain(`"${REPAIR.replace(' --yes', '')}"`);
+    console.log(await follow('docs/guides/dead-nodes.md', 'Without the setting', { '-n neon': '-n neon --yes 2>&1' }));
+    await untilSafe();
+    await onNode('node4', 'reconnect');
+  });
+  await untilSafe();
+  expect(await nodes()).toBe('node1 node3 node2');
+});
+
+test.runIf(isReal)('no acknowledged row is lost', async () => {
+  expect(await compute.countLostRows()).toBe(0);
+});
