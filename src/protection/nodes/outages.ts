@@ -54,7 +54,7 @@ export class Outages {
       const stored = view.status.internal?.places?.find(({ safekeeper }) => safekeeper === id);
       const last = stored ?? { safekeeper: id, podUid, node, url: url === '' ? undefined : url };
       const same = serving ?? pods.find(({ metadata }) => metadata.uid === last.podUid);
-      const place = same?.status?.podIP === undefined ? last : placeOf(view, id, same);
+      const place = hasAddress(same) ? placeOf(view, id, same) : last;
       const outage = serving === undefined ? await this.outageAt(place, view, cluster, signal) : undefined;
       const next = pods.find(({ metadata, spec }) => metadata.uid !== place.podUid && spec.nodeName !== undefined);
       const hasMoved = next !== undefined && same === undefined && (outage === undefined || this.isSilent(id));
@@ -117,6 +117,10 @@ export class Outages {
       watch.dueMs = clock.monotonicMs() + PROBE_INTERVAL_MS;
     }
   }
+}
+
+function hasAddress(pod: Pod | undefined): pod is Pod & { readonly status: { readonly podIP: string } } {
+  return pod?.status?.podIP !== undefined;
 }
 
 /** By IP address, because DNS drops the name of a pod that is not ready. */
