@@ -101,18 +101,18 @@ describe('the result', () => {
     [all, 'Everything', 0, 0],
     [nothing, 'Everything', 0, 0],
     [{ ...nothing, notOurs: 2 }, 'NoneOurs', 0, 0],
-    [{ ...nothing, notOurs: 2, failed: 1, keepingFromStart: 1 }, 'Nothing', 1, 0],
+    [{ ...nothing, notOurs: 2, failed: 1, keepingFromStart: 1 }, 'Nothing', 1, 1],
     [{ ...all, refused: 1 }, 'Part', 4, 0],
     [{ ...all, untried: 1 }, 'Part', 4, 0],
     [{ ...all, unknown: ['http://sk-1: unreachable'] }, 'Part', 4, 0],
     [{ ...all, onDisk: 3, stopped: { reason: 'DiskFull', message: '' } }, 'Part', 4, 0],
     [{ ...all, untried: 1, stopped: { reason: 'Interrupted', message: '' } }, 'Part', 4, 4],
     [{ ...nothing, kept: 1, failed: 1 }, 'Part', 4, 0],
-    // What would vote is sealed.
-    [{ ...nothing, failed: 1, keepingFromStart: 1 }, 'Nothing', 1, 0],
+    // Nothing would lift a seal.
+    [{ ...nothing, failed: 1, keepingFromStart: 1 }, 'Nothing', 1, 1],
     [{ ...nothing, failed: 1 }, 'Nothing', 1, 0],
     [{ ...nothing, unknown: ['http://sk-1: unreachable'], mayLackMore: true }, 'Nothing', 1, 1],
-    [{ ...nothing, refused: 1, failed: 1, keepingFromStart: 1 }, 'Refused', 3, 0],
+    [{ ...nothing, refused: 1, failed: 1, keepingFromStart: 1 }, 'Refused', 3, 3],
     // It has timelines, and its peers do not say whether these are whole.
     [{ ...nothing, onDisk: 1, refused: 1, keepingFromStart: 1 }, 'Refused', 3, 0],
     [{ ...nothing, onDisk: 1, stopped: { reason: 'SafekeeperIdConflict', message: '' } }, 'Refused', 3, 3],

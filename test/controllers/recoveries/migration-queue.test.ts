@@ -83,7 +83,7 @@ test('a timeline that needs no migration any more leaves the queue, even if its 
   const executor = new Executor({} as never);
   for (let each = 0; each < MIGRATIONS_MAX; each++)
     await executor.act(
-      { key: key(each), cluster, tracking: {}, status: {} } as never,
+      { key: key(each), cluster, timeline: TIMELINE, tracking: {}, status: {} } as never,
       { actions: [], planned: { plan: { kind: 'Settled' }, replicas: [] } } as never,
       new AbortController().signal,
     );
