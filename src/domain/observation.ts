@@ -50,6 +50,8 @@ export type Answer =
       readonly seal?: 'Managed' | 'Unmanaged';
       /** The safekeeper does not run yet, and its `restore` says so. */
       readonly isRestoring?: true;
+      /** Its container has started again by itself, so the `restore` of its pod has not looked at the disk. */
+      readonly hasSkippedRestore?: true;
       /** It says "deleted", because a rescue has excluded it. */
       readonly isExcluded?: true;
     }

@@ -84,7 +84,21 @@ function spoil(world: World, id: number, timelineIndex: number, how: 'Corrupt' |
   if (how === 'Damaged') replica.damage = { atMs: world.time.nowMs, position: replica.commit };
   if (how === 'Hollow') safekeeper.disk.set(timeline, emptyReplica());
   safekeeper.start(world.time.wallMs);
+  world.pods.countRestart(id);
 }
+
+test('a replica that is missing after a crash is repaired without the grace period, and without a pull', async () => {
+  await scenario(PROTECTED, async (world, referee) => {
+    await adopt(world);
+    world.resources.edit({ recovery: { gracePeriod: '10m' } });
+    const copiers: string[] = [];
+    world.neon.on('copy', ({ by }) => copiers.push(by));
+    spoil(world, 2, 0, 'Corrupt');
+    referee.noteDisturbance();
+    expect(await world.within(45, () => isAllWell(world)), world.resources.describe()).toBe(true);
+    expect(copiers).toEqual(['restore']);
+  });
+});
 
 test.each([
   ['Corrupt', 0, 'never'],
@@ -373,7 +387,7 @@ test('damages in a row are each repaired within two minutes, with a record, and 
         .list('events')
         .reduce((sum, event) => sum + (event.reason === reason ? Number(event.count) : 0), 0);
     expect(count('PodReplaced'), eventsOf(world).join('\n')).toBe(3 + 12);
-    const repairs = protectionOf(world).history?.filter(({ cause }) => cause === 'ReplicaCorrupt');
+    const repairs = protectionOf(world).history?.filter(({ cause }) => cause === 'ReplicaLost');
     expect(repairs?.map(({ result }) => result)).toEqual(Array(12).fill('Succeeded'));
   });
 });

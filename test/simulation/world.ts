@@ -40,7 +40,7 @@ export class World {
   private readonly random: Random;
   /** Unprotected safekeepers that run `restore` before their starts, until their disks are complete. */
   private readonly restoring = new Set<Safekeeper>();
-  private readonly pods = new Pods(this.kubernetes);
+  readonly pods = new Pods(this.kubernetes);
 
   constructor(setup: Setup, seed: number, print?: (line: string) => void) {
     this.setup = setup;

@@ -206,16 +206,20 @@ export class ClusterRuntime {
 
   /** Whether a replica that the safekeeper does not find is sealed. Of many seals its pod names only the first. */
   sealOf(id: SafekeeperId, { timelineId }: TenantTimelineId): 'Managed' | 'Unmanaged' | undefined {
-    const url = this.safekeepers.get(id)?.url;
-    const sealed = this.podSearch?.pods?.find((pod) => pod.url === url)?.sealed;
+    const sealed = this.podOf(id)?.sealed;
     if (sealed === undefined || (sealed.count === sealed.timelines.length && !sealed.timelines.includes(timelineId)))
       return undefined;
     return sealed.isManaged && this.spec.protection?.injectRestore === true ? 'Managed' : 'Unmanaged';
   }
 
-  storageReaderOf(id: SafekeeperId): SafekeeperPod['storageReader'] {
+  /** Whether its container has restarted, which runs no init container. */
+  hasSkippedRestore(id: SafekeeperId): boolean {
+    return this.spec.protection?.injectRestore === true && (this.podOf(id)?.restarts ?? 0) > 0;
+  }
+
+  podOf(id: SafekeeperId): SafekeeperPod | undefined {
     const url = this.safekeepers.get(id)?.url;
-    return url === undefined ? undefined : this.podSearch?.pods?.find((pod) => pod.url === url)?.storageReader;
+    return url === undefined ? undefined : this.podSearch?.pods?.find((pod) => pod.url === url);
   }
 
   enqueue({ name }: TimelineRecord, priority: Priority): void {

@@ -23,6 +23,9 @@ export function repairTarget(planned: Planned): SafekeeperId | undefined {
 export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   if (plan.kind === 'Wait' && (plan.stalled === 'DonorAtSegmentBoundary' || plan.stalled === 'RecoveryKeepsFailing'))
     return replicas.find(({ state }) => state === 'Lost')?.id;
+  // `restore` needs no grace period, and only the disk shows whether a pull can work.
+  if (plan.kind === 'Wait' && plan.reason === 'GracePeriod')
+    return replicas.find(({ mayBeUnloaded }) => mayBeUnloaded === true)?.id;
   if (plan.kind !== 'Blocked') return undefined;
   return (
     plan.stuck ??

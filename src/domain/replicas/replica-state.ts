@@ -21,6 +21,8 @@ export interface Replica {
   readonly status: ReplicaStatus | undefined;
   /** Why it is not Present, for people; empty when it is. */
   readonly message: string;
+  /** A lost replica that was there before its safekeeper crashed. It may still be on the disk, and then no pull can replace it. */
+  readonly mayBeUnloaded?: boolean;
 }
 
 /** Message of a new member without the timeline, which has probably never had it. For the rules it counts as lost. */
@@ -57,12 +59,11 @@ function judge(
   const absent = (state: ReplicaStateKind, message: string): Replica => ({ id, state, status: undefined, message });
   switch (answer.kind) {
     case 'NotFound':
-      return absent(
-        'Lost',
-        answer.seal === undefined
-          ? 'the safekeeper reports that it has no such timeline'
-          : 'it is sealed, so it does not vote',
-      );
+      if (answer.seal !== undefined) return absent('Lost', 'it is sealed, so it does not vote');
+      return {
+        ...absent('Lost', 'the safekeeper reports that it has no such timeline'),
+        ...(answer.hasSkippedRestore === true && recorded.has(id) ? { mayBeUnloaded: true } : {}),
+      };
     case 'NotLoaded':
       return absent('Corrupt', 'a directory of this timeline is on its disk but could not be loaded');
     case 'Deleted':

@@ -1,3 +1,4 @@
+import type { Pod } from '../../../src/protection/pods/pod.ts';
 import { nodeNamed } from '../../support/protection/nodes.ts';
 import type { Kubernetes, Stored } from './kubernetes.ts';
 
@@ -59,6 +60,15 @@ export class Pods {
     ];
     const status = initStatus(pod, { terminated: { exitCode: 0, message, startedAt, finishedAt } });
     this.kubernetes.patch('pods', nameOf(ordinal), { status });
+  }
+
+  /** The kubelet has started the safekeeper's container again. */
+  countRestart(ordinal: number): void {
+    const { status } = (this.kubernetes.get('pods', nameOf(ordinal)) ?? {}) as Partial<Pod>;
+    if (status === undefined) return;
+    const restartCount = (status.containerStatuses?.[0]?.restartCount ?? 0) + 1;
+    const containerStatuses = [{ name: 'safekeeper', restartCount, state: { running: {} } }];
+    this.kubernetes.patch('pods', nameOf(ordinal), { status: { containerStatuses } });
   }
 
   private probe(): void {
