@@ -14,6 +14,8 @@ import type { Site } from './site.ts';
 const A_SEGMENT_OF_WAL =
   "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 260)";
 
+const BEFORE_SEEDS = new Set(['Planned', 'Uploading', 'Probing', 'Replaying']);
+
 function partialSegments({ neon }: Site, { timeline }: Branch): string[] {
   return readdirSync(join(REMOTE, neon.tenant, timeline)).filter((name) => name.endsWith('.partial'));
 }
@@ -32,9 +34,20 @@ async function rescueAll(site: Site): Promise<void> {
   const uploads = site.branches.map((branch) => partialSegments(site, branch));
   for (const branch of site.branches)
     site.check((await untilPlanned(site, branch)).readsPartialSegments, 'the plan does not look for partial segments');
-  await site.kubernetes!.command('rescue', '--yes');
-  for (const [at, branch] of site.branches.entries())
-    for (const name of uploads[at]!) site.check(partialSegments(site, branch).includes(name), `${name} is gone`);
+  // A seed's own uploads may have the name of an old one, and replace it. Seeds come after the pageserver has uploaded that WAL.
+  const watched = site.branches.map(async (branch, at) => {
+    let left = uploads[at]!;
+    const isSeeding = async () => {
+      const now = partialSegments(site, branch);
+      const { status } = await site.kubernetes!.timelineObject(branch.timeline);
+      if (!BEFORE_SEEDS.has(status.rescue.phase)) return true;
+      left = now;
+      return false;
+    };
+    await until('the seeding', isSeeding);
+    for (const name of uploads[at]!) site.check(left.includes(name), `${name} is gone before the seeding`);
+  });
+  await Promise.all([site.kubernetes!.command('rescue', '--yes'), ...watched]);
   await site.neon.killPageserver();
   await site.neon.startPageserver();
 }

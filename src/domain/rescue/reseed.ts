@@ -184,8 +184,13 @@ function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): Res
 }
 
 function uploadAgain(scene: Scene): RescueStep | undefined {
-  const { input, rescue, position } = scene;
-  const isSettled = rescue.phase === 'Replaying' || (position.lowestLsn === rescue.lsn && isSaved(scene));
+  const { input, rescue, position, replicas, seed } = scene;
+  // The pageserver may find the relay that `restore` has planted before the operator does.
+  const isRelayed =
+    isProbedByRestore(rescue) &&
+    position.lowestLsn >= rescue.lsn &&
+    replicas.some(({ status }) => isRelayFrom(status, seed));
+  const isSettled = rescue.phase === 'Replaying' || isRelayed || (position.lowestLsn === rescue.lsn && isSaved(scene));
   return isSettled ? undefined : enter(input, rescue, 'Uploading');
 }
 

@@ -54,6 +54,13 @@ test('the relay that restore has planted is adopted, and a lost one is probed fo
   expect(stepAt(sealedBut(SEALED), replaying)).toMatchObject({ rescue: { phase: 'Uploading', remoteLsn: undefined } });
 });
 
+test('a relay is also adopted when the pageserver has begun to read it', () => {
+  const { pageserver } = situation(ALL_LOST).input;
+  const moved = { pageserver: { ...pageserver, lowestLsn: 3_000n, highestLsn: 3_000n, isUploaded: false } } as object;
+  expect(stepAt(sealedBut(RELAY), {}, moved)).toMatchObject({ rescue: { phase: 'Replaying', remoteLsn: 4_000n } });
+  expect(stepAt(sealedBut(SEED), {}, moved)).toMatchObject({ rescue: { phase: 'Uploading' } });
+});
+
 test('a plain seed means that there is nothing only if its container could look', () => {
   expect(stepAt(sealedBut(SEED))).toMatchObject({ rescue: { phase: 'Seeding', readsPartialSegments: true } });
   expect(stepAt(sealedBut(SEED), {}, { readers: readersWith(false) })).toEqual({ kind: 'CannotProbe', id: 2n });
