@@ -8,6 +8,7 @@ import { createLogger, type Logger, type LogLevel } from '../base/log.ts';
 import { WebhookServer } from '../protection/webhook/server.ts';
 import { runControllers } from '../controllers/run-controllers.ts';
 import { HttpClient, type HttpClientOptions } from '../http/client.ts';
+import { acknowledgeAtOnce } from '../http/quick-ack.ts';
 import { isLinkLocal } from '../http/addresses.ts';
 import { listen } from '../http/server.ts';
 import { EventRecorder } from '../kube/reporting/events.ts';
@@ -169,7 +170,8 @@ async function operate(flags: OperatorFlags): Promise<number> {
       };
       try {
         const guard = flags.allowLinkLocal === true ? {} : { refuses: refuseLinkLocal };
-        const openHttp = (options: HttpClientOptions) => new HttpClient({ ...options, ...guard });
+        const openHttp = (options: HttpClientOptions) =>
+          new HttpClient({ ...options, ...guard, onPooled: acknowledgeAtOnce });
         await runControllers(
           { client, events, runtime, openHttp, registry, namespace, isLeading, lease, webhook, onSynced },
           stop,
