@@ -4,6 +4,7 @@ import type { TenantTimelineId } from '../domain/ids.ts';
 import { lsn, maxLsn } from '../domain/lsn.ts';
 import type { DiskEvidence } from '../domain/observation.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
+import type { WalPlacement } from '../safekeeper/http-api/debug-dump.ts';
 import type { WalRange } from '../safekeeper/http-api/wal-digest.ts';
 import { type SegmentNumber, segmentFileName } from '../safekeeper/wal/wal-segment.ts';
 import { pageStart, samplesOfTurn, type WalSample, walSamples } from './wal-samples.ts';
@@ -23,14 +24,12 @@ export async function readDisk(
   signal: AbortSignal,
   bringsBack = false,
 ): Promise<DiskEvidence> {
-  if (bringsBack) {
-    const offloaded = await readOffloaded(client, timeline, signal);
-    if (offloaded !== undefined) return offloaded;
-  }
+  const placement = await client.walPlacement(timeline, signal);
+  if (bringsBack && placement?.isOffloaded === true) return await readOffloaded(client, timeline, placement, signal);
   // Without remote storage there may be many thousands. The last ones show whether the WAL ends where it should; a donor
   // that lacks others cannot complete its copy.
   const last = (samples: readonly WalSample[]) => samples.slice(-2 * limits.snapshotSegmentCountMax);
-  return await readTwice(client, timeline, last, signal);
+  return await readTwice(client, timeline, placement, last, signal);
 }
 
 /**
@@ -43,7 +42,8 @@ export async function readSomeOfDisk(
   turn: number,
   signal: AbortSignal,
 ): Promise<DiskEvidence> {
-  return await readTwice(client, timeline, (samples) => samplesOfTurn(samples, turn), signal);
+  const placement = await client.walPlacement(timeline, signal);
+  return await readTwice(client, timeline, placement, (samples) => samplesOfTurn(samples, turn), signal);
 }
 
 type Choose = (samples: readonly WalSample[]) => readonly WalSample[];
@@ -52,29 +52,26 @@ type Choose = (samples: readonly WalSample[]) => readonly WalSample[];
 async function readTwice(
   client: Client,
   timeline: TenantTimelineId,
+  placement: WalPlacement | undefined,
   choose: Choose,
   signal: AbortSignal,
 ): Promise<DiskEvidence> {
-  const first = await missingSegments(client, timeline, choose, signal);
+  const first = await missingSegments(client, timeline, placement, choose, signal);
   if (first === undefined) return { kind: 'NotApplicable' };
   if (first.size === 0) return { kind: 'Complete' };
   const again: Choose = (samples) => samples.filter(({ segment }) => first.has(segment));
-  const second = await missingSegments(client, timeline, again, signal);
+  const second = await missingSegments(client, timeline, await client.walPlacement(timeline, signal), again, signal);
   if (second === undefined) return { kind: 'NotApplicable' };
   return second.size === 0 ? { kind: 'Complete' } : { kind: 'Missing', segments: [...second.values()] };
 }
 
-/**
- * Reads the last page of an offloaded timeline, for which the safekeeper downloads the last segment. Undefined when the
- * timeline is not offloaded.
- */
+/** Reads the last page of an offloaded timeline, for which the safekeeper downloads the last segment. */
 async function readOffloaded(
   client: Client,
   timeline: TenantTimelineId,
+  placement: WalPlacement,
   signal: AbortSignal,
-): Promise<DiskEvidence | undefined> {
-  const placement = await client.walPlacement(timeline, signal);
-  if (placement?.isOffloaded !== true) return undefined;
+): Promise<DiskEvidence> {
   const until = placement.flushLsn;
   if (until <= placement.timelineStartLsn) return { kind: 'NotApplicable' };
   const from = maxLsn(placement.timelineStartLsn, pageStart(lsn(until - 1n)));
@@ -87,10 +84,10 @@ async function readOffloaded(
 async function missingSegments(
   client: Client,
   timeline: TenantTimelineId,
+  placement: WalPlacement | undefined,
   choose: Choose,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<SegmentNumber, string> | undefined> {
-  const placement = await client.walPlacement(timeline, signal);
   if (placement === undefined || placement.isOffloaded) return undefined;
   const samples = walSamples(placement);
   if (samples.length === 0) return undefined;
