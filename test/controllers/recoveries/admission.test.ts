@@ -189,6 +189,15 @@ test('prepares as many recoveries ahead of their pulls as get their turn soon', 
   expect(countPlaces(), 'a pull that is running counts, too').toBe(1);
 });
 
+test('prepares the second recovery during the first pull only if that is small', () => {
+  const entering = (sizeMib: number) => {
+    const { enter } = admission({ maxConcurrent: 1, maxPerRecipient: 1, maxPerDonor: 1 });
+    return ['a', 'b', 'c'].filter((key) => enter(key, SAFE, 1, 2, sizeMib * 2 ** 20) !== undefined);
+  };
+  expect(entering(16)).toEqual(['a', 'b']);
+  expect(entering(32)).toEqual(['a']);
+});
+
 test('allows more last looks than pulls while pulls are quick, and each waits for its pull', async () => {
   const { enter } = admission({ maxConcurrent: 1, maxPerRecipient: 1, maxPerDonor: 1 });
   const first = enter('a');

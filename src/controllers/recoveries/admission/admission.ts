@@ -66,6 +66,8 @@ interface LookaheadLimits {
  */
 const RECOVERIES: LookaheadLimits = { factorMax: 12, waitMs: TURN_TIMEOUT_MS * 0.4 };
 const FINAL_READS: LookaheadLimits = { factorMax: 3, waitMs: PULL_TIMEOUT_MS * 0.6 };
+/** A tenth of a safekeeper's usual rate. */
+const SLOW_PULL_BYTES_PER_SECOND = 10_000_000;
 
 /**
  * Bounded places for recoveries ("One pull at a time" in docs/internals/safety.md), the most exposed timelines first.
@@ -177,8 +179,14 @@ export class Admission {
   }
 
   private limitsFor({ factorMax, waitMs }: LookaheadLimits): AdmissionLimits {
-    const factor = Math.floor(waitMs / this.pulls.usualMs);
+    const factor = Math.floor(waitMs / this.pulls.usualMs(() => this.guessPullMs()));
     return multiply(this.limits, Math.min(factorMax, Math.max(1, factor)));
+  }
+
+  /** Without a guess the second pulls would only be prepared when the first have ended. */
+  private guessPullMs(): number {
+    const sizeBytes = Math.max(0, ...[...this.running.values()].map(({ sizeBytes }) => sizeBytes));
+    return sizeBytes === 0 ? Number.POSITIVE_INFINITY : (1_000 * sizeBytes) / SLOW_PULL_BYTES_PER_SECOND;
   }
 
   private leave(ticket: Ticket): void {

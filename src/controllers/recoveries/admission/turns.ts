@@ -18,7 +18,7 @@ export class Turns<Ticket extends Pair> {
   private readonly queue: RecoveryQueue<Ticket>;
   /** Waiting tickets with their callbacks. */
   private readonly waiting = new Map<Ticket, () => void>();
-  private lastTookMs = Number.POSITIVE_INFINITY;
+  private lastTookMs: number | undefined;
 
   constructor(limits: AdmissionLimits, order: (a: Ticket, b: Ticket) => number, clock: Clock) {
     this.limits = limits;
@@ -32,12 +32,12 @@ export class Turns<Ticket extends Pair> {
   }
 
   /**
-   * How long a task takes now, in ms: as long as the last one, or as the longest that is running. Infinite before the
-   * first one has succeeded, and after a failure.
+   * How long a task takes now, in ms: as long as the last one, or as the longest that is running. Infinite after a
+   * failure. `guessMs` stands in for the last one until one has ended.
    */
-  get usualMs(): number {
+  usualMs(guessMs: () => number): number {
     const nowMs = this.clock.monotonicMs();
-    return Math.max(this.lastTookMs, ...[...this.running.values()].map((sinceMs) => nowMs - sinceMs));
+    return Math.max(this.lastTookMs ?? guessMs(), ...[...this.running.values()].map((sinceMs) => nowMs - sinceMs));
   }
 
   /** Resolves when it is the ticket's turn. Disposing the result frees the place. Rejects with the signal's reason. */
