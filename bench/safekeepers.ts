@@ -1,6 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { freePort } from '../test/support/free-port.ts';
 import { REFUSING_URL } from '../test/support/refusing-url.ts';
@@ -48,15 +49,15 @@ export function startPeer(
   kind: SafekeeperKind,
   dataDirectory: string,
   id: number,
-  port?: number,
+  options: AgentProcessOptions = {},
 ): Promise<ServerProcess> {
-  return (kind === 'Real' ? startReal : startAgentProcess)(dataDirectory, id, port === undefined ? {} : { port });
+  return (kind === 'Real' ? startReal : startAgentProcess)(dataDirectory, id, options);
 }
 
 async function startReal(
   dataDirectory: string,
   id: number,
-  { port, hasTls }: AgentProcessOptions,
+  { port, hasTls, onLogLine }: AgentProcessOptions,
 ): Promise<ServerProcess> {
   const [http, pg] = [port ?? (await freePort()), await freePort()];
   const https = hasTls === true ? `127.0.0.1:${await freePort()}` : undefined;
@@ -69,7 +70,9 @@ async function startReal(
   // No compute and no broker takes part.
   const args = ['-D', dataDirectory, '--id', String(id), ...listen, '--broker-endpoint', REFUSING_URL, '--dev'];
   // Otherwise each failed connection to the broker costs a backtrace.
-  const child = spawn(SAFEKEEPER ?? '', args, { stdio: 'ignore', env: { ...process.env, RUST_BACKTRACE: '0' } });
+  const env = { ...process.env, RUST_BACKTRACE: '0' };
+  const child = spawn(SAFEKEEPER ?? '', args, { stdio: ['ignore', onLogLine ? 'pipe' : 'ignore', 'ignore'], env });
+  if (onLogLine !== undefined && child.stdout !== null) createInterface(child.stdout).on('line', onLogLine);
   const exit = once(child, 'exit');
   const kill = () => void child.kill('SIGKILL');
   const stop = async () => {

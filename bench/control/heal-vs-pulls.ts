@@ -1,24 +1,31 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mapBounded } from '../../src/base/concurrency.ts';
 import type { TenantTimelineId } from '../../src/domain/ids.ts';
-import { compareInPairs, type Run } from '../pairs.ts';
-import type { ServerProcess } from '../processes.ts';
+import { compareInPairs, median, type Run } from '../pairs.ts';
+import type { AgentProcessOptions } from '../processes.ts';
 import { pullFromAny } from '../pull.ts';
 import { donorKind, startDonor, startPeer } from '../safekeepers.ts';
 import { layTimeline } from '../timelines.ts';
 import { type BenchCluster, createObjects } from './cluster.ts';
 import { OperatorProcess, sum } from './operator.ts';
+import { PullMeter } from './pull-meter.ts';
 import { pause } from './start.ts';
 
 const RECIPIENT_ID = 2;
 const TIMEOUT_MS = 600_000;
 const POLL_MS = 100;
 const PAIRS = 3;
+/** The default of `maxPerRecipient`. */
+const PULLS_AT_ONCE = 4;
 const SPEC = { recovery: { gracePeriod: '15s' }, inventory: { interval: '5s' } };
+
+type LoseDisk = (options?: AgentProcessOptions) => Promise<void>;
 
 /**
  * A safekeeper with idle timelines loses its disk. Compares the operator's recoveries, from the first to the last, with
- * the safekeeper's own pulls one after another. Without SAFEKEEPER an agent stands in for it.
+ * the safekeeper's own pulls one after another. As many bare pulls at once as the operator allows show what the machine
+ * can do at best. Without SAFEKEEPER an agent stands in for it.
  */
 export async function benchHealVsPulls(cluster: BenchCluster, root: string, ids: readonly TenantTimelineId[]) {
   const namespace = 'heal-vs-pulls';
@@ -32,11 +39,11 @@ export async function benchHealVsPulls(cluster: BenchCluster, root: string, ids:
   await using three = await startDonor(kind, directoryOf(3), 3);
   let recipient = await startPeer(kind, directoryOf(RECIPIENT_ID), RECIPIENT_ID);
   const port = Number(new URL(recipient.url).port);
-  const loseDisk = async () => {
+  const loseDisk: LoseDisk = async (options) => {
     await recipient[Symbol.asyncDispose]();
     await rm(directoryOf(RECIPIENT_ID), { recursive: true });
     await mkdir(directoryOf(RECIPIENT_ID));
-    recipient = await startPeer(kind, directoryOf(RECIPIENT_ID), RECIPIENT_ID, port);
+    recipient = await startPeer(kind, directoryOf(RECIPIENT_ID), RECIPIENT_ID, { ...options, port });
   };
   const safekeepers = [one, recipient, three].map(({ url }, at) => ({ id: at + 1, url }));
   await createObjects(cluster.client, namespace, safekeepers, SPEC, ids);
@@ -47,15 +54,24 @@ export async function benchHealVsPulls(cluster: BenchCluster, root: string, ids:
   }
   try {
     const ours = operatorRun(cluster, namespace, ids.length, loseDisk);
-    const baseline = pullsRun(() => recipient, [one, three], ids, loseDisk);
-    return { heal_vs_pulls: await compareInPairs(`heal, donors: ${kind}`, ours, baseline, PAIRS) };
+    const pulls = (atOnce: number): Run => ({
+      prepare: loseDisk,
+      run: async () => void (await mapBounded(ids, atOnce, (id) => pullFromAny(recipient, [one, three], id))),
+    });
+    return {
+      heal_vs_pulls: await compareInPairs(`heal, donors: ${kind}`, ours, pulls(1), PAIRS),
+      heal_50_overhead_fraction: median(ours.idleFractions),
+      four_pulls_vs_pulls: await compareInPairs('four pulls at once', pulls(PULLS_AT_ONCE), pulls(1), PAIRS),
+    };
   } finally {
     await recipient[Symbol.asyncDispose]();
   }
 }
 
 /** The grace period is not timed. */
-function operatorRun(cluster: BenchCluster, namespace: string, count: number, loseDisk: () => Promise<void>): Run {
+function operatorRun(cluster: BenchCluster, namespace: string, count: number, loseDisk: LoseDisk) {
+  const idleFractions: number[] = [];
+  let meter = new PullMeter();
   let operator: OperatorProcess | undefined;
   const until = async (name: string, label: string, least: number) => {
     const endMs = performance.now() + TIMEOUT_MS;
@@ -65,29 +81,19 @@ function operatorRun(cluster: BenchCluster, namespace: string, count: number, lo
     }
   };
   return {
+    idleFractions,
     prepare: async () => {
-      await loseDisk();
+      meter = new PullMeter();
+      await loseDisk({ onLogLine: meter.readLine });
       operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
       await until('safekeeper_operator_recoveries_running', '', 1);
     },
     run: () => until('safekeeper_operator_recoveries_total', 'result="Recovered"', count),
     cleanUp: async () => {
+      const endMs = Date.now();
       await operator?.untilTimelines('AllReplicasPresent', count, TIMEOUT_MS);
       await operator?.[Symbol.asyncDispose]();
-    },
-  };
-}
-
-function pullsRun(
-  recipient: () => ServerProcess,
-  donors: readonly ServerProcess[],
-  ids: readonly TenantTimelineId[],
-  loseDisk: () => Promise<void>,
-): Run {
-  return {
-    prepare: loseDisk,
-    run: async () => {
-      for (const id of ids) await pullFromAny(recipient(), donors, id);
+      idleFractions.push(meter.idleFraction(endMs));
     },
   };
 }

@@ -5,7 +5,7 @@ import { type ServerProcess, startAgentProcess } from '../processes.ts';
 import { layTimeline } from '../timelines.ts';
 import { type BenchCluster, createObjects } from './cluster.ts';
 import { OperatorProcess, sum } from './operator.ts';
-import { PullMeter, unionMs } from './pull-meter.ts';
+import { PullMeter } from './pull-meter.ts';
 import { pause } from './start.ts';
 
 const TIMEOUT_MS = 900_000;
@@ -45,7 +45,7 @@ export async function benchHeal(cluster: BenchCluster, root: string, ids: readon
   const meter = new PullMeter();
   await using _second = await startAgentProcess(dataOf(2), 2, {
     port: Number(new URL(first.url).port),
-    onLogLine: (line) => meter.readLine(line),
+    onLogLine: meter.readLine,
   });
   const returnedMs = Date.now();
   // Requests to the operator would slow it down.
@@ -60,10 +60,10 @@ export async function benchHeal(cluster: BenchCluster, root: string, ids: readon
   }
   await operator.untilTimelines('AllReplicasPresent', ids.length, TIMEOUT_MS);
   const readyMs = Date.now();
-  const firstPullMs = Math.min(...meter.pulls.map(([start]) => start));
+  const { firstPullMs } = meter;
   console.log(`heal: ${((firstPullMs - returnedMs) / 1_000).toFixed(1)} s until the first pull, grace period included`);
   return {
     heal_1000_s: (readyMs - returnedMs) / 1_000,
-    heal_overhead_fraction: 1 - unionMs(meter.pulls) / (readyMs - firstPullMs),
+    heal_overhead_fraction: meter.idleFraction(readyMs),
   };
 }
