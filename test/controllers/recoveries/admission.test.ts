@@ -198,6 +198,26 @@ test('prepares the second recovery during the first pull only if that is small',
   expect(entering(32)).toEqual(['a']);
 });
 
+test('lets the next recovery begin while a slow copy is read back, but not ever more of them', async () => {
+  const { clock, enter, admitted } = admission({ maxConcurrent: 1, maxPerRecipient: 1, maxPerDonor: 1 });
+  const pullSlowly = async (key: string, next: string) => {
+    const slot = enter(key);
+    expect(slot).toBeDefined();
+    using turn = await slot?.takeTurn(never);
+    using pull = await turn?.startPull(safekeeperId(2), never);
+    await clock.advance(60_000);
+    expect(enter(next)).toBeUndefined();
+    pull?.succeed();
+    return slot;
+  };
+  const first = await pullSlowly('a', 'b');
+  expect(admitted).toEqual(['b']);
+  await pullSlowly('b', 'c');
+  expect(admitted).toEqual(['b']);
+  first?.[Symbol.dispose]();
+  expect(admitted).toEqual(['b', 'c']);
+});
+
 test('allows more last looks than pulls while pulls are quick, and each waits for its pull', async () => {
   const { enter } = admission({ maxConcurrent: 1, maxPerRecipient: 1, maxPerDonor: 1 });
   const first = enter('a');

@@ -77,6 +77,8 @@ export class Admission {
   private limits: AdmissionLimits;
   private readonly onFree: (key: ObjectKey) => void;
   private readonly running = new Map<ObjectKey, Ticket>();
+  /** Running recoveries whose pull has succeeded, and that only read the copy back. */
+  private readonly verifying = new WeakSet<Ticket>();
   private readonly waiting = new Map<ObjectKey, Ticket>();
   /** The same tickets, the most exposed first. */
   private readonly queue = new RecoveryQueue<Ticket>(byExposure);
@@ -168,7 +170,13 @@ export class Admission {
       startPull: async (donor, signal) => {
         const running = await this.pulls.take({ ...ticket, donor }, signal);
         onPull();
-        return running;
+        return {
+          ...running,
+          succeed: () => {
+            running.succeed();
+            this.verifying.add(ticket);
+          },
+        };
       },
       [Symbol.dispose]: () => {
         check[Symbol.dispose]();
@@ -197,7 +205,12 @@ export class Admission {
 
   private budget(): ConcurrencyBudget<Ticket> {
     const isFree = ({ commitsWait, recipient }: Ticket) => commitsWait || this.rates.isFree(recipient);
-    return new ConcurrencyBudget(this.limitsFor(RECOVERIES), this.running.values(), isFree);
+    const budget = new ConcurrencyBudget(this.limitsFor(RECOVERIES), [], isFree);
+    // Reading a large copy back takes seconds, in which the next pull can begin.
+    const spare = new ConcurrencyBudget(this.limits, []);
+    for (const ticket of this.running.values())
+      (this.verifying.has(ticket) && spare.has(ticket) ? spare : budget).take(ticket);
+    return budget;
   }
 
   /** Queued tickets that may enter now, the most exposed first. */
