@@ -32,12 +32,12 @@ function setFlag(flag: string, untilVersion: number): void {
 }
 
 /**
- * Long-running commands keep little data but create much garbage, so the heap is collected after it has grown by half,
- * not fourfold. The space for new objects may grow until most of them are garbage when it is full. Call it after the
- * start.
+ * Long-running commands keep little data but create much garbage, so the heap is collected after it has grown by a
+ * fifth, not fourfold. The space for new objects may grow until most of them are garbage when it is full. Call it
+ * after the start.
  */
 export function keepHeapSmall(): void {
-  for (const flag of ['--heap-growing-percent=50', '--no-parallel-scavenge']) setFlag(flag, HEAP_FLAGS_UNTIL);
+  for (const flag of ['--heap-growing-percent=20', '--no-parallel-scavenge']) setFlag(flag, HEAP_FLAGS_UNTIL);
   let mayGrow: boolean | undefined;
   const look = () => {
     const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
