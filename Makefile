@@ -21,7 +21,7 @@ test-tools:
 help:
 	@sed -n 's/^## //p' $(MAKEFILE_LIST) | awk -F': ' '{printf "  make %-14s %s\n", $$1, $$2}'
 
-## demo: lose a safekeeper's disk on this machine and watch it heal (ARGS="--keep" leaves it running)
+## demo: lose a safekeeper's disk on this machine and watch it heal (ARGS=--rescue loses two, ARGS=--keep leaves it running)
 demo: build
 	@node dist/safekeeper-operator.js demo $(ARGS)
 

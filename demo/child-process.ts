@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { startDeadline } from '../src/base/deadline.ts';
 import { describeError, Failure } from '../src/base/failure.ts';
 
-export interface ChildOptions {
+interface Invocation {
   /** Name for people: `safekeeper 2`, `the operator`. */
   readonly title: string;
   /** Script of this program. */
@@ -12,6 +12,9 @@ export interface ChildOptions {
   readonly args: readonly string[];
   /** File to which its output is appended. */
   readonly logPath: string;
+}
+
+export interface ChildOptions extends Invocation {
   /** `kind` of the message that it sends when it is ready. */
   readonly readyKind: string;
   readonly startTimeoutMs: number;
@@ -41,10 +44,7 @@ export async function startChild(options: ChildOptions, signal: AbortSignal): Pr
   signal.throwIfAborted();
   const { title } = options;
   const child = forkChild(options);
-  const ended = once(child, 'exit').then(
-    ([code, endedBy]) => String(endedBy ?? `exit code ${String(code)}`),
-    (error: unknown) => describeError(error),
-  );
+  const ended = endOf(child);
   const kill = async () => {
     child.kill('SIGKILL');
     await ended;
@@ -65,7 +65,27 @@ export async function startChild(options: ChildOptions, signal: AbortSignal): Pr
   }
 }
 
-function forkChild({ script, args, logPath }: ChildOptions): ChildProcess {
+/** Runs a process to its end, and returns its output. Throws a Failure `ChildFailed`, or the signal's reason. */
+export async function runChild(options: Invocation, timeoutMs: number, signal: AbortSignal): Promise<string> {
+  signal.throwIfAborted();
+  const { title, logPath } = options;
+  using deadline = startDeadline(timeoutMs, title, signal);
+  const child = forkChild(options);
+  deadline.signal.addEventListener('abort', () => child.kill('SIGKILL'), { once: true });
+  const how = await endOf(child);
+  deadline.signal.throwIfAborted();
+  if (child.exitCode !== 0) throw new Failure('ChildFailed', `${title} ended with ${how}: ${lastLogLines(logPath)}`);
+  return readFileSync(logPath, 'utf8');
+}
+
+function endOf(child: ChildProcess): Promise<string> {
+  return once(child, 'exit').then(
+    ([code, endedBy]) => String(endedBy ?? `exit code ${String(code)}`),
+    (error: unknown) => describeError(error),
+  );
+}
+
+function forkChild({ script, args, logPath }: Invocation): ChildProcess {
   const log = openSync(logPath, 'a');
   try {
     // Detached, so that Ctrl-C on the terminal only reaches the demo, which then stops the others in order.

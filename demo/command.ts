@@ -6,9 +6,11 @@ import type { Runtime } from '../src/kube/runtime.ts';
 import { createRegistry, createRuntimeMetrics } from '../src/observability/metrics.ts';
 import { errorText } from '../src/cli/process/errors.ts';
 import { withExamples } from '../src/cli/process/help.ts';
-import { apiLines, keepLines, summaryLines } from './closing.ts';
+import { keepLines } from './closing.ts';
+import { HEALING } from './healing.ts';
 import { Interruption, listenForInterruption } from './interruption.ts';
-import { type Healing, LOST_SAFEKEEPER, playScenario } from './scenario.ts';
+import { RESCUE } from './rescue.ts';
+import { type Played, playScenario, type Plot, WATCHED_SAFEKEEPER } from './scenario.ts';
 import { Stage } from './stage.ts';
 import { supervise } from './supervise.ts';
 import { createView } from './create-view.ts';
@@ -17,6 +19,7 @@ import { lineWidthOf } from '../src/terminal/output.ts';
 
 interface DemoFlags {
   readonly keep?: boolean;
+  readonly rescue?: boolean;
   readonly debug?: boolean;
 }
 
@@ -28,16 +31,18 @@ export function demoCommand(): Command {
   const command = new Command('demo')
     .description('lose the disk of a safekeeper on this machine and watch it heal')
     .option('--keep', 'keep everything running afterwards, for kubectl, until Ctrl-C')
+    .option('--rescue', 'lose two of the three disks, and bring their timelines back with the command rescue')
     .action(async (_flags: DemoFlags, self: Command) => {
       process.exitCode = await runDemo(self.optsWithGlobals<DemoFlags>());
     });
   return withExamples(command, [
     ['safekeeper-operator demo', 'lose a disk, heal it and compare every byte'],
     ['safekeeper-operator demo --keep', 'the same, and keep it running for kubectl'],
+    ['safekeeper-operator demo --rescue', 'lose two disks, rescue their timelines and compare every byte'],
   ]);
 }
 
-async function runDemo({ keep = false, debug = false }: DemoFlags): Promise<number> {
+async function runDemo({ keep = false, rescue = false, debug = false }: DemoFlags): Promise<number> {
   using interruption = listenForInterruption(process);
   await using stage = await Stage.create();
   const signal = AbortSignal.any([interruption.signal, stage.broken]);
@@ -48,19 +53,15 @@ async function runDemo({ keep = false, debug = false }: DemoFlags): Promise<numb
     metrics: createRuntimeMetrics(createRegistry()),
   };
   try {
-    const healing = await play(stage, runtime, signal);
-    const summary = [...summaryLines(healing), '', ...(await apiLines(healing, signal))];
-    printBlock(summary.flatMap((line) => foldColumns(line, lineWidthOf(process.stdout))));
+    const played = await play(stage, runtime, rescue ? RESCUE : HEALING, signal);
+    printBlock(played.summary.flatMap((line) => foldColumns(line, lineWidthOf(process.stdout))));
     if (keep) {
-      supervise(stage, healing.safekeepers, console.log, signal);
-      printBlock(keepLines(stage, healing));
+      supervise(stage, played.safekeepers, console.log, signal);
+      printBlock(keepLines(stage, played));
       await once(signal, 'abort');
       throw signal.reason;
     }
-    printBlock([
-      'docs/start/recovery.md explains what has happened, and why.',
-      'To look around and lose a disk yourself, add --keep (make demo ARGS=--keep).',
-    ]);
+    console.log('To look around and lose a disk yourself, add --keep (make demo ARGS=--keep).');
     return 0;
   } catch (error) {
     // An interruption is the reason, whatever failed because of it.
@@ -75,9 +76,9 @@ async function runDemo({ keep = false, debug = false }: DemoFlags): Promise<numb
   }
 }
 
-async function play(stage: Stage, runtime: Runtime, signal: AbortSignal): Promise<Healing> {
-  using view = createView(process.stdout, process.env, systemClock, `Safekeeper ${LOST_SAFEKEEPER}'s disk`);
-  return await playScenario({ stage, view, runtime }, signal);
+async function play(stage: Stage, runtime: Runtime, plot: Plot, signal: AbortSignal): Promise<Played> {
+  using view = createView(process.stdout, process.env, systemClock, `Safekeeper ${WATCHED_SAFEKEEPER}'s disk`);
+  return await playScenario({ stage, view, runtime, plot }, signal);
 }
 
 function printBlock(lines: readonly string[]): void {

@@ -2,96 +2,106 @@ import { CLUSTER_RESOURCE, isMadeByInventory, TIMELINE_RESOURCE } from '../src/a
 import type { SafekeeperTimeline } from '../src/api/resources.ts';
 import { assert } from '../src/base/assert.ts';
 import { Failure } from '../src/base/failure.ts';
+import { toSafekeeperId } from '../src/api/fields.ts';
 import { findCondition } from '../src/kube/reporting/conditions.ts';
 import type { KubeClient } from '../src/kube/kube-client.ts';
 import type { Runtime } from '../src/kube/runtime.ts';
-import { formatBytes, formatSeconds } from '../src/terminal/quantities.ts';
-import { clusterManifest, GRACE_PERIOD_MS, timelineManifests } from './manifests.ts';
+import { formatBytes } from '../src/terminal/quantities.ts';
+import { clusterManifest, timelineManifests } from './manifests.ts';
 import { type Comparison, compareSafekeeper, recordSafekeeper, type SafekeeperRecord } from './proof.ts';
 import { type DemoSafekeeper, FIELD_MANAGER, type Stage, titleOf } from './stage.ts';
-import { isLostOn, timelineRow } from './timeline-row.ts';
 import { TimelineWatch } from './timeline-watch.ts';
-import { DEMO_TIMELINES, timelineOf } from './timelines.ts';
+import { type DemoTimeline, timelineOf } from './timelines.ts';
 import type { StoryView } from './view.ts';
 import { layTimelines } from './wal-data.ts';
 
-/** Result of the demo. */
-export interface Healing {
-  readonly comparison: Comparison;
-  readonly lost: DemoSafekeeper;
-  readonly safekeepers: readonly DemoSafekeeper[];
-  readonly client: KubeClient;
-  readonly timelines: readonly SafekeeperTimeline[];
-  readonly times: HealingTimes;
+/** Which disks are lost, and how their timelines come back. */
+export interface Plot {
+  readonly timelines: readonly DemoTimeline[];
+  readonly lostIds: readonly bigint[];
+  /** Resolves when every timeline has all its replicas again. */
+  readonly recover: (loss: Loss, signal: AbortSignal) => Promise<Ending>;
 }
 
-/** Both times end when the last timeline was Ready. */
-export interface HealingTimes {
-  readonly sinceReturnMs: number;
-  /** Since the first copy started. */
-  readonly sinceGraceMs: number;
-}
+/** The closing lines, for somebody who has not read the manual yet. */
+export type Ending = (comparison: Comparison) => Promise<string[]>;
 
 interface Scene {
   readonly stage: Stage;
   readonly view: StoryView;
   readonly runtime: Runtime;
+  readonly plot: Plot;
 }
 
-/** Time limit of each wait. An idle machine needs a tenth of it. */
+/** The safekeepers in `lost` run again, on empty disks. */
+export interface Loss extends Scene {
+  readonly client: KubeClient;
+  readonly watch: TimelineWatch;
+  readonly lost: readonly DemoSafekeeper[];
+}
+
+/** Result of the demo. */
+export interface Played {
+  readonly summary: readonly string[];
+  readonly watched: DemoSafekeeper;
+  readonly safekeepers: readonly DemoSafekeeper[];
+  readonly timelines: readonly SafekeeperTimeline[];
+}
+
+/** An idle machine needs a tenth of it. */
 const READY_TIMEOUT_MS = 60_000;
-const DETECTION_TIMEOUT_MS = 30_000;
-const HEALING_TIMEOUT_MS = 90_000;
-/** The safekeeper that loses its disk. */
-export const LOST_SAFEKEEPER = 2n;
+/** The picture shows its disk, which every plot loses. */
+export const WATCHED_SAFEKEEPER = toSafekeeperId(2);
 
 /**
- * Steps of the demo: healthy timelines, a lost disk, healing, comparison. Throws a Failure when a step takes too long
+ * Steps of the demo: healthy timelines, lost disks, their recovery, comparison. Throws a Failure when a step takes too long
  * or the comparison fails, or the signal's reason.
  */
-export async function playScenario(scene: Scene, signal: AbortSignal): Promise<Healing> {
-  const { stage, view, runtime } = scene;
+export async function playScenario(scene: Scene, signal: AbortSignal): Promise<Played> {
+  const { stage, view, runtime, plot } = scene;
   await layData(scene, signal);
   view.begin('Starting a Kubernetes API and three safekeepers');
   const client = await stage.startApi(runtime, signal);
   const safekeepers = await stage.startSafekeepers(signal);
   view.done('A Kubernetes API and three safekeepers are running');
-  const lost = safekeepers.find(({ safekeeperId }) => safekeeperId === LOST_SAFEKEEPER);
-  assert(lost !== undefined, 'the safekeeper that loses its disk is one of those started');
+  const lost = safekeepers.filter(({ safekeeperId }) => plot.lostIds.includes(safekeeperId));
+  const watched = lost.find(({ safekeeperId }) => safekeeperId === WATCHED_SAFEKEEPER);
+  assert(watched !== undefined, 'the safekeeper in the picture loses its disk');
 
-  const watch = new TimelineWatch(client, runtime, lost);
+  const watch = new TimelineWatch(client, runtime, watched);
   const watching = new AbortController();
-  const watched = watch.run((rows) => view.show(rows), AbortSignal.any([signal, watching.signal]));
+  const watchEnded = watch.run((rows) => view.show(rows), AbortSignal.any([signal, watching.signal]));
   try {
     await becomeReady(scene, client, watch, safekeepers, signal);
-    const before = await record(scene, lost, signal);
-    await loseDisk(scene, lost, before, signal);
-    const times = await heal(scene, watch, lost, signal);
-    const comparison = await prove(scene, safekeepers, lost, before, signal);
-    return { comparison, lost, safekeepers, client, timelines: watch.timelines(), times };
+    view.begin('Noting the checksum of every WAL file that will be lost');
+    const before = await record(plot, lost, signal);
+    await loseDisks(scene, before, signal);
+    const ending = await plot.recover({ ...scene, client, watch, lost }, signal);
+    const comparison = await prove(scene, safekeepers, before, signal);
+    return { summary: await ending(comparison), watched, safekeepers, timelines: watch.timelines() };
   } catch (error) {
     throw withTrouble(error, watch);
   } finally {
     watching.abort();
-    await watched;
+    await watchEnded;
   }
 }
 
-async function layData({ stage, view }: Scene, signal: AbortSignal): Promise<void> {
+async function layData({ stage, view, plot }: Scene, signal: AbortSignal): Promise<void> {
   view.begin('Writing real Postgres WAL for three safekeepers');
   await stage.prepareDirectories();
-  await layTimelines(DEMO_TIMELINES, stage.directories, signal);
-  view.done(`Three safekeepers each have the WAL of ${DEMO_TIMELINES.length} database branches (timelines)`);
+  await layTimelines(plot.timelines, stage.directories, signal);
+  view.done(`Three safekeepers each have the WAL of ${plot.timelines.length} database branches (timelines)`);
 }
 
 async function becomeReady(
-  { stage, view }: Scene,
+  { stage, view, plot }: Scene,
   client: KubeClient,
   watch: TimelineWatch,
   safekeepers: readonly DemoSafekeeper[],
   signal: AbortSignal,
 ): Promise<void> {
-  const manifests = timelineManifests(DEMO_TIMELINES);
+  const manifests = timelineManifests(plot.timelines);
   const fieldManager = FIELD_MANAGER;
   await client.apply(CLUSTER_RESOURCE, { ...clusterManifest(safekeepers) }, { fieldManager }, signal);
   for (const manifest of manifests) await client.apply(TIMELINE_RESOURCE, { ...manifest }, { fieldManager }, signal);
@@ -99,105 +109,66 @@ async function becomeReady(
   view.begin('Starting the operator, which reads all timelines once');
   await stage.startOperator(signal);
   const allReady = (timelines: readonly SafekeeperTimeline[]) =>
-    timelines.length === DEMO_TIMELINES.length && timelines.every(isReady);
+    timelines.length === plot.timelines.length && timelines.every(isReady);
   await watch.until(allReady, 'the wait until every timeline is Ready', READY_TIMEOUT_MS, signal);
   const found = watch.timelines().filter(({ metadata }) => isMadeByInventory(metadata.labels)).length;
-  view.done(`All ${DEMO_TIMELINES.length} timelines are Ready; the operator found ${found} of them by itself`);
+  view.done(`All ${plot.timelines.length} timelines are Ready; the operator found ${found} of them by itself`);
 }
 
-async function record({ view }: Scene, safekeeper: DemoSafekeeper, signal: AbortSignal): Promise<SafekeeperRecord> {
-  view.begin(`Noting the checksum of every WAL file of ${titleOf(safekeeper)}`);
-  return await recordSafekeeper(safekeeper, DEMO_TIMELINES.map(timelineOf), signal);
+type Records = ReadonlyMap<DemoSafekeeper, SafekeeperRecord>;
+
+async function record(plot: Plot, safekeepers: readonly DemoSafekeeper[], signal: AbortSignal): Promise<Records> {
+  const records = new Map<DemoSafekeeper, SafekeeperRecord>();
+  for (const each of safekeepers)
+    records.set(each, await recordSafekeeper(each, plot.timelines.map(timelineOf), signal));
+  return records;
 }
 
-async function loseDisk(
-  { stage, view }: Scene,
-  lost: DemoSafekeeper,
-  before: SafekeeperRecord,
-  signal: AbortSignal,
-): Promise<void> {
-  view.begin(`Killing ${titleOf(lost)} and removing its data directory`);
-  await stage.loseDisk(lost);
-  const bytes = [...before.values()].flatMap(({ walFiles }) =>
-    [...walFiles.values()].map(({ sizeBytes }) => sizeBytes),
-  );
-  const sum = formatBytes(bytes.reduce((total, sizeBytes) => total + sizeBytes, 0));
-  view.done(`Killed ${titleOf(lost)} and removed its disk: ${bytes.length} WAL files, ${sum}, are gone`);
-  view.begin(`Starting ${titleOf(lost)} again`);
-  await stage.restart(lost, signal);
-  view.done(`Safekeeper ${lost.safekeeperId} is back, empty: it has no timelines`);
-}
-
-async function heal(
-  { view, runtime: { clock } }: Scene,
-  watch: TimelineWatch,
-  lost: DemoSafekeeper,
-  signal: AbortSignal,
-): Promise<HealingTimes> {
-  const returnedMs = clock.monotonicMs();
-  view.begin('Waiting for the operator to notice');
-  const isRestored = (timeline: SafekeeperTimeline) =>
-    timelineRow(timeline, lost.safekeeperId, NO_BYTES).state === 'Restored';
-  // On a very slow machine the first timeline may be restored before the last loss is seen.
-  const allSeen = (timelines: readonly SafekeeperTimeline[]) =>
-    timelines.every((timeline) => isLostOn(timeline, lost.safekeeperId) || isRestored(timeline));
-  await watch.until(allSeen, 'the wait for the operator to find the loss', DETECTION_TIMEOUT_MS, signal);
-  view.done(`The operator sees the loss: ${DEMO_TIMELINES.length} timelines are down to 2 of 3 replicas`);
-
-  const graceEndsMs = clock.monotonicMs() + GRACE_PERIOD_MS;
-  view.begin(
-    `Waiting ${GRACE_PERIOD_MS / 1_000} s (the grace period), in case the old disk returns`,
-    () => `: ${Math.max(0, Math.ceil((graceEndsMs - clock.monotonicMs()) / 1_000))} s left`,
-  );
-  const someCopied = (timelines: readonly SafekeeperTimeline[]) =>
-    timelines.some((timeline) => isCopying(timeline) || isRestored(timeline));
-  await watch.until(someCopied, 'the wait for the first recovery', HEALING_TIMEOUT_MS, signal);
-  const startedMs = clock.monotonicMs();
-  view.done('The disk has not returned: each timeline is copied from the peer with the most WAL');
-
-  view.begin('Restoring', () => `: ${watch.timelines().filter(isRestored).length} of ${DEMO_TIMELINES.length}`);
-  const allRestored = (timelines: readonly SafekeeperTimeline[]) => timelines.every(isRestored);
-  await watch.until(allRestored, 'the recovery', HEALING_TIMEOUT_MS, signal);
-  const endedMs = clock.monotonicMs();
-  const times = { sinceReturnMs: endedMs - returnedMs, sinceGraceMs: endedMs - startedMs };
-  view.done(
-    `All timelines have 3 of 3 replicas again, ${formatSeconds(times.sinceReturnMs)} after the empty disk came up`,
-  );
-  return times;
+/** All are gone before the first returns, so that none is refilled in between. */
+async function loseDisks({ stage, view }: Scene, before: Records, signal: AbortSignal): Promise<void> {
+  for (const [lost, replicas] of before) {
+    view.begin(`Killing ${titleOf(lost)} and removing its data directory`);
+    await stage.loseDisk(lost);
+    const files = [...replicas.values()].flatMap(({ walFiles }) => [...walFiles.values()]);
+    const sum = formatBytes(files.reduce((total, { sizeBytes }) => total + sizeBytes, 0));
+    view.done(`Killed ${titleOf(lost)} and removed its disk: ${files.length} WAL files, ${sum}, are gone`);
+  }
+  for (const lost of before.keys()) {
+    view.begin(`Starting ${titleOf(lost)} again`);
+    await stage.restart(lost, signal);
+    view.done(`Safekeeper ${lost.safekeeperId} is back, empty: it has no timelines`);
+  }
 }
 
 async function prove(
-  { view }: Scene,
+  { view, plot }: Scene,
   safekeepers: readonly DemoSafekeeper[],
-  lost: DemoSafekeeper,
-  before: SafekeeperRecord,
+  before: Records,
   signal: AbortSignal,
 ): Promise<Comparison> {
   view.begin('Comparing every byte with before the loss, and with the peers');
-  const timelines = DEMO_TIMELINES.map(timelineOf);
-  const after = await recordSafekeeper(lost, timelines, signal);
-  const peers: SafekeeperRecord[] = [];
-  for (const peer of safekeepers) if (peer !== lost) peers.push(await recordSafekeeper(peer, timelines, signal));
-  const comparison = compareSafekeeper(before, after, peers);
-  const [first] = comparison.problems;
-  if (first !== undefined) {
-    throw new Failure(
-      'ProofFailed',
-      `the restored disk is not what it was (${comparison.problems.length} differences), first ${first}`,
-    );
+  const after = await record(plot, safekeepers, signal);
+  const peers = [...after].flatMap(([safekeeper, replicas]) => (before.has(safekeeper) ? [] : [replicas]));
+  const comparisons = [...before].map(([lost, was]) => compareSafekeeper(was, after.get(lost) ?? new Map(), peers));
+  const problems = comparisons.flatMap((each) => each.problems);
+  if (problems.length > 0) {
+    const message = `a restored disk is not what it was (${problems.length} differences), first ${problems[0]}`;
+    throw new Failure('ProofFailed', message);
   }
-  view.done(`Proven: ${comparison.walFileCount} WAL files are the same to the byte as before, and as on the peers`);
-  return comparison;
+  const sum = (field: Exclude<keyof Comparison, 'problems'>) => comparisons.reduce((all, each) => all + each[field], 0);
+  view.done(`Proven: ${sum('walFileCount')} WAL files are the same to the byte as before, and as on the peers`);
+  return {
+    problems,
+    timelineCount: plot.timelines.length,
+    walFileCount: sum('walFileCount'),
+    walBytes: sum('walBytes'),
+    peerCopyCount: sum('peerCopyCount'),
+    raisedTermCount: sum('raisedTermCount'),
+  };
 }
 
-const NO_BYTES = { bytesOnDisk: 0, bytesExpected: 0 };
-
-function isReady({ status }: SafekeeperTimeline): boolean {
+export function isReady({ status }: SafekeeperTimeline): boolean {
   return findCondition(status?.conditions, 'Ready')?.status === 'True';
-}
-
-function isCopying({ status }: SafekeeperTimeline): boolean {
-  return findCondition(status?.conditions, 'Reconciling')?.reason === 'Pulling';
 }
 
 /** Adds the status of the first timeline that is not Ready to the error of a wait. */

@@ -14,7 +14,7 @@ import { KubeClient } from '../src/kube/kube-client.ts';
 import type { ResourceType } from '../src/kube/object.ts';
 import type { Runtime } from '../src/kube/runtime.ts';
 import { SafekeeperClient } from '../src/safekeeper/http-api/client.ts';
-import { type RunningChild, startChild } from './child-process.ts';
+import { runChild, type RunningChild, startChild } from './child-process.ts';
 import { copyProgram } from './copy-program.ts';
 import type { DataDirectory } from './wal-data.ts';
 
@@ -145,6 +145,14 @@ export class Stage implements AsyncDisposable {
     const { ready } = await this.start(OPERATOR_TITLE, 'operator', ['operator', ...flags], 'running', signal);
     // Does not change when the operator is restarted.
     this.operatorAddress = new URL(String(ready.url)).host;
+  }
+
+  /** Runs a command of this program, as a person would, and returns its output. Throws a Failure unless it succeeds. */
+  runCommand(args: readonly string[], timeoutMs: number, signal: AbortSignal): Promise<string> {
+    const title = `the command ${args[0]}`;
+    const logPath = join(this.logDirectory, `${args[0]}.log`);
+    const all = [...args, '--kubeconfig', this.kubeconfigPath];
+    return runChild({ title, script: this.script, args: all, logPath }, timeoutMs, signal);
   }
 
   /** Keeps the logs after the demo, and returns their paths. */

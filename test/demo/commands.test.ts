@@ -15,8 +15,8 @@ test('the commands of the demo touch only its own disk, whatever the temporary d
     writeFileSync(join(disk, 'safekeeper.pid'), `${victim.pid}\n`);
     const kubeconfigPath = join(disk, '../kubeconfig');
     const stage = { kubeconfigPath, operatorAddress: '127.0.0.1:1' } as Parameters<typeof keepLines>[0];
-    const healing = { lost: { path: disk, safekeeperId: 2n }, timelines: [] };
-    const lines = keepLines(stage, healing as unknown as Parameters<typeof keepLines>[1]);
+    const played = { watched: { path: disk, safekeeperId: 2n }, timelines: [] };
+    const lines = keepLines(stage, played as unknown as Parameters<typeof keepLines>[1]);
     const from = (start: string) => lines.findIndex((line) => line.startsWith(start));
 
     expect(lines[from('  export ') + 1]).toMatch(/ status$/);

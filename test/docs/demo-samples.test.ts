@@ -11,3 +11,12 @@ test('the demo ends with its summary', async () => {
   const [summary = ''] = /^Healed\.\n(.+\n)+/m.exec(output.toString()) ?? [];
   expectSample('demo-summary', summary, VARIES);
 });
+
+test('the demo rescues the timelines of two lost disks', async () => {
+  const { code, output, errors } = await runBuilt(['demo', '--rescue']);
+  expect(code, errors).toBe(0);
+  const text = output.toString();
+  const [plan = ''] = /^\$ safekeeper-operator rescue --yes\n(.+\n)+/m.exec(text) ?? [];
+  const [summary = ''] = /^Rescued\.\n(.+\n)+/m.exec(text) ?? [];
+  expectSample('demo-rescue', `${plan}\n[left out here: its progress]\n\n${summary}`, VARIES);
+});
