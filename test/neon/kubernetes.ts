@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { Agent, fetch } from 'undici';
 import { PROGRAM } from '../support/cli/run-built.ts';
 import { type KubeApiserver, kubeconfigOf, startKubeApiserver } from '../support/kubernetes/kube-apiserver.ts';
+import { nodeNamed } from '../support/protection/nodes.ts';
 import { DIRECTORY, kill, run, start, until } from './machine.ts';
 
 export const PODS = '/api/v1/namespaces/default/pods';
@@ -44,6 +45,12 @@ export class Kubernetes {
     await until('the cluster object', () => kubernetes.call(`${API}/safekeeperclusters`, 'POST', cluster));
     await kubernetes.restartOperator();
     return kubernetes;
+  }
+
+  /** As a kubelet registers its node, and the node controller then lifts the taint of a new one. */
+  async ensureNode(name: string): Promise<void> {
+    await this.call('/api/v1/nodes', 'POST', nodeNamed(name));
+    await until(`node ${name}`, () => this.call(`/api/v1/nodes/${name}`, 'PATCH', { spec: { taints: null } }));
   }
 
   async restartOperator(): Promise<void> {

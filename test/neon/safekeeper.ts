@@ -137,6 +137,7 @@ export class Safekeeper {
       return child.exitCode === 0;
     };
     this.starts++;
+    await kubernetes?.ensureNode(`node-${this.id}`);
     const pod = kubernetes && (await until('a new pod', () => kubernetes.call(PODS, 'POST', this.manifest())));
     const [init] = pod?.spec.initContainers ?? [];
     const initStatus = (state: object) =>
