@@ -148,17 +148,25 @@ async function outdatedOf(
   return await describeOutdated({ client, view, image, kubectl: `kubectl${connectionArguments(flags)}`, signal });
 }
 
-function formatFindings({ title, findings, notes = [] }: Checked): string {
+/** Nothing is known to be wrong: a check has no result, or the set-up has not begun. */
+const NOT_FAULTS: ReadonlySet<string> = new Set(['Undetermined', 'NoCluster']);
+
+function formatFindings({ title, findings, passed = [], notes = [] }: Checked): string {
   const glyphs = knowsUnicode(process.env) ? UNICODE_GLYPHS : ASCII_GLYPHS;
   const width = lineWidthOf(process.stderr);
   const lines = findings.flatMap(({ reason, message, fix }) => {
-    const [glyph, text] = [reason === 'Undetermined' ? glyphs.unseen : glyphs.needsYou, `${reason}: ${message}`];
+    const [glyph, text] = [NOT_FAULTS.has(reason) ? glyphs.unseen : glyphs.needsYou, `${reason}: ${message}`];
     // A program that reads it gets one line for each finding.
     if (width === Infinity) return `${glyph} ${text} ${glyphs.todo} ${fix}`;
     return [...fold(`${glyph} `, text, width), ...fold(`  ${glyphs.todo} `, fix, width)];
   });
   const body = lines.length > 0 ? lines : [`${glyphs.done} Protected: a lost disk would be healed.`];
-  return [...fold('', title, width), ...body, ...notes.flatMap((note) => fold('  ', note, width))]
+  return [
+    ...fold('', title, width),
+    ...passed.flatMap((text) => fold(`${glyphs.done} `, text, width)),
+    ...body,
+    ...notes.flatMap((note) => fold('  ', note, width)),
+  ]
     .map((line) => `${printable(line)}\n`)
     .join('');
 }

@@ -27,12 +27,15 @@ import { AUTO_RESCUE_NOTE, describePinned, describeUnnamed, proposePageservers }
 import { groupSafekeepers, proposeSpec, selectorFor, TOKEN_TO_CREATE, walPortOf } from './find-safekeepers.ts';
 import { type Installation, permissionsFor } from './installation.ts';
 import { notesOnVolumes, permissionsForVolumes } from './local-volumes.ts';
+import { describePassed } from './passed.ts';
 import { tailor } from './tailor.ts';
 
 /** The result for a SafekeeperCluster, or for safekeepers that have none. */
 export interface Checked {
   readonly title: string;
   readonly findings: readonly Finding[];
+  /** What was checked and is in order. */
+  readonly passed?: readonly string[];
   /** What is worth knowing, but does not keep a disk from healing. */
   readonly notes?: readonly string[];
   /** What has to be applied. */
@@ -102,6 +105,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     title,
     view,
     findings,
+    passed: reported === undefined ? [] : describePassed(view, [...findings, ...accepted]),
     notes: [
       ...(view.spec.pageservers === undefined
         ? [describeUnnamed(view.name, namespace, proposePageservers(scope.pods))]
@@ -158,8 +162,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   const title = `Safekeepers in namespace ${namespace}: ${namePods(pods)}`;
   const noCluster = (fix: string) => ({
     reason: 'NoCluster',
-    message:
-      'No SafekeeperCluster protects them: without membership generations a start on an empty disk can lose commits.',
+    message: 'They have no SafekeeperCluster yet. Until they do, nothing heals a lost disk, which can lose commits.',
     fix,
   });
   const owners = await readOwners(client, namespace, pods, signal).catch(() => undefined);
@@ -187,8 +190,9 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     reason === 'NoRestore' ||
     (reason === 'ForeignBudget' && installation.lacksWebhook !== true) ||
     protection.acceptedFindings?.some((each) => each === reason) === true;
+  const found = runChecks({ ...evidence, guard: guard === 'Unsupported' ? guard : undefined });
   const findings = [
-    ...runChecks({ ...evidence, guard: guard === 'Unsupported' ? guard : undefined }).filter((each) => !isMended(each)),
+    ...found.filter((each) => !isMended(each)),
     ...tailorings.flatMap((each) => each.finding ?? []),
     ...unread,
   ];
@@ -208,6 +212,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   return {
     title,
     findings: [noCluster(apply), ...sortFindings(findings)],
+    passed: describePassed(evidence, [noCluster(apply), ...found]),
     notes: [
       ...tailorings.flatMap(({ note }) => note ?? []),
       ...describeForeignBudget(evidence, installation),

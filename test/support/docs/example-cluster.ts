@@ -10,6 +10,7 @@ import { DEMO_TIMELINES } from '../../../demo/timelines.ts';
 import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../../src/api/names.ts';
 import type { Stored } from '../../simulation/machine/kubernetes.ts';
 import type { Request, Response } from '../../simulation/machine/network.ts';
+import { SafekeeperApi } from '../../simulation/neon/safekeeper-api.ts';
 import { TENANT_ID, timelineId } from '../../simulation/neon/timeline.ts';
 import { PLAIN_SETUP, type Setup, TYPICAL_SETUP } from '../../simulation/setup.ts';
 import { World } from '../../simulation/world.ts';
@@ -30,6 +31,7 @@ const NAMES: ReadonlyArray<readonly [string, string]> = [
     return [timelineId(index + 1), shown] as const;
   }),
 ];
+const POD_PROXY = /\/pods\/http(?::|%3A)safekeeper-(\d+)(?::|%3A)\d+\/proxy(\/.*)$/;
 const toManual = (json: string) => NAMES.reduce((sofar, [own, shown]) => sofar.replaceAll(own, shown), json);
 const fromManual = (json: string) => NAMES.reduce((sofar, [own, shown]) => sofar.replaceAll(shown, own), json);
 
@@ -140,6 +142,11 @@ export class ExampleCluster implements AsyncDisposable {
     const { method, headers, url = '' } = incoming;
     const [path, query] = fromManual(url).split('?');
     const request = { method, path, query, headers, body: fromManual(await text(incoming)) || undefined } as Request;
+    const [, id, proxied] = POD_PROXY.exec(request.path) ?? [];
+    if (proxied !== undefined) {
+      const { neon } = this.world;
+      return new SafekeeperApi(neon, neon.safekeeper(Number(id))).serve({ ...request, path: proxied }) as Response;
+    }
     const response = this.world.protection!.serve(request) as Response;
     if (method !== 'GET') await this.pass(1);
     return response;

@@ -1,0 +1,41 @@
+import type { Finding } from '../../api/protection.ts';
+import { countOf } from '../../base/text.ts';
+import type { FINDING_REASONS } from '../findings/finding.ts';
+import { type ClusterView, idOf } from '../pods/cluster-view.ts';
+import { findRestore } from '../pods/layout.ts';
+
+/**
+ * What was checked and is in order. `findings` are all of them, also those that the spec accepts or would mend. The lack of
+ * a finding is no proof, so each line also needs what its check reads.
+ */
+export function describePassed(view: ClusterView, findings: readonly Finding[]): string[] {
+  const { pods, spec } = view;
+  if (pods.length === 0) return [];
+  const lacks = (...reasons: Array<(typeof FINDING_REASONS)[number]>) =>
+    reasons.every((reason) => findings.every((each) => each.reason !== reason));
+  const isAllRead = lacks('Undetermined');
+  const checks: ReadonlyArray<readonly [hasPassed: boolean, text: string]> = [
+    [
+      pods.every((pod) => idOf(view, pod) !== undefined) && lacks('EqualIds', 'TooFewSafekeepers'),
+      `There are ${countOf(pods.length, 'safekeeper')}, each with its own id.`,
+    ],
+    [lacks('DataVolumeUnknown', 'NoPersistentVolume'), 'Each keeps its data on a persistent volume.'],
+    [
+      pods.length > 1 && pods.every((pod) => pod.spec.nodeName !== undefined) && lacks('MajorityOnOneNode'),
+      'No node has a majority of them.',
+    ],
+    [
+      isAllRead && lacks('SafekeeperTooOld', 'PostgresVersionUnknown', 'TooMuchWal'),
+      'Their versions are supported, and no timeline has too much WAL to copy.',
+    ],
+    [
+      findings.length === 0 && pods.every((pod) => findRestore(pod) !== undefined),
+      'Each pod has the restore container, which refills an empty disk before its safekeeper starts.',
+    ],
+    [
+      findings.length === 0 && spec.protection?.guardRollouts === true && view.status.protection !== undefined,
+      'Rollouts replace one pod at a time.',
+    ],
+  ];
+  return checks.flatMap(([hasPassed, text]) => (hasPassed ? text : []));
+}

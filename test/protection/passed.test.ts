@@ -1,0 +1,19 @@
+import { expect, test } from 'vitest';
+import { describePassed } from '../../src/protection/check/passed.ts';
+import { finding } from '../../src/protection/findings/finding.ts';
+import { viewOf } from '../support/protection/views.ts';
+
+test.each([
+  ['EqualIds', 'own id'],
+  ['NoPersistentVolume', 'persistent volume'],
+  ['MajorityOnOneNode', 'No node'],
+  ['TooMuchWal', 'too much WAL'],
+  ['Undetermined', 'versions'],
+] as const)('with the finding %s, check does not list "%s" as passed', (reason, words) => {
+  expect(describePassed(viewOf(), []).join()).toContain(words);
+  expect(describePassed(viewOf(), [finding(reason, 'wrong', 'Mend it.')]).join()).not.toContain(words);
+});
+
+test('nothing has passed without pods', () => {
+  expect(describePassed({ ...viewOf(), pods: [] }, [])).toEqual([]);
+});
