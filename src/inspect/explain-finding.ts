@@ -1,18 +1,21 @@
 import { assertNever } from '../base/assert.ts';
 import { SEAL_FILE_NAME } from '../disk/data-directory.ts';
-import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
+import { formatTenantTimelineId } from '../domain/ids.ts';
 import { formatLsn } from '../domain/lsn.ts';
 import { ASK_PEERS, capitalize, explainOfWal } from './explain-wal.ts';
 import { type DirectoryFinding, type Finding, needOfCopy, type Segments, type TimelineFinding } from './finding.ts';
+import type { TimelineReport } from './report.ts';
+
+export type Replica = Pick<TimelineReport, 'id' | 'safekeeperId'>;
 
 /** Describes a finding, why it matters and what to do about it. */
-export function explainFinding(finding: Finding, id?: TenantTimelineId): string {
+export function explainFinding(finding: Finding, { id, safekeeperId }: Partial<Replica> = {}): string {
   if (needOfCopy(finding) === undefined) return describeFinding(finding);
   // A start checks only as much as it has time for, so the advice names the timeline.
   const name = id === undefined ? 'TENANT/TIMELINE' : formatTenantTimelineId(id);
   return (
     `${describeFinding(finding)} Stop the safekeeper, and replace the replica with "restore --repair ${name}". ` +
-    `For a pod, run "kubectl safekeepers repair ID --timeline ${name}" instead.`
+    `For a pod, run "kubectl safekeepers repair ${safekeeperId ?? 'ID'} --timeline ${name}" instead.`
   );
 }
 

@@ -90,7 +90,7 @@ export async function* inspectDirectory(
     for await (const report of inSlidingWindow(chosen, limits.inspectTimelinesMax, inspect)) {
       timelineCount++;
       misplaced.remember(report);
-      yield report;
+      yield { ...report, safekeeperId };
     }
   }
   const asked = [options.tenantId, options.timelineId].filter((id) => id !== undefined).join('/');

@@ -17,6 +17,8 @@ export interface WalReport {
 export interface TimelineReport {
   /** The ids in the name of the directory. */
   readonly id: TenantTimelineId;
+  /** Of the data directory, if it has one. */
+  readonly safekeeperId?: SafekeeperId | undefined;
   readonly path: string;
   readonly controlFile: { readonly version: number; readonly content: ControlFile } | undefined;
   readonly wal: WalReport | undefined;

@@ -72,7 +72,7 @@ describe('the table', () => {
     expect(lines[2]).toMatch(/^✖ 1{32}\/2{32} on disk .* 2\/3$/);
     expect(lines[3]).toMatch(
       new RegExp(
-        `^ {4}✖ SegmentsMissing: Segment ${SEGMENT} is missing: .*repair ID --timeline 1{32}/2{32}" instead\\.$`,
+        `^ {4}✖ SegmentsMissing: Segment ${SEGMENT} is missing: .*repair 4 --timeline 1{32}/2{32}" instead\\.$`,
       ),
     );
     expect(lines[4]).toMatch(/^● 1{32}\/3{32} offloaded .* 0\/0$/);

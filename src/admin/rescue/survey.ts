@@ -177,20 +177,25 @@ function isChanging({ metadata, status }: SafekeeperCluster): boolean {
   );
 }
 
+/** The status of an earlier operator names no pod that waits. */
+function podName(listed: string | undefined, slot: string): string {
+  return listed ?? (slot.replace(/^pod\//, '') || 'POD');
+}
+
 function notesOn({ namespace }: Session, { metadata, spec, status }: SafekeeperCluster, isWhole: boolean): Note[] {
   const { safekeepers = [], protection, missing, conditions } = status ?? {};
-  const waiting = safekeepers.flatMap((each) => (each.waiting === true ? each.id : []));
+  const waiting = safekeepers.filter((each) => each.waiting === true);
   const notes: Note[] = [];
   if (status?.observedGeneration !== metadata.generation)
     notes.push({
       problem: `The operator has not read cluster ${metadata.name}. Is it running?`,
       command: 'kubectl get pods -A -l app.kubernetes.io/name=safekeeper-operator',
     });
-  for (const id of waiting) {
+  for (const { id, pod } of waiting) {
     const { slot = '', dataDirectory = 'DATA' } = protection?.identities.find((each) => each.id === id) ?? {};
     notes.push({
       problem: `The pod of ${nameSafekeepers([id])} waits in restore, whose log says for what. If that will not come, start it as it is.`,
-      command: `kubectl exec -n ${namespace} ${slot.replace(/^pod\//, '') || 'POD'} -c restore -- touch ${dataDirectory}/safekeeper-operator.start-now`,
+      command: `kubectl exec -n ${namespace} ${podName(pod, slot)} -c restore -- touch ${dataDirectory}/safekeeper-operator.start-now`,
     });
   }
   const unshown = missing?.count ?? 0;

@@ -1,7 +1,7 @@
 import { escapeControls } from '../../base/text.ts';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import { stringifyLosslessJson } from '../../http/json.ts';
-import { explainFinding } from '../../inspect/explain-finding.ts';
+import { explainFinding, type Replica } from '../../inspect/explain-finding.ts';
 import { type Finding, severityOf } from '../../inspect/finding.ts';
 import { type DirectoryReport, isSound, type TimelineReport } from '../../inspect/report.ts';
 import { controlFileToJson } from '../../safekeeper/control-file/control-file-json.ts';
@@ -69,14 +69,14 @@ function timelineToJson(report: TimelineReport) {
             checked_bytes: wal.checked?.sizeBytes,
             checked_records: wal.checked?.recordCount,
           },
-    findings: report.findings.map((finding) => findingToJson(finding, report.id)),
+    findings: report.findings.map((finding) => findingToJson(finding, report)),
   };
 }
 
-function findingToJson(finding: Finding, id?: TimelineReport['id']) {
+function findingToJson(finding: Finding, replica?: Replica) {
   const { kind, ...fields } = finding;
   const rest = toJson(fields) as Record<string, unknown>;
-  return { kind, severity: severityOf(finding), message: explainFinding(finding, id), ...rest };
+  return { kind, severity: severityOf(finding), message: explainFinding(finding, replica), ...rest };
 }
 
 /** With names in snake case, and LSNs as strings. */

@@ -3,7 +3,7 @@ import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { formatLsn } from '../../domain/lsn.ts';
 import type { Member } from '../../domain/membership.ts';
 import { lastLogTerm } from '../../domain/term.ts';
-import { explainFinding } from '../../inspect/explain-finding.ts';
+import { explainFinding, type Replica } from '../../inspect/explain-finding.ts';
 import { type Finding, severityOf } from '../../inspect/finding.ts';
 import { type DirectoryReport, isSound, type TimelineReport } from '../../inspect/report.ts';
 import type { ControlFile } from '../../safekeeper/control-file/control-file.ts';
@@ -71,7 +71,7 @@ export class InspectTable implements InspectView {
           .map((line) => colors.dim(line)),
       );
     }
-    lines.push(...report.findings.flatMap((finding) => findingLines(finding, this.look, report.id)));
+    lines.push(...report.findings.flatMap((finding) => findingLines(finding, this.look, report)));
     await this.write(`${lines.join('\n')}\n`);
   }
 
@@ -140,11 +140,11 @@ function listMembers(members: readonly Member[]): string {
   return members.map(({ id, host, pgPort }) => `${id} (${visible(host)}:${pgPort})`).join(', ') || 'none';
 }
 
-function findingLines(finding: Finding, { colors, glyphs, width }: Look, id?: TimelineReport['id']): string[] {
+function findingLines(finding: Finding, { colors, glyphs, width }: Look, replica?: Replica): string[] {
   const isProblem = severityOf(finding) === 'Problem';
   const sign = isProblem ? colors.red(glyphs.needsYou) : colors.yellow(glyphs.atRisk);
   const kind = isProblem ? colors.red(finding.kind) : colors.yellow(finding.kind);
-  return foldBehind(`${INDENT}${sign} `, `${kind}: ${visible(explainFinding(finding, id))}`, width);
+  return foldBehind(`${INDENT}${sign} `, `${kind}: ${visible(explainFinding(finding, replica))}`, width);
 }
 
 function mark(report: TimelineReport, { colors, glyphs }: Look): string {

@@ -101,7 +101,7 @@ export function noticesOf(
     ...when(
       describeForgottenSeals(cluster),
       'LeftoverSeals',
-      `${REASONS.LeftoverSeals} If their commits are no longer wanted, lift each seal with "rm -r DATA_DIRECTORY/*/TIMELINE". Timelines`,
+      `${REASONS.LeftoverSeals} If their commits are no longer wanted, remove the directories of these timelines from the data directory of each pod (docs/runbooks/troubleshooting.md#leftoverseals). Timelines`,
     ),
     ...when(
       unstoredCount || undefined,

@@ -1,5 +1,6 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
+import type { TenantTimelineId } from '../../domain/ids.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
 
@@ -21,6 +22,17 @@ export function withCommand(
     `A patch sets them (kubectl patch ${name} --type=merge -p '{"spec":{"members":[${members.join()}]}}'${explained}).`,
   );
 }
+
+/** Fills in the paths of requests that a message advises, which plans write without knowing the timeline. */
+export function withIds(outcome: Outcome, { tenantId, timelineId }: TenantTimelineId): Outcome {
+  if (!('message' in outcome) || !outcome.message.includes(ANY_TIMELINE)) return outcome;
+  return {
+    ...outcome,
+    message: outcome.message.replaceAll(ANY_TIMELINE, `/tenant/${tenantId}/timeline/${timelineId}`),
+  };
+}
+
+const ANY_TIMELINE = '/tenant/TENANT/timeline/TIMELINE';
 
 /** Makes the patch invalid, so that nobody applies it unread. */
 const PLACEHOLDER = 'ID';

@@ -10,7 +10,7 @@ import { layoutOf } from '../pods/identities.ts';
 import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreReport, showsCommand } from '../pods/layout.ts';
 import { isTerminating, namePods, type Pod } from '../pods/pod.ts';
 import type { Evidence } from './evidence.ts';
-import { applyManifests, finding, findingFor, isAccepted, setting } from './finding.ts';
+import { applyManifests, finding, findingFor, isAccepted, restartOne, setting } from './finding.ts';
 import { checkNextPods } from './next-pods.ts';
 
 /** Leaves time to act before safekeepers refuse a copy. */
@@ -167,7 +167,7 @@ function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
 }
 
 function checkWalLength(evidence: Evidence): Finding[] {
-  const { surveys, pods, namespace } = evidence;
+  const { surveys, pods } = evidence;
   const long = [...surveys.values()]
     .map(({ timelines }) => timelines?.longest)
     .find((each) => (each?.segments ?? 0) > SEGMENTS_WARNING);
@@ -178,7 +178,7 @@ function checkWalLength(evidence: Evidence): Finding[] {
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver lacks, and safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
   const stream = hasRestore
-    ? `let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}, and show that with \`kubectl safekeepers repair -n ${namespace} POD\``
+    ? `let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}, and show that with ${restartOne(evidence)}`
     : `give each pod the restore container: ${setting(evidence, { injectRestore: true, restartPods: true })}`;
   return [finding('TooMuchWal', message, `Give the safekeepers --remote-storage, or ${stream}.`)];
 }

@@ -3,7 +3,7 @@ import { type Finding, PROTECTED, type ProtectionStatus } from '../../api/protec
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { cut } from '../../api/bounds.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
-import { namePods, type Pod } from '../pods/pod.ts';
+import { isTerminating, namePods, type Pod } from '../pods/pod.ts';
 
 /** Causes come before what follows from them. docs/guides/protection.md explains each. */
 export const FINDING_REASONS = [
@@ -37,6 +37,15 @@ export const FINDING_REASONS = [
 
 export function applyManifests({ namespace }: Pick<ClusterView, 'namespace'>): string {
   return `Run \`kubectl safekeepers check -n ${namespace} | kubectl apply -f -\`.`;
+}
+
+/** The command that restarts one of the pods, in backticks. Any pod serves as a proof. */
+export function restartOne({ namespace, pods }: Pick<ClusterView, 'namespace' | 'pods'>): string {
+  const [name = 'POD'] = pods
+    .filter((pod) => !isTerminating(pod))
+    .map(({ metadata }) => metadata.name)
+    .sort();
+  return `\`kubectl safekeepers repair -n ${namespace} ${name}\``;
 }
 
 /** The command that changes `spec.protection`, in backticks. */

@@ -10,7 +10,7 @@ import { addressOf } from '../pods/roster.ts';
 import { blockingOperator, blockingPeers, operatorIn } from '../proofs/network-policies.ts';
 import type { Rehearsal } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
-import { applyManifests, finding, findingFor, setting } from './finding.ts';
+import { applyManifests, finding, findingFor, restartOne, setting } from './finding.ts';
 
 /** Would the pod that is created now be admitted, start, have `restore`, pull its image, reach its peers and write its disk? */
 export function checkNextPods(evidence: Evidence): Finding[] {
@@ -78,8 +78,8 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): string {
   return `Let the operator restart them, one at a time: ${setting(evidence, { injectRestore: true, restartPods: true })}.`;
 }
 
-function adviseTrial({ namespace }: Evidence): string {
-  return `Exempt the operator's service account, or show that real pods are admitted by restarting one: \`kubectl safekeepers repair -n ${namespace} POD\`.`;
+function adviseTrial(evidence: Evidence): string {
+  return `Exempt the operator's service account, or show that real pods are admitted by restarting one: ${restartOne(evidence)}.`;
 }
 
 function checkRegistration(evidence: Evidence): Finding[] {
@@ -267,12 +267,12 @@ function checkStarts(evidence: Evidence): Finding[] {
 
 /** Without a finding nothing is known yet: a start has to have pulled the image and reached a peer. */
 function checkProof(evidence: Evidence): Finding[] {
-  const { pods, rehearsals = [], operator, namespace, spec } = evidence;
+  const { pods, rehearsals = [], operator, spec } = evidence;
   const isInjected = rehearsals.some(({ restore }) => restore === 'Webhook');
   const usesRestore = isInjected || rehearsals.some(({ restore }) => restore === 'Template');
   const isSaid = checkContainer(evidence).length + checkStarts(evidence).length > 0;
   if (!usesRestore || isSaid || pods.length < 2) return [];
-  const restart = `Restart one pod: \`kubectl safekeepers repair -n ${namespace} POD\`.`;
+  const restart = `Restart one pod: ${restartOne(evidence)}.`;
   if (pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0)) {
     const fix = spec.protection?.restartPods === true ? 'The operator restarts a pod, at most once a day. ' : '';
     return [

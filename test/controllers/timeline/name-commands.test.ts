@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperTimeline } from '../../../src/api/resources.ts';
-import { withCommand } from '../../../src/controllers/timeline/name-commands.ts';
+import { withCommand, withIds } from '../../../src/controllers/timeline/name-commands.ts';
+import type { TenantTimelineId } from '../../../src/domain/ids.ts';
 import { blocked } from '../../../src/domain/recovery/plan.ts';
 import { resolveMembers } from '../../../src/domain/members/recovery-members.ts';
 import { judgeReplicas } from '../../../src/domain/replicas/replica-state.ts';
@@ -29,4 +30,11 @@ test('the command for unknown members never leaves out a member that lost its re
   expect(advice(1, 2)).toContain(`'{"spec":{"members":[1,2,ID]}}', with ID for each missing one`);
   expect(advice(5)).toContain(`'{"spec":{"members":[5,ID,ID]}}'`);
   expect(advice(1, 2, 3, 4)).toContain(`'{"spec":{"members":[1,2,3,4,ID]}}'`);
+});
+
+test('an advised request names the timeline', () => {
+  const outcome = blocked('TimelineDeleted', 'Send DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true.');
+  expect(withIds(outcome, { tenantId: 'a1', timelineId: 'b2' } as TenantTimelineId)).toMatchObject({
+    message: 'Send DELETE /v1/tenant/a1/timeline/b2?only_local=true.',
+  });
 });
