@@ -931,6 +931,49 @@ spec:
                   x-kubernetes-list-map-keys:
                     - type
                   x-kubernetes-list-type: map
+                healing:
+                  description: Progress of the copies. Absent while none is running or queued.
+                  properties:
+                    by:
+                      description: "Who copies: the operator, or the restore container of a pod."
+                      enum:
+                        - Operator
+                        - Restore
+                      type: string
+                    expectedEndAt:
+                      description: When the last one would be restored at that rate.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    remaining:
+                      description: Timelines that are being restored, or queued.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    restored:
+                      description: Timelines that were restored since.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                    startedAt:
+                      description: When the operator first saw these copies.
+                      format: date-time
+                      maxLength: 64
+                      type: string
+                    timelinesPerHour:
+                      description: Average rate. Absent until a timeline is restored.
+                      format: int64
+                      maximum: 9007199254740991
+                      minimum: 0
+                      type: integer
+                  required:
+                    - by
+                    - startedAt
+                    - restored
+                    - remaining
+                  type: object
                 internal:
                   description: The operator's own bookkeeping, which may change in any release.
                   properties:
@@ -2062,12 +2105,12 @@ spec:
                         minimum: 0
                         type: integer
                       node:
-                        description: The node of that pod.
+                        description: The node of that pod. It stays until a new pod has one.
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                         type: string
                       pod:
-                        description: Name of its pod, if that is known.
+                        description: Name of its pod, if that is known. It stays while the pod is gone.
                         maxLength: 253
                         pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
                         type: string

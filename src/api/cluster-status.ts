@@ -4,6 +4,7 @@ import { recordsSchema } from './cluster-records.ts';
 import { conditionsSchema } from './condition.ts';
 import {
   BASELINE_FORM,
+  choice,
   count,
   flag,
   message,
@@ -25,8 +26,10 @@ export type SafekeeperClusterStatus = z.output<typeof clusterStatusSchema>;
 const safekeeperStatusSchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
   url: z.string().max(bounds.urlLengthMax).describe('Where the operator reaches it.'),
-  pod: patterned(OBJECT_NAME_FORM).describe('Name of its pod, if that is known.').optional(),
-  node: patterned(OBJECT_NAME_FORM).describe('The node of that pod.').optional(),
+  pod: patterned(OBJECT_NAME_FORM)
+    .describe('Name of its pod, if that is known. It stays while the pod is gone.')
+    .optional(),
+  node: patterned(OBJECT_NAME_FORM).describe('The node of that pod. It stays until a new pod has one.').optional(),
   podUid: patterned(OBJECT_NAME_FORM).describe('UID of its pod, if it was found by that.').optional(),
   podRestarts: count()
     .describe("Restarts of that pod's containers before the last scan. Absent without any.")
@@ -59,6 +62,17 @@ const timelineCountsSchema = z.object({
   blocked: count().describe('Timelines that need manual action.'),
   unavailable: count().describe('Timelines without a reachable majority. Absent when there are none.').optional(),
 });
+
+const healingSchema = z.object({
+  by: choice(['Operator', 'Restore']).describe('Who copies: the operator, or the restore container of a pod.'),
+  startedAt: timestamp().describe('When the operator first saw these copies.'),
+  restored: count().describe('Timelines that were restored since.'),
+  remaining: count().describe('Timelines that are being restored, or queued.'),
+  timelinesPerHour: count().describe('Average rate. Absent until a timeline is restored.').optional(),
+  expectedEndAt: timestamp().describe('When the last one would be restored at that rate.').optional(),
+});
+
+export type Healing = z.output<typeof healingSchema>;
 
 const missingSchema = z.object({
   count: count().describe('Number of these timelines, at least.'),
@@ -126,6 +140,7 @@ export const clusterStatusSchema = z
       .describe('The safekeepers, as last observed.')
       .optional(),
     timelines: timelineCountsSchema.describe('Number of timelines by state.').optional(),
+    healing: healingSchema.describe('Progress of the copies. Absent while none is running or queued.').optional(),
     missing: missingSchema
       .describe(
         'Timelines without an object that safekeepers had and none has any more, and that nobody is known to have ' +

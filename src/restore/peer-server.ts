@@ -15,13 +15,11 @@ import { stringifyLosslessJson } from '../http/json.ts';
 import { Router } from '../http/router.ts';
 import { ALL_ADDRESSES, listen, type ListenOptions } from '../http/server.ts';
 import { membershipToJson } from '../safekeeper/control-file/control-file-json.ts';
-import { BEING_RESTORED } from '../safekeeper/http-api/api.ts';
+import { BEING_RESTORED, RESTORE_HEADER } from '../safekeeper/http-api/api.ts';
 import type { Call } from '../safekeeper/http-api/client.ts';
 import { PeerClient } from '../safekeeper/http-api/peer-client.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 
-/** Marks requests of a restore. The restore of another safekeeper serves only these. */
-const RESTORE_HEADER = 'x-safekeeper-restore';
 const LOOPBACK = /^(127\.[0-9.]+|\[::1\]|localhost)$/;
 
 /** A peer that is either a running safekeeper, or one that is being restored itself. */

@@ -78,10 +78,20 @@ test('a protected pod refills its disk while a compute writes', async () => {
   expectSample('watch-protected', watched());
 });
 
+test('the status follows a pod that refills its disk', async () => {
+  await using cluster = await ExampleCluster.start(manifest('protected-cluster'), { timelines: 30, busy: 1 });
+  await cluster.loseDisks(2);
+  await cluster.until(() => cluster.world.resources.status.healing?.expectedEndAt !== undefined);
+  const [head = ''] = (await type('kubectl safekeepers -n neon', { cluster })).split('\n\n');
+  expect(head).toMatch(/safekeeper-2 on node-2[^]*refills safekeeper 2[^]*Done in[^]*To do: +Nothing/);
+  expectSample('status-refill', head);
+  await cluster.until(() => cluster.world.resources.saysSafe);
+  expect(cluster.world.resources.status.healing).toBeUndefined();
+});
+
 test('one timeline waits for approval', async () => {
   const setup = { timelines: 3, generations: 'Everywhere' } as const;
   await using cluster = await ExampleCluster.start(manifest('cluster'), setup, [manifest('timeline')]);
-  expectSample('status-healthy', await type('kubectl safekeepers -n neon', { cluster }));
   await cluster.loseDisks(2);
   await cluster.pass(60);
   expectSample('status-approval', await type('kubectl safekeepers -n neon', { cluster }));
@@ -91,6 +101,7 @@ test('one timeline waits for approval', async () => {
 
 test('a safekeeper goes away, and is replaced', async () => {
   await using cluster = await ExampleCluster.start(manifest('protected-cluster'), { timelines: 3 });
+  expectSample('status-healthy', await type('kubectl safekeepers -n neon', { cluster }));
   const pause = await type('kubectl safekeepers pause skc/neon --for 2h -n neon', { cluster });
   expectSample('pause', pause + (await type('kubectl safekeepers resume skc/neon -n neon', { cluster })));
 

@@ -121,7 +121,7 @@ test('without the setting, the command refuses while a deleted Node still confir
   await expect.poll(nodes, SLOW).toBe('node1 node3');
   await expect
     .poll(() => status('message'), SLOW)
-    .toMatch(/Node node4 of safekeeper 3 has been deleted.*still runs there/);
+    .toMatch(/Node node4 of safekeeper 3 is gone from Kubernetes.*still runs there/);
   await expect(run(REPAIR)).rejects.toThrow('refused: safekeeper 3 still runs on node node4');
   expect(await volumeOf(2)).toBe('first-node4');
 });

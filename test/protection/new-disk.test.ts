@@ -295,5 +295,20 @@ test.each<[Partial<Outage>, string | undefined, string]>([
   [{ newDiskAt: NOW, heldBy: 'the cluster is paused' }, undefined, 'not replaced: the cluster is paused'],
 ])('the status of an outage with %j suggests %s', (changes, command, text) => {
   const protection = { ...NOTHING_YET, identities: [...viewOf().identities], outages: [{ ...OUTAGE, ...changes }] };
-  expect(describeOutages(protection)).toEqual([{ safekeeper: 3, command, text: expect.stringContaining(text) }]);
+  expect(describeOutages(protection)).toEqual([{ safekeepers: [3], command, text: expect.stringContaining(text) }]);
+});
+
+test('nodes in the same state share one message', () => {
+  const deleted = (id: number): Outage => ({
+    safekeeper: id,
+    node: `node-${id}`,
+    state: 'Deleted',
+    since: `2030-01-01T12:00:0${id}Z`,
+    signOfLife: `it responds at http://192.0.2.${id}`,
+  });
+  const texts = describeOutages({ ...NOTHING_YET, outages: [deleted(1), deleted(2), OUTAGE] }).map(({ text }) => text);
+  expect(texts).toEqual([
+    'Nodes node-1 and node-2 of safekeepers 1 and 2 are gone from Kubernetes, which was noticed at 2030-01-01T12:00:02Z. The safekeepers still run there. Reconnect the nodes.',
+    'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z. Bring the node back.',
+  ]);
 });

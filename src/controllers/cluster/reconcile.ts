@@ -28,6 +28,7 @@ import { recheckMs } from '../access/inventory/inventory.ts';
 import { findOlderCluster } from './older-cluster.ts';
 import type { ClusterRegistry } from '../state/registry.ts';
 import { describeRecreated, findRecreated } from './recreated.ts';
+import { Refills } from './refills.ts';
 import type { ClusterReporter } from './report.ts';
 import { type Circumstances, circumstancesOf, dispatch, scan } from './scan.ts';
 import { buildClusterStatus, buildProblemStatus } from './status.ts';
@@ -54,9 +55,11 @@ export class ClusterReconciler {
   private readonly options: ClusterReconcilerOptions;
   /** Under which the timelines were last dispatched. */
   private readonly circumstances = new WeakMap<ClusterRuntime, Circumstances>();
+  private readonly refills: Refills;
 
   constructor(options: ClusterReconcilerOptions) {
     this.options = options;
+    this.refills = new Refills(options.clock);
   }
 
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
@@ -96,8 +99,10 @@ export class ClusterReconciler {
     this.circumstances.set(cluster, circumstancesOf(cluster));
     while (cluster.schedule.isSettling) await clock.sleep(SETTLING_POLL_MS, signal);
 
+    const refillRemaining = await this.refills.readRemaining(cluster, signal);
     const latest = this.latest(object);
-    await this.options.reporter.report(latest, buildClusterStatus(latest, cluster, clock.wallTimeMs()), signal);
+    const status = buildClusterStatus(latest, cluster, clock.wallTimeMs(), refillRemaining);
+    await this.options.reporter.report(latest, status, signal);
     for (const recreated of await findRecreated(cluster, lastScan, signal))
       this.options.reporter.warn(latest, 'ReplicaRecreated', describeRecreated(recreated));
     const { intervalMs } = spec.inventory;

@@ -24,21 +24,26 @@ import { semanticEqual } from '../../base/semantic-equal.ts';
 import { POSITIONS_AGE_MS_MAX } from '../state/stored-facts.ts';
 import { cut } from '../../api/bounds.ts';
 import type { Census } from './census.ts';
+import { healingOf } from './healing.ts';
+import { withLastPlaces } from './last-places.ts';
 import { censusOf, maintenanceOf } from './maintenance.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { NOTICE_REASONS, noticesOf } from './notices.ts';
 import { countReplacements } from '../state/replacements.ts';
 import { describeUnavailable, ID_ZERO, internalError, judgeCluster, needsYou } from './verdict.ts';
 
-/** The status of a scanned cluster. */
+/** The status of a scanned cluster. Without `refillRemaining`, the last progress of `restore` stays. */
 export function buildClusterStatus(
   object: SafekeeperCluster,
   cluster: ClusterRuntime,
   wallTimeMs: number,
+  refillRemaining?: number,
 ): SafekeeperClusterStatus {
   const { timelines } = cluster;
   const census = censusOf(cluster);
   const { unstoredCount, ...stored } = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
+  const { safekeepers = [], maintenance } = maintenanceOf(cluster, census);
+  const isRefilling = safekeepers.some(({ waiting }) => waiting === true);
   const verdict = judgeCluster(cluster, census);
   const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);
   const { generation } = object.metadata;
@@ -48,8 +53,10 @@ export function buildClusterStatus(
     observedGeneration: object.metadata.generation,
     state: stateOf(claims),
     message: cut(verdict.message),
-    ...maintenanceOf(cluster, census),
+    safekeepers: withLastPlaces(safekeepers, object.status?.safekeepers ?? [], cluster.podSearch?.pods ?? []),
+    maintenance,
     timelines: census.counts,
+    healing: healingOf(object.status ?? {}, { counts: census.counts, isRefilling, refillRemaining }, wallTimeMs),
     missing: census.missing,
     ...stored,
     replacements: countReplacements(cluster.spec, timelines),
@@ -102,6 +109,7 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
         counts.problem,
       ]),
       [missing?.count, missing?.names],
+      status.healing?.remaining,
       [maintenance?.allowed, maintenance?.holding, maintenance?.heldBy, maintenance?.budget],
       [maintenance?.needed, maintenance?.detached, maintenance?.gone, maintenance?.message],
       safekeepers?.map(({ restarting }) => restarting),

@@ -212,3 +212,5 @@ export function parseErrorMessage(text: string): string | undefined {
 
 /** What `restore` responds, with 503, at the address of its safekeeper. */
 export const BEING_RESTORED = 'the disk of this safekeeper is being restored; it starts afterwards';
+/** Marks requests for the `restore` at a safekeeper's address, which serves only these. */
+export const RESTORE_HEADER = 'x-safekeeper-restore';

@@ -20,10 +20,11 @@ import { totalOf } from './worst.ts';
 import { type Answer, answer, type ClusterFacts } from './answer.ts';
 import { answerCommits, answerMaintenance } from './availability.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
+import { answerPageservers, answerProtection } from './safeguards.ts';
 import { answerTodo } from './todo.ts';
 import { answerWork } from './work.ts';
 
-export const QUESTIONS = ['commits', 'maintenance', 'work', 'todo'] as const;
+export const QUESTIONS = ['commits', 'maintenance', 'protection', 'pageservers', 'work', 'todo'] as const;
 export type Question = (typeof QUESTIONS)[number];
 
 /** Everything that is said about a cluster. The terminal and the page only lay it out. */
@@ -48,6 +49,8 @@ export interface SafekeeperView {
   readonly id: number;
   readonly url: string;
   readonly timelines: string;
+  /** `safekeeper-1 on node-1`; empty when neither is known. */
+  readonly place: string;
   /** Its pod, node and free space, as far as they are known. */
   readonly facts: readonly string[];
   readonly state: string;
@@ -85,6 +88,8 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
 const WITHOUT_OPERATOR: ClusterView['answers'] = {
   commits: answer('dim', 'Unknown', 'Commits do not depend on the operator.'),
   maintenance: answer('dim', 'Unknown'),
+  protection: answer('dim', 'Unknown'),
+  pageservers: answer('dim', 'Unknown'),
   work: answer('dim', 'Nothing'),
   todo: answer('yellow', 'Check the operator', 'Look at its pods and their log.'),
 };
@@ -93,6 +98,8 @@ function answersOf(facts: ClusterFacts, context: ViewContext): ClusterView['answ
   return {
     commits: answerCommits(facts),
     maintenance: answerMaintenance(facts),
+    protection: answerProtection(facts.cluster),
+    pageservers: answerPageservers(facts.cluster),
     work: answerWork(facts, context),
     todo: answerTodo(facts, context),
   };
@@ -116,6 +123,7 @@ export function viewSafekeeper(
     id,
     url,
     timelines: timelines === undefined ? '? timelines' : countOf(timelines, 'timeline'),
+    place: [pod, node === undefined ? undefined : `on ${node}`].filter((part) => part !== undefined).join(' '),
     facts: [
       ...(pod === undefined ? [] : [`pod ${pod}`]),
       ...(node === undefined ? [] : [`node ${node}`]),

@@ -24,8 +24,6 @@ export interface TimelineGroup {
   /** Start of the newest loss. */
   lastLostMs: number;
   readonly recoveries: Array<{ readonly key: string; readonly recovery: RecoveryEntry }>;
-  /** When the last recovery of each timeline started, if it succeeded. */
-  readonly recoveredAtMs: number[];
 }
 
 export function groupKeyOf(timeline: SafekeeperTimeline): string {
@@ -62,7 +60,7 @@ export class TimelineGroups {
 
   add(timeline: SafekeeperTimeline): void {
     const group = this.groupOf(timeline);
-    const { replicas = [], recovery, history: [last] = [] } = timeline.status ?? {};
+    const { replicas = [], recovery } = timeline.status ?? {};
     group.count++;
     if (isUnavailable(timeline)) group.unavailableCount++;
     if (timeline.metadata.name < group.example.metadata.name) group.example = timeline;
@@ -75,7 +73,6 @@ export class TimelineGroups {
       group.lastLostMs = Math.max(group.lastLostMs, Date.parse(lostSince));
     }
     if (recovery !== undefined) group.recoveries.push({ key: keyOf(timeline), recovery });
-    if (last?.outcome === 'Recovered') group.recoveredAtMs.push(Date.parse(last.startedAt));
   }
 
   worstFirst(): TimelineGroup[] {
@@ -98,7 +95,6 @@ export class TimelineGroups {
       lostSinceMs: Number.POSITIVE_INFINITY,
       lastLostMs: Number.NEGATIVE_INFINITY,
       recoveries: [],
-      recoveredAtMs: [],
     };
     this.groups.set(key, group);
     return group;

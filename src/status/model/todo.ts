@@ -1,7 +1,7 @@
 import { labels } from '../../api/names.ts';
 import { describeOutages } from '../../api/outage-messages.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { countOf, shellWord } from '../../base/text.ts';
+import { countOf, nameAll, shellWord } from '../../base/text.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
@@ -11,7 +11,7 @@ import type { ViewContext } from './view-context.ts';
 import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, waitingIds } from './answer.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { needsNewList } from './timeline.ts';
-import { nameSafekeepers } from './words.ts';
+import { firstSentence, nameSafekeepers } from './words.ts';
 
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
@@ -19,21 +19,17 @@ const GROUPS_MAX = 3;
 /** What should I do? The most urgent step is first, and none of the commands gives up data. */
 export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const { cluster, groups } = facts;
-  const outages = outageSteps(cluster, context);
-  const away = unreachableIds(cluster).filter((id) => !outages.has(id));
+  const outages = describeOutages(cluster.status?.protection);
+  const away = unreachableIds(cluster).filter((id) => outages.every(({ safekeepers }) => !safekeepers.includes(id)));
   const rescue = rescueSteps(facts, context);
   const decisions = [...clusterSteps(facts, context), ...timelineSteps(facts, context)];
   const notes = [
     ...rescue,
-    ...outages.values(),
-    ...(away.length === 0
-      ? []
-      : [
-          {
-            text: `Bring back ${nameSafekeepers(away)}: check pod, node and network.`,
-            command: kubectl(cluster, 'get pods -o wide', context),
-          },
-        ]),
+    ...outages.map(({ text, command }) => ({
+      text,
+      ...(command === undefined ? {} : { command: commandFor(cluster, command, context) }),
+    })),
+    ...bringBackSteps(cluster, away, context),
     ...restoreSteps(facts, context),
     ...decisions,
     ...pauseSteps(facts, context),
@@ -42,7 +38,7 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   ];
   const isStopped = isUnavailable(cluster) || groups.some(({ unavailableCount }) => unavailableCount > 0);
   // Commits go on by themselves when `restore` has refilled the disks, or its log says what it waits for.
-  const isHealing = waitingIds(cluster).length > 0 && away.length + outages.size === 0;
+  const isHealing = waitingIds(cluster).length > 0 && away.length + outages.length === 0;
   if ((isStopped && !isHealing) || rescue.length + decisions.length > 0) {
     const check = { text: 'Find out why replicas do not respond.', command: eventsCommand(cluster, context) };
     return { style: 'red', verdict: 'Needs you', notes: notes.length === 0 ? [check] : notes };
@@ -50,16 +46,6 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   return notes.length === 0
     ? answer('green', 'Nothing')
     : { style: 'yellow', verdict: countOf(notes.length, 'step'), notes };
-}
-
-/** By safekeeper. */
-function outageSteps(cluster: SafekeeperCluster, context: ViewContext): Map<number, Note> {
-  return new Map(
-    describeOutages(cluster.status?.protection).map(({ safekeeper, text, command }) => [
-      safekeeper,
-      { text, ...(command === undefined ? {} : { command: commandFor(cluster, command, context) }) },
-    ]),
-  );
 }
 
 /** One step for all timelines whose quorum is lost, whatever else is wrong. The command asks before it gives anything up. */
@@ -77,9 +63,26 @@ function needsRescue(group: TimelineGroup): boolean {
 
 function restoreSteps({ cluster }: ClusterFacts, context: ViewContext): Note[] {
   const ids = waitingIds(cluster);
+  const { by, expectedEndAt = '' } = cluster.status?.healing ?? {};
+  const isOnTime = by === 'Restore' && Date.parse(expectedEndAt) > context.nowMs;
+  if (ids.length === 0 || isOnTime) return [];
   const text = `The log of restore says what ${nameSafekeepers(ids)} ${ids.length === 1 ? 'waits' : 'wait'} for.`;
-  const pod = cluster.status?.safekeepers?.find(({ id }) => id === ids[0])?.pod ?? 'POD';
-  return ids.length === 0 ? [] : [{ text, command: kubectl(cluster, `logs ${shellWord(pod)} -c restore`, context) }];
+  const [pod] = podsOf(cluster, ids);
+  return [pod === undefined ? { text } : { text, command: kubectl(cluster, `logs ${pod} -c restore`, context) }];
+}
+
+/** A pod that is gone cannot be described, so the command lists all. */
+function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], context: ViewContext): Note[] {
+  const pods = podsOf(cluster, ids);
+  const what = pods.length === ids.length ? `${nameAll('pod', pods)}, node and network` : 'pod, node and network';
+  const text = `Bring back ${nameSafekeepers(ids)}: check ${what}.`;
+  return ids.length === 0 ? [] : [{ text, command: kubectl(cluster, 'get pods -o wide', context) }];
+}
+
+function podsOf({ status }: SafekeeperCluster, ids: readonly number[]): string[] {
+  return (status?.safekeepers ?? []).flatMap(({ id, pod }) =>
+    ids.includes(id) && pod !== undefined ? shellWord(pod) : [],
+  );
 }
 
 /** Problems of the cluster itself, and of timelines that are not among the groups. */
@@ -132,10 +135,6 @@ function firstStep(reason: string): string {
   return `${firstSentence(plain)} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
 }
 
-function firstSentence(text: string): string {
-  return text.split(/(?<=\.)\s/, 1)[0] ?? '';
-}
-
 /** A forced recovery that is running needs nobody, although its quorum is lost. */
 function needsPerson({ example, severity, recoveries }: TimelineGroup): boolean {
   const isStalled = findCondition(example.status?.conditions, 'Stalled')?.status === 'True';
@@ -170,7 +169,7 @@ function newListSteps({ cluster, groups }: ClusterFacts): Note[] {
 function installationSteps(cluster: SafekeeperCluster, context: ViewContext): Note[] {
   return (cluster.status?.conditions ?? []).flatMap(({ type, status, reason, message }): Note[] => {
     if (type === 'Protected') {
-      const text = `Protect the cluster. ${firstSentence(message)}`;
+      const text = 'See what keeps the cluster from being protected.';
       return status === 'False' ? [{ text, command: commandFor(cluster, 'check', context) }] : [];
     }
     return type === reason && status === 'True' && type !== 'Paused' && type !== 'Available' ? [{ text: message }] : [];

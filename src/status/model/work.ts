@@ -1,3 +1,4 @@
+import type { Healing } from '../../api/cluster-status.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { countOf, formatCount } from '../../base/text.ts';
 import { durationMsOf } from '../../base/units.ts';
@@ -5,14 +6,11 @@ import type { WaitReason } from '../../domain/recovery/plan.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { formatAge } from '../../terminal/quantities.ts';
 import { progressOf } from './rates.ts';
-import { describeReplacement } from './words.ts';
+import { describeReplacement, nameSafekeepers } from './words.ts';
 import type { ViewContext } from './view-context.ts';
-import { type Answer, answer, type ClusterFacts } from './answer.ts';
+import { type Answer, answer, type ClusterFacts, unreachableIds, waitingIds } from './answer.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
 
-/** The pace of a queue is that of the recoveries of this time, if there are enough. */
-const PACE_WINDOW_MS = 600_000;
-const PACE_SAMPLES_MIN = 3;
 /** Losses of one disk are noticed within this time. */
 const SAME_END_MS = 2_000;
 
@@ -38,6 +36,8 @@ export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
   );
   const paused = findCondition(conditions, 'Paused');
   if (paused?.status === 'True') return answer('yellow', 'Paused', paused.message, ...moves);
+  const refill = describeRefill(facts, context.nowMs);
+  if (refill.length > 0) return answer('cyan', 'Restoring', ...refill, ...moves);
   const restoring = describeRestoring(facts, context);
   const waits = describeWaits(facts, context.nowMs);
   if (restoring.length > 0) return answer('cyan', 'Restoring', ...restoring, ...waits, ...moves);
@@ -50,28 +50,57 @@ export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
   return answer('yellow', 'Waiting', wait, ...moves);
 }
 
+/** To the operator, a safekeeper whose disk `restore` refills is unreachable, and its timelines wait for it. */
+function describeRefill({ cluster }: ClusterFacts, nowMs: number): string[] {
+  const { healing, safekeepers = [] } = cluster.status ?? {};
+  const ids = healing?.by === 'Restore' ? safekeepers.flatMap(({ id, waiting }) => (waiting === true ? id : [])) : [];
+  if (healing === undefined || ids.length === 0) return [];
+  const pace = paceOf(healing, healing.remaining, nowMs);
+  return [
+    `The restore container refills ${nameSafekeepers(ids)}: ${countOf(healing.remaining, 'timeline')} to go.`,
+    pace?.text ?? '',
+    describeEnd('Done', pace?.leftMs, nowMs),
+  ];
+}
+
 function describeRestoring({ cluster, groups }: ClusterFacts, context: ViewContext): string[] {
   const running = groups.filter(({ reason }) => reason === 'Pulling' || reason === 'Verifying');
   const queued = groups.filter(({ reason }) => reason === 'Queued');
-  const { total = 0, degraded = 0, recovering = 0 } = cluster.status?.timelines ?? {};
+  const { timelines: { total = 0, degraded = 0, recovering = 0 } = {}, healing } = cluster.status ?? {};
   const seen = sizeOf(running) + sizeOf(queued);
   const count = sizeOf(groups) >= total ? seen : Math.max(seen, recovering);
   if (count === 0) return [];
   const copyMs = longestCopyMs(running, context);
-  const pacedMs = seen === count ? queueMs([...running, ...queued], groups, context.nowMs) : undefined;
+  const pace = paceOf(healing, count, context.nowMs);
   // A queue does not end before its largest running copy.
-  const leftMs =
-    (sizeOf(running) === count ? copyMs : undefined) ??
-    (pacedMs === undefined ? undefined : Math.max(pacedMs, copyMs ?? 0));
+  const queueMs = pace === undefined ? undefined : Math.max(pace.leftMs, copyMs ?? 0);
+  const leftMs = (sizeOf(running) === count ? copyMs : undefined) ?? queueMs;
   const troubled = sizeOf(groups.filter(({ severity }) => severity !== 'Redundant'));
   const areAll = (sizeOf(groups) >= total ? troubled : Math.max(troubled, degraded)) <= count;
   const subject = areAll ? 'Done' : count === 1 ? 'This one is done' : 'These are done';
   return [
     `${countOf(count, 'timeline')} to go${queued.length === 0 ? '' : `, ${formatCount(sizeOf(queued))} of them queued`}.`,
-    leftMs === undefined
-      ? 'The end cannot be estimated.'
-      : `${subject} in about ${describeTime(rounded(leftMs), context.nowMs)}.`,
+    pace?.text ?? '',
+    describeEnd(subject, leftMs, context.nowMs),
   ];
+}
+
+function describeEnd(subject: string, leftMs: number | undefined, nowMs: number): string {
+  return leftMs === undefined
+    ? 'The end cannot be estimated yet.'
+    : `${subject} in about ${describeTime(rounded(leftMs), nowMs)}.`;
+}
+
+/** The status is written when a timeline is restored, so its own rate would not fall while copies hang. */
+function paceOf(healing: Healing | undefined, count: number, nowMs: number) {
+  const elapsedMs = nowMs - Date.parse(healing?.startedAt ?? '');
+  if (healing?.timelinesPerHour === undefined || !(elapsedMs > 0)) return undefined;
+  const perMinute = (healing.restored * 60_000) / elapsedMs;
+  const rate = perMinute < 10 ? String(Number(perMinute.toPrecision(2))) : formatCount(Math.round(perMinute));
+  return {
+    text: `The rate is ${rate} a minute.`,
+    leftMs: (count * elapsedMs) / healing.restored,
+  };
 }
 
 /** Only agents report the progress of a copy. */
@@ -83,18 +112,12 @@ function longestCopyMs(running: readonly TimelineGroup[], { rateOf }: ViewContex
   return isKnown && times.every((ms) => ms !== undefined) ? times.reduce((a, b) => Math.max(a, b)) : undefined;
 }
 
-/** Recoveries from before the loss say nothing about the pace of this queue. */
-function queueMs(left: readonly TimelineGroup[], all: readonly TimelineGroup[], nowMs: number): number | undefined {
-  const sinceMs = Math.max(nowMs - PACE_WINDOW_MS, earliest(left.map(({ lostSinceMs }) => lostSinceMs)));
-  const done = all.flatMap(({ recoveredAtMs }) => recoveredAtMs.filter((ms) => ms >= sinceMs && ms < nowMs));
-  return done.length < PACE_SAMPLES_MIN ? undefined : (sizeOf(left) * (nowMs - earliest(done))) / done.length;
-}
-
 function describeWaits(facts: ClusterFacts, nowMs: number): string[] {
   const { total = 0, degraded = 0 } = facts.cluster.status?.timelines ?? {};
   const troubled = sizeOf(facts.groups.filter(({ severity }) => severity !== 'Redundant'));
   // Timelines without an object, or outside the selection, may wait as well.
   const lead = sizeOf(facts.groups) < total && troubled < degraded ? 'At least ' : '';
+  const isRestoreAwaited = waitingIds(facts.cluster).length > 0 && unreachableIds(facts.cluster).length === 0;
   return Object.entries(WAITS_FOR).flatMap(([reason, what]) => {
     const waiting = facts.groups.filter((group) => group.reason === reason);
     if (waiting.length === 0) return [];
@@ -102,7 +125,7 @@ function describeWaits(facts: ClusterFacts, nowMs: number): string[] {
     const lastMs = ends.reduce((last, ms) => Math.max(last, ms), nowMs);
     const upTo = lastMs - earliest(ends) > SAME_END_MS ? 'up to ' : '';
     const when = lastMs > nowMs ? `, ${upTo}${describeTime(lastMs - nowMs, nowMs, ' more')}` : '';
-    return `${lead}${countOf(sizeOf(waiting), 'timeline waits', 'timelines wait')} for ${what}${when}.`;
+    return `${lead}${countOf(sizeOf(waiting), 'timeline waits', 'timelines wait')} for ${reason === 'WaitingForWitnesses' && isRestoreAwaited ? 'a pod that runs restore' : what}${when}.`;
   });
 }
 

@@ -33,7 +33,7 @@ function columnsOf({ safekeepers, groups }: Grid): SafekeeperView[] {
   const others = new Set(groups.slice(0, ROWS_MAX).flatMap(({ replicas }) => [...replicas.keys()]));
   for (const { id } of safekeepers) others.delete(id);
   const unknown = [...others].map(
-    (id): SafekeeperView => ({ id, url: '', timelines: '', facts: [], state: 'unknown', style: 'dim' }),
+    (id): SafekeeperView => ({ id, url: '', timelines: '', place: '', facts: [], state: 'unknown', style: 'dim' }),
   );
   const columns = [...safekeepers, ...unknown];
   const rank = ({ style }: SafekeeperView) => (columns.length > COLUMNS_IN_SIGHT && style === 'green' ? 1 : 0);

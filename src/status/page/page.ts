@@ -16,11 +16,16 @@ const CLUSTERS_MAX = 5;
 const HEADINGS: Readonly<Record<Question, string>> = {
   commits: 'Can the databases commit?',
   maintenance: 'May a safekeeper be stopped?',
+  protection: 'Is the cluster protected?',
+  pageservers: 'Pageservers',
   work: 'What is being done?',
   todo: 'What should I do?',
 };
 
-/** The first page: for the worst clusters, or the `chosen` one, four answers and the grid. */
+/** They concern the next incident, so they stand below the answers about this one. */
+const SAFEGUARDS: readonly Question[] = ['protection', 'pageservers'];
+
+/** The first page: for the worst clusters, or the `chosen` one, the answers and the grid. */
 export function statusPage(
   overview: Overview,
   context: ViewContext,
@@ -62,10 +67,12 @@ function clusterLink(cluster: SafekeeperCluster): Html {
 }
 
 function clusterSection(view: ClusterView, context: ViewContext, events: Html | undefined): Html {
+  const cards = (questions: readonly Question[]) => questions.map((each) => answerCard(each, view.answers[each]));
   return html`<section class="${view.isStale ? 'stale' : ''}">
     <h2>${mark(view.severity)} ${view.key}</h2>
     <p>${view.message}</p>
-    <div class="answers">${QUESTIONS.map((question) => answerCard(question, view.answers[question]))}</div>
+    <div class="answers">${cards(QUESTIONS.filter((question) => !SAFEGUARDS.includes(question)))}</div>
+    <div class="safeguards">${cards(SAFEGUARDS)}</div>
     <small>${view.counts}</small>
     ${shareBar(view)}
     ${grid(view, context)}

@@ -27,11 +27,13 @@ code { display: block; margin: .2rem 0 .5rem; padding: .25rem .5rem; border-radi
 
 article, .panel, .notice, input, button { background: var(--card); border: 1px solid var(--line); border-radius: .5rem; }
 .notice { margin: 1rem 0; padding: .7rem 1rem; border-color: var(--tone); color: var(--tone); font-weight: 600; }
-.answers, .cards { display: grid; gap: .7rem; margin: .8rem 0; }
+.answers, .cards, .safeguards { display: grid; gap: .7rem; margin: .8rem 0; }
 .answers { grid-template-columns: 1fr 1fr 1fr 1.9fr; }
-.cards { grid-template-columns: repeat(auto-fit, minmax(16rem, 1fr)); }
+.cards, .safeguards { grid-template-columns: repeat(auto-fit, minmax(16rem, 1fr)); }
 article { min-width: 0; padding: .7rem .9rem; border-top: .25rem solid var(--tone); }
 strong { display: block; font-size: 1.4rem; }
+.safeguards article { padding-block: .4rem; border-top: 1px solid var(--line); }
+.safeguards article > * { display: inline; margin-right: .5rem; font-size: .875rem; }
 .commits.red { --tone: #fff; --dim: #fff; color: #fff; background: #b91f27; border-color: #b91f27; }
 svg { display: block; width: 100%; height: .5rem; margin: .3rem 0 .7rem; border-radius: .25rem; }
 rect { fill: var(--tone); } rect.yellow { fill: #eba52b; }

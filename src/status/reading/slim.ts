@@ -36,7 +36,6 @@ export function slimTimeline(timeline: SafekeeperTimeline): SafekeeperTimeline {
     status: {
       ...(status.redundancy === undefined ? {} : { redundancy: status.redundancy }),
       ...(conditions === undefined ? {} : { conditions }),
-      ...lastRecovery(status),
     },
   };
 }
@@ -46,12 +45,7 @@ export function slimCluster(cluster: SafekeeperCluster): SafekeeperCluster {
 }
 
 function slimStatus(status: SafekeeperTimelineStatus): SafekeeperTimelineStatus {
-  return { ...status, ...lastRecovery(status) };
-}
-
-/** The last recoveries of all timelines show how fast a queue moves. */
-function lastRecovery({ history }: SafekeeperTimelineStatus): SafekeeperTimelineStatus {
-  return history === undefined ? {} : { history: history.slice(0, 1) };
+  return status.history === undefined ? status : { ...status, history: status.history.slice(0, 1) };
 }
 
 function slimMetadata(metadata: ObjectMetadata): ObjectMetadata {

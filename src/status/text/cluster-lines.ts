@@ -8,12 +8,14 @@ import { factsBehind, noteLines, wrapBehind } from '../model/wrap.ts';
 
 const INDENT = '  ';
 const GAP = '  ';
-/** A shorter URL would be useless. */
-const URL_WIDTH_MIN = 12;
+/** A shorter address would be useless. */
+const ADDRESS_WIDTH_MIN = 12;
 
 const LABELS: Readonly<Record<Question, string>> = {
   commits: 'Can commit:',
   maintenance: 'May stop one:',
+  protection: 'Protected:',
+  pageservers: 'Pageservers:',
   work: 'Under way:',
   todo: 'To do:',
 };
@@ -48,9 +50,16 @@ function safekeeperLines(safekeepers: readonly SafekeeperView[], context: ViewCo
   const widest = (field: keyof SafekeeperView) => Math.max(0, ...safekeepers.map((each) => String(each[field]).length));
   const [idWidth, countWidth] = [widest('id'), widest('timelines')];
   const free = context.width - INDENT.length - 'id '.length - idWidth - countWidth - widest('state') - 3 * GAP.length;
-  const urlWidth = Math.min(widest('url'), Math.max(URL_WIDTH_MIN, free));
-  return safekeepers.map(({ id, url, timelines, state, style }) => {
-    const address = padEnd(shortenName(printable(url), urlWidth, context.glyphs.ellipsis), urlWidth);
+  // People act on pod and node, so the URL gives way to them.
+  const placeWidth = widest('place');
+  const hasBoth = placeWidth > 0 && placeWidth + GAP.length + widest('url') <= free;
+  const addressOf = ({ place, url }: SafekeeperView) =>
+    printable(hasBoth ? padEnd(place, placeWidth) + GAP + url : place || url);
+  const longest = Math.max(0, ...safekeepers.map((each) => addressOf(each).length));
+  const addressWidth = Math.min(longest, Math.max(ADDRESS_WIDTH_MIN, free));
+  return safekeepers.map((each) => {
+    const { id, timelines, state, style } = each;
+    const address = padEnd(shortenName(addressOf(each), addressWidth, context.glyphs.ellipsis), addressWidth);
     const columns = [`id ${padStart(String(id), idWidth)}`, address, padStart(timelines, countWidth)];
     return [plain(INDENT + columns.join(GAP) + GAP), span(state, style)];
   });

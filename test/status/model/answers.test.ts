@@ -119,6 +119,12 @@ describe('what is being done, and until when', () => {
     expect(ask('work', { ...scene, timelines: scene.timelines.map(slimTimeline) })).toMatch(expected);
   });
 
+  test('timelines without an object have a rate and an end, too', () => {
+    expect(ask('work', withoutObjects(lostDisk(1_000)))).toMatch(
+      /499 timelines to go\. The rate is 100 a minute\..* 5m /,
+    );
+  });
+
   test('recoveries of an earlier loss give no pace', () => {
     const earlier = many(5, 'old', { ...redundantStatus(), history: [RECOVERED] });
     expect(ask('work', having([...earlier, ...many(2, 'new', waitingStatus('Queued'))]))).toContain(
@@ -226,9 +232,20 @@ test.each([
 
 test('an unprotected cluster says what its first finding is', () => {
   const scene = claiming({ Protected: ['False', 'MajorityInOneZone'] }, { Protected: 'All in one zone. Spread them.' });
-  expect(ask('todo', scene)).toMatch(
-    /^yellow 1 step: Protect the cluster\. All in one zone\. kubectl safekeepers check/,
-  );
+  expect(ask('protection', scene)).toBe('yellow No: All in one zone.');
+  expect(ask('todo', scene)).toMatch(/^yellow 1 step: See what keeps .* kubectl safekeepers check/);
+  expect(ask('protection', healthy(1))).toMatch(/^dim Unknown:/);
+});
+
+test('the pageservers are named, not named, or not read', () => {
+  const naming = ({ cluster, timelines }: Scene) => ({
+    cluster: { ...cluster, spec: { ...cluster.spec, pageservers: { urls: ['http://pageserver:9898'] } } },
+    timelines,
+  });
+  expect(ask('pageservers', healthy(1))).toMatch(/^yellow Not named:/);
+  expect(ask('pageservers', naming(healthy(1)))).toBe('green Named: http://pageserver:9898.');
+  const silent = claiming({ PageserverSilent: ['True', 'PageserverSilent'] }, { PageserverSilent: 'It is away.' });
+  expect(ask('pageservers', naming(silent))).toBe('yellow Not read: It is away.');
 });
 
 describe('what needs nobody', () => {
@@ -250,6 +267,27 @@ describe('what needs nobody', () => {
     const scene = changing(outage(8), ({ reachable }) => (reachable ? {} : { waiting: true }));
     expect(ask('todo', scene)).toMatch(/^yellow 1 step: The log of restore/);
   });
+});
+
+test('a refill by restore needs nobody until it is late', () => {
+  const { cluster } = healthy(8);
+  const safekeepers = cluster.status?.safekeepers?.map((each) =>
+    each.id === 2 ? { ...each, pod: 'sk-2', reachable: false, waiting: true } : each,
+  );
+  const progress = {
+    by: 'Restore',
+    startedAt: '2026-01-01T11:58:00Z',
+    restored: 6,
+    remaining: 2,
+    timelinesPerHour: 180,
+  } as const;
+  const endingAt = (expectedEndAt: string) =>
+    withStatus(healthy(8), { safekeepers, healing: { ...progress, expectedEndAt } });
+  expect(ask('work', endingAt('2026-01-01T12:00:40Z'))).toBe(
+    'cyan Restoring: The restore container refills safekeeper 2: 2 timelines to go. The rate is 3 a minute. Done in about 40s.',
+  );
+  expect(ask('todo', endingAt('2026-01-01T12:00:40Z'))).toBe('green Nothing:');
+  expect(ask('todo', endingAt('2026-01-01T11:59:00Z'))).toContain('kubectl logs sk-2 -c restore');
 });
 
 test('no safekeeper may stop while the pods allow no eviction', () => {

@@ -79,6 +79,13 @@ export function lostDisk(total: number): Scene {
       message: `Needs you: 1 timeline is blocked, and ${half - 1} timelines are being restored. ${half} of ${total} timelines have all their replicas.`,
       safekeepers: [safekeeper(1, total), safekeeper(2, half, half), safekeeper(3, total)],
       timelines: { total, redundant: half, degraded: half, recovering: half - 1, blocked: 1 },
+      healing: {
+        by: 'Operator',
+        startedAt: '2026-01-01T11:55:00Z',
+        restored: half,
+        remaining: half - 1,
+        timelinesPerHour: 12 * half,
+      },
       maintenance: { allowed: false, holding: half, heldBy: [] },
     },
   );

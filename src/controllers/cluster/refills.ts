@@ -1,0 +1,61 @@
+import type { Clock } from '../../base/clock.ts';
+import { startDeadline } from '../../base/deadline.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
+import type { HttpRequest } from '../../http/client.ts';
+import { RESTORE_HEADER } from '../../safekeeper/http-api/api.ts';
+import { type Call, SafekeeperClient } from '../../safekeeper/http-api/client.ts';
+import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+
+/** Also before the first reading: most starts are over by then. */
+const INTERVAL_MS = 5_000;
+const TIMEOUT_MS = 2_000;
+
+/** `restore` lists the timelines on its disk only for requests that are marked, as those of its peers are. */
+class RestoreClient extends SafekeeperClient {
+  protected override toRequest(call: Call): HttpRequest {
+    return { ...super.toRequest(call), headers: { [RESTORE_HEADER]: 'true' } };
+  }
+}
+
+/** Reads how far `restore` is with the disks of safekeepers that wait for it. That is only shown, and decides nothing. */
+export class Refills {
+  private readonly clock: Clock;
+  private readonly dueAtMs = new WeakMap<ClusterRuntime, number>();
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** Timelines that these safekeepers last listed, less those on their disks. Undefined when that was not read now. */
+  async readRemaining(cluster: ClusterRuntime, signal: AbortSignal): Promise<number | undefined> {
+    const waiting = [...cluster.safekeepers.keys()].filter((id) => cluster.isWaiting(id));
+    if (waiting.length === 0) {
+      this.dueAtMs.delete(cluster);
+      return undefined;
+    }
+    const [nowMs, dueAtMs] = [this.clock.monotonicMs(), this.dueAtMs.get(cluster)];
+    if (dueAtMs !== undefined && nowMs < dueAtMs) return undefined;
+    this.dueAtMs.set(cluster, nowMs + INTERVAL_MS);
+    if (dueAtMs === undefined) return undefined;
+    using deadline = startDeadline(TIMEOUT_MS, 'reading the progress of restore', signal);
+    const counts = await Promise.all(
+      waiting.map((id) => remainingOn(cluster, id, deadline.signal).catch(() => undefined)),
+    );
+    signal.throwIfAborted();
+    return counts.reduce((sum, count) => (sum === undefined || count === undefined ? undefined : sum + count), 0);
+  }
+}
+
+async function remainingOn(
+  cluster: ClusterRuntime,
+  id: SafekeeperId,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const pod = cluster.podSearch?.pods?.find(({ waitingId }) => waitingId === Number(id));
+  const url = (pod ?? cluster.safekeepers.get(id))?.url;
+  let remaining = cluster.timelines.listedCounts.get(id);
+  if (url === undefined || remaining === undefined) return undefined;
+  const client = new RestoreClient({ http: cluster.connection.safekeepers, url });
+  for await (const batch of client.listTimelines(signal)) remaining -= batch.length;
+  return Math.max(0, remaining);
+}

@@ -1,0 +1,28 @@
+import { formatSelector } from '../../api/pod-selection.ts';
+import { PROTECTED } from '../../api/protection.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import { type Answer, answer } from './answer.ts';
+import { firstSentence } from './words.ts';
+
+/** Would the next lost disk be healed? */
+export function answerProtection({ status }: SafekeeperCluster): Answer {
+  const condition = findCondition(status?.conditions, PROTECTED);
+  if (condition === undefined) return answer('dim', 'Unknown', 'The operator has not checked that yet.');
+  if (condition.status === 'True') return answer('green', 'Yes', condition.message);
+  const first = firstSentence(condition.message);
+  return condition.status === 'False' ? answer('yellow', 'No', first) : answer('dim', 'Unknown', first);
+}
+
+/** Which pageservers would a rescue use? The operator reports only a problem that outlasts a restart. */
+export function answerPageservers({ spec, status }: SafekeeperCluster): Answer {
+  if (spec.pageservers === undefined)
+    return answer('yellow', 'Not named', 'A rescue needs spec.pageservers when all replicas are lost.');
+  const silent = findCondition(status?.conditions, 'PageserverSilent');
+  if (silent?.status === 'True') return answer('yellow', 'Not read', silent.message);
+  const { urls, pods, autoRescue } = spec.pageservers;
+  const which =
+    urls?.join(', ') ??
+    (pods === undefined ? 'Those of the storage controller' : `The pods with ${formatSelector(pods.selector)}`);
+  return answer('green', 'Named', `${which}${autoRescue === true ? ', with autoRescue' : ''}.`);
+}
