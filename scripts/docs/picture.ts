@@ -1,4 +1,4 @@
-// `make picture`: the status page that the operator serves while it refills a lost disk, in the simulation.
+// `make picture`: the status page that the operator serves while a pod refills its lost disk, in the simulation.
 import { resolve } from 'node:path';
 import { parse } from 'yaml';
 import { interactiveRuntime } from '../../src/cli/options/kube-options.ts';
@@ -13,17 +13,11 @@ const TIMELINES = 60;
 const PATH = resolve(import.meta.dirname, '../../docs/guides/status-page.webp');
 const SIZE = ['--window-size=1200,720', '--force-device-scale-factor=1.5'];
 
-const manifest = parse(readSample('cluster'));
-await using cluster = await ExampleCluster.start(manifest, {
-  generations: 'Everywhere',
-  timelines: TIMELINES,
-  busy: 3,
-});
+const manifest = parse(readSample('protected-cluster'));
+await using cluster = await ExampleCluster.start(manifest, { timelines: TIMELINES, busy: 3 });
 const { time, resources } = cluster.world;
 await cluster.loseDisks(2);
-await cluster.until(() => resources.status.timelines?.degraded === TIMELINES);
-await cluster.until(() => resources.status.timelines!.redundant >= TIMELINES / 2);
-await cluster.pass(2);
+await cluster.until(() => (resources.status.healing?.remaining ?? TIMELINES) <= TIMELINES / 2);
 
 const access = fixedAccess({ server: cluster.url, headers: {}, tls: { verify: false }, namespace: undefined });
 await using client = new KubeClient(access, interactiveRuntime());
