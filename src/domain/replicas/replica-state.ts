@@ -1,7 +1,7 @@
 import { assertNever } from '../../base/assert.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN } from '../lsn.ts';
-import type { Evidence, Observation, RecordedReplica, ReplicaStatus } from '../observation.ts';
+import type { Answer, Evidence, Observation, RecordedReplica, ReplicaStatus } from '../observation.ts';
 
 /** State of a replica for a recovery. Only `Present` replicas are witnesses and donors. */
 export type ReplicaStateKind =
@@ -48,6 +48,13 @@ export function judgeReplicas(
   return members.map((id) => judge(id, members, observation, recorded, evidence));
 }
 
+function lost(id: SafekeeperId, answer: Answer & { kind: 'NotFound' }, wasSeen: boolean): Replica {
+  const replica = { id, state: 'Lost', status: undefined } as const;
+  if (answer.seal !== undefined) return { ...replica, message: 'it is sealed, so it does not vote' };
+  const message = 'the safekeeper reports that it has no such timeline';
+  return { ...replica, message, ...(answer.hasSkippedRestore === true && wasSeen ? { mayBeUnloaded: true } : {}) };
+}
+
 function judge(
   id: SafekeeperId,
   members: readonly SafekeeperId[],
@@ -59,11 +66,7 @@ function judge(
   const absent = (state: ReplicaStateKind, message: string): Replica => ({ id, state, status: undefined, message });
   switch (answer.kind) {
     case 'NotFound':
-      if (answer.seal !== undefined) return absent('Lost', 'it is sealed, so it does not vote');
-      return {
-        ...absent('Lost', 'the safekeeper reports that it has no such timeline'),
-        ...(answer.hasSkippedRestore === true && recorded.has(id) ? { mayBeUnloaded: true } : {}),
-      };
+      return lost(id, answer, recorded.has(id));
     case 'NotLoaded':
       return absent('Corrupt', 'a directory of this timeline is on its disk but could not be loaded');
     case 'Deleted':
