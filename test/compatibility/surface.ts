@@ -80,6 +80,8 @@ interface Schema {
 }
 
 function fields({ type, enum: choices = [], default: fallback, items, properties }: Schema, path: string): string[] {
+  // docs/compatibility.md promises nothing of it.
+  if (path.endsWith(' .status.internal')) return [];
   if (items !== undefined) return fields(items, `${path}[]`);
   if (properties !== undefined)
     return Object.entries(properties).flatMap(([name, field]) => fields(field, `${path}.${name}`));
