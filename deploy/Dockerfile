@@ -17,7 +17,8 @@ RUN cp -RL dist package.json LICENSE /app/
 RUN cp -RL node_modules/koffi node_modules/@koromix node_modules/@node-rs /app/node_modules/
 RUN mkdir /app/bin && for name in safekeeper-operator kubectl-safekeepers; do ln -s ../dist/$name.js /app/bin/$name; done
 
-FROM docker.io/library/node:24-bookworm-slim
+# Without the option Buildah 1.28 keeps the first stage's base, and only labels it as the other platform's.
+FROM --platform=$TARGETPLATFORM docker.io/library/node:24-bookworm-slim
 LABEL org.opencontainers.image.title="safekeeper-operator" \
       org.opencontainers.image.description="Restores Neon safekeeper timelines after a lost disk" \
       org.opencontainers.image.licenses="Apache-2.0"

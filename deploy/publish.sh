@@ -38,8 +38,11 @@ deploy/release.sh "$version" "$image"
 echo '== the image'
 mkdir "$work/source"
 tar -xzf "release/safekeeper-operator-source-$version.tar.gz" -C "$work/source"
+# Buildah 1.28 does not tell the Dockerfile by itself.
+builder=linux/$(buildah info --format '{{.host.arch}}')
 for platform in linux/amd64 linux/arm64; do
-  buildah build --layers --platform $platform --manifest "$list" --file "$work/source/deploy/Dockerfile" \
+  buildah build --layers --platform $platform --build-arg "BUILDPLATFORM=$builder" \
+    --manifest "$list" --file "$work/source/deploy/Dockerfile" \
     --label "org.opencontainers.image.version=$version" --label "org.opencontainers.image.revision=$(git rev-parse HEAD)" \
     ${GITHUB_REPOSITORY:+--label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"} "$work/source"
 done
