@@ -24,6 +24,7 @@ async function scaledDown() {
   let podCount = 4;
   const pod = (_: unknown, at: number) => ({
     metadata: { name: `sk-${at + 1}`, uid: `${at + 1}` },
+    spec: { containers: [] },
     status: { podIP: `10.0.0.${at + 1}` },
   });
   const list = () => Promise.resolve({ items: Array.from({ length: podCount }, pod), metadata: {} });
