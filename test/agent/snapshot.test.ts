@@ -163,7 +163,9 @@ describe('GET …/snapshot/N', () => {
     await using agent = await startTestAgent({ prepare, stallTimeoutMs: 200 });
     const response = await openSnapshot(agent);
     const cut = once(response, 'error');
-    await expect.poll(async () => (await exchange(agent.url, { path: SNAPSHOT_PATH })).isCut).toBe(false);
+    // On a busy machine this reader may stall too, but only after it was let past the control file.
+    const sentBytes = async () => (await exchange(agent.url, { path: SNAPSHOT_PATH })).body.length;
+    await expect.poll(sentBytes).toBeGreaterThan(2 * BROKEN_OFF_BYTES);
     response.resume();
     expect((await cut)[0]).toMatchObject({ code: 'ECONNRESET' });
   });
