@@ -69,7 +69,7 @@ export async function listPods(
         trouble: restoreTrouble(pod) ?? podTrouble(pod),
         waitingId: waitingIdOf(pod),
         sealed: sealedBy(pod),
-        storageReader: storageReaderOf(pod),
+        storageReader: pod.spec?.containers === undefined ? undefined : storageReaderOf(pod),
       });
   }
   return { kind: 'Pods', pods: [...pods.values()].sort((a, b) => (a.name < b.name ? -1 : 1)) };
