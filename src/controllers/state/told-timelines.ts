@@ -3,6 +3,7 @@ import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import { bounds } from '../../api/bounds.ts';
 import { NAMED_TIMELINES_MAX, type ProtectionStatus, type TimelineGroup } from '../../api/protection.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import type { Baseline } from '../../domain/replicas/baseline.ts';
 import type { MemberFacts, Positions } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineRecord } from './record.ts';
 import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
@@ -43,16 +44,25 @@ export function toldTimelines(
 function lineOf({ baseline, replicas }: Positions, kept: string | undefined): string {
   const commits = new Map([...replicas].map(([id, { commitLsn }]) => [id, { commitLsn }]));
   const earlier = kept === undefined ? undefined : unpackPositions(kept);
-  if (kept === undefined || earlier?.baseline === undefined || baseline === undefined)
-    return packPositions({ baseline, replicas: commits });
-  const { startLsn, commitLsn, endLsn, generation, rescue, replacedBytes, readAtMs } = earlier.baseline;
-  const hasOnlyGrown =
+  const isKept =
+    earlier !== undefined &&
+    [...earlier.replicas].every(([id, { commitLsn = 0n }]) => commitLsn <= (commits.get(id)?.commitLsn ?? 0n)) &&
+    // A timeline whose members are unknown has no record of its history.
+    (earlier.baseline === undefined || baseline === undefined
+      ? earlier.baseline === baseline && earlier.replicas.size === commits.size
+      : hasOnlyGrownLately(earlier.baseline, baseline));
+  return (isKept ? kept : undefined) ?? packPositions({ baseline, replicas: commits });
+}
+
+function hasOnlyGrownLately(earlier: Baseline, baseline: Baseline): boolean {
+  const { startLsn, commitLsn, endLsn, generation, rescue, replacedBytes, readAtMs } = earlier;
+  const isRecent = endLsn === baseline.endLsn || Math.abs(baseline.readAtMs - readAtMs) < POSITIONS_AGE_MS_MAX;
+  return (
+    isRecent &&
     isDeepStrictEqual({ ...baseline, startLsn, generation, rescue, replacedBytes }, baseline) &&
     commitLsn <= baseline.commitLsn &&
-    endLsn <= baseline.endLsn &&
-    [...earlier.replicas].every(([id, { commitLsn: own = 0n }]) => own <= (commits.get(id)?.commitLsn ?? 0n));
-  const isRecent = endLsn === baseline.endLsn || Math.abs(baseline.readAtMs - readAtMs) < POSITIONS_AGE_MS_MAX;
-  return hasOnlyGrown && isRecent ? kept : packPositions({ baseline, replicas: commits });
+    endLsn <= baseline.endLsn
+  );
 }
 
 function rankOf({ verdict, memberFacts, losses }: TimelineRecord): number | undefined {
