@@ -25,9 +25,7 @@ async function open(recovery: object): Promise<TestWorld> {
   return world;
 }
 
-test('an approved recovery runs, and an equal later loss needs a new approval', {
-  timeout: 60_000,
-}, async () => {
+test('an approved recovery runs, and an equal later loss needs a new approval', async () => {
   await using world = await open({ mode: 'Propose' });
   for (let time = 1; time <= 2; time++) {
     await world.wipe(2);
