@@ -131,6 +131,9 @@ class Game {
       resources.edit({ recovery: { maxLost: '100%', maxUnavailable: '100%' } });
       await world.within(HEALING_S, () => world.protection?.isRepairDue() !== true);
       if (!withLostQuorum(world).includes(timeline)) break;
+      // Outside pods with restore that is left to a person, also after the start that the person has just ordered.
+      for (const { id, seals } of world.protection ? [] : world.inService)
+        if (seals.delete(timeline)) this.tell(`a person lifts the seal of safekeeper ${id}`);
       this.tell(await acceptLoss(world, timeline));
       const recipient = resources.agreed.get(timeline);
       if (recipient === undefined) return;
