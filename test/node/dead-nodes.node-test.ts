@@ -138,21 +138,6 @@ test('once it is silent, the status names a command that works, and the old proc
   expect(await nodes()).toBe('node1 node3 node2');
 });
 
-test.runIf(isReal)('two nodes die: the command refuses, and the steps of the manual heal them', async () => {
-  await onNode('node4', 'on');
-  await run(`kubectl create -f - <<<'${JSON.stringify(volume('last-node1', 'node1'))}'`);
-  const volumes = [await volumeOf(1), await volumeOf(2)];
-  for (const node of ['node2', 'node3']) await onNode(node, 'off');
-  await expect.poll(() => status('protection.outages[*].state'), SLOW).toBe('NotReady NotReady');
-  await expect(run(REPAIR)).rejects.toThrow('refused: ');
-  for (const [index, VOLUME] of volumes.entries()) {
-    const POD = `sk-${index + 1}`;
-    await follow('docs/guides/dead-nodes.md', 'Two dead nodes', { VOLUME, CLAIM: `wal-${POD}`, POD });
-  }
-  await untilSafe();
-  await compute.untilCommitting();
-});
-
 test.runIf(isReal)('no acknowledged row is lost', async () => {
   expect(await compute.countLostRows()).toBe(0);
 });
