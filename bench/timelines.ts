@@ -16,7 +16,7 @@ import { randomInteger, seededRandom } from '../test/support/seeded-random.ts';
 import { generateWal, type RecordSpec, SYSTEM_ID } from '../test/support/safekeeper/wal-generator.ts';
 
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
-const PG_VERSION = 160_009;
+const PG_VERSION = 170_005;
 const START_LSN = lsn(BigInt(SEGMENT_BYTES));
 const LARGEST_RECORD_BYTES = 8_300;
 /** Unused bytes in the last segment of a large timeline. */
