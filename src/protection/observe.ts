@@ -21,7 +21,7 @@ import type { Evidence, Registration } from './findings/evidence.ts';
 import { Surveys } from './findings/surveys.ts';
 import { readZones, type Zones } from './findings/zones.ts';
 import { type ClusterView, idOf, isLabelled, isServing, neededIds, needsPermission } from './pods/cluster-view.ts';
-import { learnIdentities } from './pods/identities.ts';
+import { learnIdentities, withoutSpentDecisions } from './pods/identities.ts';
 import { findRestore, readsRoster } from './pods/layout.ts';
 import { readView } from './pods/read-view.ts';
 import { successorOf } from './pods/successor.ts';
@@ -164,10 +164,11 @@ export class Observer {
     const timelines = isTold
       ? (cluster.timelines(areAllUp ? protection.timelines?.groups : undefined) ?? protection.timelines)
       : undefined;
+    const known = withoutSpentDecisions(view.identities, cluster.isInForce);
     return {
       ...view,
       status: { ...view.status, protection: { ...protection, timelines } },
-      identities: learnIdentities(view.identities, view.status, view.pods, directoryOf, cluster.nextRepairOf),
+      identities: learnIdentities(known, view.status, view.pods, directoryOf, cluster.nextRepairOf),
     };
   }
 

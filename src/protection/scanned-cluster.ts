@@ -32,6 +32,8 @@ export interface ScannedCluster {
   readonly repairs: (crashing: readonly number[]) => WantedRepairs;
   /** What a restart of the safekeeper would repair, whoever does it. */
   readonly nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'>;
+  /** Whether that decision on `tenant/timeline` is known to be carried out now. */
+  readonly isInForce: (timeline: string, decision: string) => boolean;
   readonly expectRepairs: (outlooks: ReadonlyMap<number, RepairOutlook>) => void;
   /** Undefined before the first scan. Positions of `kept` stay while the WAL has only grown. */
   readonly timelines: (kept?: readonly TimelineGroup[]) => ProtectionStatus['timelines'];

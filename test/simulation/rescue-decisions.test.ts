@@ -186,3 +186,27 @@ test('a branch that the pageserver has deleted needs nobody', () =>
     await it.decideUntilSafe();
     await until(it, () => allowsMaintenance(it));
   }));
+
+test('the seed of a rescue is not planted again after the next loss', () =>
+  hour(ONE, async (it) => {
+    const { world } = it;
+    const [timeline] = it.timelines;
+    const hasSeedInRoster = () => world.resources.status.protection!.identities.some((each) => each.acceptedLosses);
+    await it.stopComputes();
+    it.strike(ALL);
+    await it.untilPlanned();
+    it.decide();
+    for (let tries = 0; tries < 2_400 && phaseOf(it) !== 'Resuming'; tries++) await world.pass(0.1);
+    world.operator.kill();
+    expect(hasSeedInRoster()).toBe(true);
+    await it.restartComputes(30);
+    await it.stopComputes();
+    for (const safekeeper of world.inService) world.deletePod(safekeeper);
+    world.operator.start();
+    await world.pass(30);
+    expect(hasSeedInRoster()).toBe(false);
+    for (const safekeeper of world.inService) world.restart(safekeeper, new Map());
+    await world.pass(60);
+    expect(ALL.filter((id) => world.neon.safekeeper(id).replica(timeline!) !== undefined)).toEqual([]);
+    await it.decideUntilSafe();
+  }));

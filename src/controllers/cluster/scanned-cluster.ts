@@ -37,6 +37,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
         seed: seed === undefined ? undefined : seedEntry(seed),
       })),
     }),
+    isInForce: (timeline, decision) => cluster.timelines.get(timeline)?.verdict?.decisionInForce === decision,
     expectRepairs: (outlooks) => expectRepairs(cluster, outlooks),
     timelines: (kept) => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines, kept)),
     isRestoring: (pod, id) => isRestoring(cluster, pod, id),

@@ -6,7 +6,7 @@ import type { Decisions, Plan } from '../../domain/recovery/plan.ts';
 import { isSurvivorDecision } from '../../domain/recovery/proposal.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
-import { acceptanceOf } from '../../domain/rescue/rescue.ts';
+import { acceptanceOf, replacesReplicas } from '../../domain/rescue/rescue.ts';
 import type { ReconcileContext, Rescuing } from './steps.ts';
 
 type Handled = Pick<
@@ -28,6 +28,12 @@ export function pendingDecisions({ object, status: before, rescue }: ReconcileCo
     approved: pending(annotations.approve, before.lastHandledApprove),
     forced: rescue?.phase === 'Copying' ? acceptanceOf(rescue) : isSurvivorDecision(forced) ? undefined : forced,
   };
+}
+
+/** The value with which `restore` may give up WAL of this timeline now. */
+export function decisionInForce(context: ReconcileContext): string | undefined {
+  const { rescue } = context;
+  return rescue !== undefined && replacesReplicas(rescue) ? acceptanceOf(rescue) : pendingDecisions(context).forced;
 }
 
 /**

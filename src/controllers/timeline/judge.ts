@@ -17,6 +17,7 @@ import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
 import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { isGone, isNamed } from './absent.ts';
+import { decisionInForce } from './decisions.ts';
 import { outcomeOf } from './outcome.ts';
 import { withRepair } from './repair-outcome.ts';
 import { tellBranches } from './rescue/ancestry.ts';
@@ -121,6 +122,7 @@ function verdictOf(
     repair: outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined,
     bad: outcome.kind === planned.plan.kind ? findBad(planned) : undefined,
     acceptedLoss: 'repair' in planned.plan ? planned.plan.repair?.acceptedLoss : undefined,
+    decisionInForce: decisionInForce(observed),
     allowsRestart: allowsRestart(observed),
     isTermAhead: isAheadOfClock(highestTerm(replicas), clock.wallTimeMs()),
     migrationProblem: problem === undefined ? undefined : cut(problem),

@@ -36,6 +36,8 @@ export interface TimelineVerdict {
   readonly bad?: SafekeeperId | undefined;
   /** Id of the proposal by which a person has allowed that repair. */
   readonly acceptedLoss?: string | undefined;
+  /** The decision that is being carried out, also while its member is away. A roster may name no other. */
+  readonly decisionInForce?: string | undefined;
   /** What that repair puts in place of the replica, if no copy. */
   readonly seed?: Seed | undefined;
   readonly lostBranches?: LostBranches | undefined;

@@ -149,6 +149,11 @@ export function acceptanceOf({ id, survivor }: Rescue): string {
   return survivor === undefined ? id : survivorDecision(survivor);
 }
 
+/** Whether `restore` may still replace replicas for it. Later a compute may have gone on, and a loss is a new one. */
+export function replacesReplicas({ phase }: Rescue): boolean {
+  return ['Copying', 'Probing', 'Replaying', 'Seeding'].includes(phase);
+}
+
 /**
  * The record from this phase on, in place of all that was remembered; undefined when that stays. With it, replicas that lack
  * commits of the survivor cannot pass for witnesses.

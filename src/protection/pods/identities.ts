@@ -53,6 +53,17 @@ export function learnIdentities(
     .sort((a, b) => a.id - b.id);
 }
 
+/** A safekeeper that is away keeps what it was told. Its next pod must not repeat a decision for a later loss. */
+export function withoutSpentDecisions(
+  identities: readonly Identity[],
+  isInForce: (timeline: string, decision: string) => boolean,
+): Identity[] {
+  return identities.map((identity) => {
+    const kept = identity.acceptedLosses?.filter(({ timeline, proposal }) => isInForce(timeline, proposal)) ?? [];
+    return { ...identity, acceptedLosses: kept.length > 0 ? kept : undefined };
+  });
+}
+
 /** Those whose repair a person has asked for come first. */
 function withRequested(badReplicas: readonly string[], pod: Pod | undefined): string[] | undefined {
   const requested = pod?.metadata.annotations?.[podMarks.repair]?.split(',') ?? [];

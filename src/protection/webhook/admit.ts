@@ -1,6 +1,7 @@
 import { podMarks } from '../../api/protection.ts';
 import { matchesSelector } from '../../api/pod-selection.ts';
 import { type ClusterView, idOf, isWithheldFrom } from '../pods/cluster-view.ts';
+import { withoutSpentDecisions } from '../pods/identities.ts';
 import { findRestore, readsRoster } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import { injectionFor, injectionPatch } from '../pods/restore-container.ts';
@@ -25,12 +26,16 @@ export const ECHO = 'safekeeper-operator has received this dry run';
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /** A new pod may run its `restore` before the status, and then its roster, has been renewed for the loss of the old one. */
-export function withNewestPositions(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
+export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | undefined): ClusterView {
   const { protection } = view.status;
-  const timelines = protection === undefined ? undefined : scanned?.(objectKey(view))?.timelines(undefined);
-  return protection === undefined || timelines === undefined
-    ? view
-    : { ...view, status: { ...view.status, protection: { ...protection, timelines } } };
+  const cluster = scanned?.(objectKey(view));
+  const timelines = cluster?.timelines(undefined);
+  if (protection === undefined || cluster === undefined || timelines === undefined) return view;
+  return {
+    ...view,
+    identities: withoutSpentDecisions(view.identities, cluster.isInForce),
+    status: { ...view.status, protection: { ...protection, timelines } },
+  };
 }
 
 /** What happens to a pod that is being created. No pod is refused. */

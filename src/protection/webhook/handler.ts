@@ -19,7 +19,7 @@ import type { Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
 import { reviewEviction } from '../review-eviction.ts';
 import type { ScannedClusters } from '../scanned-cluster.ts';
-import { admit, ECHO, UNCHANGED, withNewestPositions } from './admit.ts';
+import { admit, ECHO, UNCHANGED, withNewestFacts } from './admit.ts';
 import { clusterOfPath, WEBHOOK_TIMEOUT_SECONDS } from './registration.ts';
 
 export interface HandlerOptions {
@@ -85,7 +85,7 @@ async function answerCreation(
   if (!isPod(pod)) throw new Failure('BadReview', EXPECTED);
   const view = await readCluster(client, at, signal);
   const { patch, warning, refusal } =
-    view === undefined ? UNCHANGED : admit(withNewestPositions(view, scanned), pod, image, dryRun === true);
+    view === undefined ? UNCHANGED : admit(withNewestFacts(view, scanned), pod, image, dryRun === true);
   const encoded = { patchType: 'JSONPatch', patch: Buffer.from(JSON.stringify(patch)).toString('base64') };
   return {
     allowed: refusal === undefined,

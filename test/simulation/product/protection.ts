@@ -8,7 +8,7 @@ import type { ObjectName } from '../../../src/kube/object.ts';
 import { findRestore } from '../../../src/protection/pods/layout.ts';
 import { isReady, type Pod } from '../../../src/protection/pods/pod.ts';
 import { reviewEviction } from '../../../src/protection/review-eviction.ts';
-import { admit, ECHO, withNewestPositions } from '../../../src/protection/webhook/admit.ts';
+import { admit, ECHO, withNewestFacts } from '../../../src/protection/webhook/admit.ts';
 import type { Route } from '../../../src/protection/webhook/registration.ts';
 import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
 import { json, type Reply, type Request, type Response } from '../machine/network.ts';
@@ -108,7 +108,7 @@ export class Protection {
     return jsonPatch.applyPatch(
       pod,
       admit(
-        withNewestPositions(view, this.world.operator.webhook.scanned),
+        withNewestFacts(view, this.world.operator.webhook.scanned),
         pod,
         'operator',
         isDryRun,
