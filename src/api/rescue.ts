@@ -27,6 +27,7 @@ import { atomicList } from './lists.ts';
 // A rescue as the status stores it, and a seed as the roster names it.
 
 export type RescueEntry = z.output<typeof rescueSchema>;
+export type RescueNotes = z.output<typeof rescueNotesSchema>;
 export type SeedEntry = z.output<typeof seedSchema>;
 
 const PHASES = [
@@ -126,10 +127,6 @@ export const rescueSchema = z
       .describe('Set if Postgres cannot start at lsn, so that the rescue writes a record first.')
       .optional(),
     readsPartialSegments: flag().describe('Set if restore looks for partial segments in remote storage.').optional(),
-    keepsEmptyRecords: flag()
-      .describe('Set if it goes on behind records without data, which the pageserver never uploads.')
-      .optional(),
-    ownTerm: decimal().describe('The term in which the rescue writes a record.').optional(),
     committedLsn: lsn().describe('The furthest position that is known to have been committed.'),
     pageserverLsn: lsn().describe("The pageserver's position at the plan. Absent when none was asked.").optional(),
     remoteLsn: lsn()
@@ -164,6 +161,15 @@ export const rescueSchema = z
   })
   .meta({ 'x-kubernetes-map-type': 'atomic' })
   .describe('How a timeline whose quorum is lost would go on, or the progress and the result of that.');
+
+export const rescueNotesSchema = z
+  .object({
+    keepsEmptyRecords: flag()
+      .describe('Set if it goes on behind records without data, which the pageserver never uploads.')
+      .optional(),
+    ownTerm: decimal().describe('The term in which it writes a record.').optional(),
+  })
+  .describe('What the rescue has to remember beside status.rescue.');
 
 export const seedSchema = z
   .object({
@@ -222,14 +228,16 @@ export function rescueEntry(rescue: Rescue): RescueEntry {
     isReplayed: isReplayed || undefined,
     term: String(term),
     compute,
-    keepsEmptyRecords: rescue.keepsEmptyRecords || undefined,
-    ownTerm: rescue.ownTerm?.toString(),
     refusal: rescue.refusal,
   };
 }
 
+export function rescueNotes({ keepsEmptyRecords, ownTerm }: Rescue): RescueNotes {
+  return { keepsEmptyRecords: keepsEmptyRecords || undefined, ownTerm: ownTerm?.toString() };
+}
+
 /** Undefined for a plan that waits for its decision. */
-export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
+export function rescueOf(entry: RescueEntry | undefined, notes: RescueNotes = {}): Rescue | undefined {
   if (entry === undefined || entry.phase === 'Planned') return undefined;
   const { phase, hasCompute, checkpointTimeout, compute } = entry;
   return {
@@ -243,8 +251,8 @@ export function rescueOf(entry: RescueEntry | undefined): Rescue | undefined {
     survivor: entry.survivor === undefined ? undefined : toSafekeeperId(entry.survivor),
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
     source: entry.source === undefined ? undefined : toSafekeeperId(entry.source),
-    keepsEmptyRecords: entry.keepsEmptyRecords === true,
-    ownTerm: parseTerm(entry.ownTerm ?? ''),
+    keepsEmptyRecords: notes.keepsEmptyRecords === true,
+    ownTerm: parseTerm(notes.ownTerm ?? ''),
     replacedBytes: BigInt(entry.walReplacedBytes ?? 0),
     remoteLsn: parseLsn(entry.remoteLsn ?? ''),
     readsPartialSegments: entry.readsPartialSegments === true,

@@ -19,7 +19,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList } from './lists.ts';
-import { rescueSchema } from './rescue.ts';
+import { rescueNotesSchema, rescueSchema } from './rescue.ts';
 
 const REPLICA_STATES = [
   'Present',
@@ -247,5 +247,10 @@ export const timelineStatusSchema = z
     lastHandledRescue: handledValue('safekeeper.dev/rescue'),
     lastHandledReconcileAt: handledValue('safekeeper.dev/reconcile-at'),
     conditions: conditionsSchema.optional(),
+    internal: z
+      .object({ rescue: rescueNotesSchema.optional() })
+      .meta({ 'x-kubernetes-map-type': 'atomic' })
+      .describe("The operator's own bookkeeping, which may change in any release.")
+      .optional(),
   })
   .describe('What the operator observed and did. Only the operator writes it.');

@@ -65,7 +65,7 @@ export function resultLines(cases: readonly Case[], nowMs: number): string[] {
 }
 
 function adviceOf({ result, note, timeline }: Case): string {
-  const { rescue, message = '' } = timeline.status ?? {};
+  const { rescue, internal, message = '' } = timeline.status ?? {};
   const advice: Record<Result, string> = {
     Healed: 'no rescue is needed any more.',
     Changed: 'what is left has changed. Run rescue again for the new plan.',
@@ -74,13 +74,12 @@ function adviceOf({ result, note, timeline }: Case): string {
     Retired: message.replace(/^Retired:/, 'retired.'),
     Ready: 'not rescued.',
     Refused: `not rescued. ${note?.problem ?? ''}`,
-    Rescued: adviceAfter(rescue ?? {}),
+    Rescued: internal?.rescue?.ownTerm === undefined ? adviceAfter(rescue ?? {}) : 'rescued. Restart its computes.',
   };
   return advice[result];
 }
 
-function adviceAfter({ survivor, compute, foreignTerm, ownTerm, walLostBytes = 0 }: Partial<RescueEntry>): string {
-  if (ownTerm !== undefined) return 'rescued. Restart its computes.';
+function adviceAfter({ survivor, compute, foreignTerm, walLostBytes = 0 }: Partial<RescueEntry>): string {
   if (compute === 'Resumed') return 'rescued. The compute has sent its WAL and goes on, without a restart.';
   if (compute === 'Stuck')
     return 'rescued, but the compute does not send its WAL. Only its cache may have the newest rows: save them with pg_dump, then restart it.';

@@ -31,7 +31,7 @@ export function contextOf(
   const { recovery } = cluster.spec;
   const own = spec === undefined ? recovery : effectiveRecovery(recovery, spec.recovery);
   const stored = storedStatus(objects);
-  const rescue = rescueOf(stored.rescue);
+  const rescue = rescueOf(stored.rescue, stored.internal?.rescue);
   followRescue(record, stored);
   // Its decision approves all its copies.
   const settings = isUnderWay(rescue) && own.mode === 'Propose' ? { ...own, mode: 'Automatic' as const } : own;

@@ -67,12 +67,18 @@ export function buildStatus(
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
     recovery: task === undefined ? failedEntry(failed, planned.plan) : recoveryEntry(task),
     rescue: rescuing?.entry,
+    internal: internalEntry(before, rescuing),
     replacement: replacementEntry(context, planned),
     fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
     fence: fence === undefined ? undefined : fenceEntry(fence),
     history: [...ended, ...(before.history ?? [])].slice(0, bounds.historyCountMax),
     ...handledDecisions(object, before, planned.replicas, plan, rescuing),
   };
+}
+
+function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescuing']) {
+  const rescue = rescuing?.entry === undefined ? undefined : (rescuing.notes ?? before.internal?.rescue);
+  return Object.values(rescue ?? {}).some((value) => value !== undefined) ? { rescue } : undefined;
 }
 
 /** The status of an object whose replicas were not read. All that it remembers stays. */
@@ -166,7 +172,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
     sorted(status.replacement),
-    sorted(status.rescue),
+    [sorted(status.rescue), sorted(status.internal?.rescue)],
     status.history?.map(({ startedAt, recipient, outcome }) => [startedAt, recipient, outcome]),
     [status.lastHandledApprove, status.lastHandledForceDonor, status.lastHandledRescue, status.lastHandledReconcileAt],
     ownConditions(status.conditions, CONDITION_TYPES)?.map(({ type, status, reason, observedGeneration, message }) => [

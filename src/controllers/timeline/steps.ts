@@ -1,5 +1,5 @@
 import type { RecoverySettings } from '../../api/recovery.ts';
-import type { RescueEntry } from '../../api/rescue.ts';
+import type { RescueEntry, RescueNotes } from '../../api/rescue.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import type { TimelineSpec } from '../../api/timeline-spec.ts';
 import type { SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
@@ -73,6 +73,8 @@ export interface WantedMigration {
 /** What has become of a rescue, or of the plan for one. */
 export interface Rescuing {
   readonly entry: RescueEntry | undefined;
+  /** Undefined when the stored ones stay. */
+  readonly notes?: RescueNotes;
   /** Undefined unless it is under way. `Preparing`: it will soon need a restart, for which others wait to share it. */
   readonly stage?: 'Preparing' | 'Running';
   /** For the safekeeper that is to be restarted. */

@@ -1,5 +1,5 @@
 import { cut } from '../../../api/bounds.ts';
-import { type RescueEntry, rescueEntry, rescueOf } from '../../../api/rescue.ts';
+import { type RescueEntry, rescueEntry, rescueNotes, rescueOf } from '../../../api/rescue.ts';
 import { blocked, type Plan } from '../../../domain/recovery/plan.ts';
 import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
 import type { Ancestry } from '../../../domain/rescue/branches.ts';
@@ -94,6 +94,7 @@ export function inProgress(
     planned: { ...ordinary, plan, donor: undefined, missed: undefined },
     rescuing: {
       entry: { ...entry, ...(problem === undefined ? {} : stored(problem)) },
+      notes: rescueNotes(rescue),
       stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
       seed: step.kind === 'Restart' ? step.seed : undefined,
       baseline: rescue.phase === before?.phase ? undefined : baselineAfter(input, rescue),
