@@ -484,6 +484,23 @@ spec:
                   maxItems: 32
                   type: array
                   x-kubernetes-list-type: atomic
+                internal:
+                  description: The operator's own bookkeeping, which may change in any release.
+                  properties:
+                    rescue:
+                      description: What the rescue has to remember beside status.rescue.
+                      properties:
+                        keepsEmptyRecords:
+                          description: Set if it goes on behind records without data, which the pageserver never uploads.
+                          type: boolean
+                        ownTerm:
+                          description: The term in which it writes a record.
+                          maxLength: 20
+                          pattern: ^[0-9]+$
+                          type: string
+                      type: object
+                  type: object
+                  x-kubernetes-map-type: atomic
                 isDeletedAtController:
                   description: Set once the storage controller has reported the deletion.
                   type: boolean
@@ -852,9 +869,6 @@ spec:
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
-                    keepsEmptyRecords:
-                      description: Set if it goes on behind records without data, which the pageserver never uploads.
-                      type: boolean
                     lacksPreviousRecord:
                       description: Set if Postgres cannot start at lsn, so that the rescue writes a record first.
                       type: boolean
@@ -875,11 +889,6 @@ spec:
                       description: Where the timeline goes on, at least.
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
-                      type: string
-                    ownTerm:
-                      description: The term in which the rescue writes a record.
-                      maxLength: 20
-                      pattern: ^[0-9]+$
                       type: string
                     pageserverLsn:
                       description: The pageserver's position at the plan. Absent when none was asked.
