@@ -233,7 +233,7 @@ async function awaitEnough(
 
 /** Asks about timelines that no peer has reported. */
 async function askController(
-  { storageController, log }: Options,
+  { storageController, own, log }: Options,
   ids: readonly TenantTimelineId[],
   judge: (id: TenantTimelineId, placement: Placement | undefined) => Promise<void>,
   signal: AbortSignal,
@@ -242,6 +242,8 @@ async function askController(
   using timeout = startDeadline(TIMEOUT_MS, "the storage controller's responses", signal);
   try {
     await mapBounded(ids, LOCATE_CONCURRENCY, async (id) => {
+      // A seal is no replica, and each request takes a tenth of a second of its tenant's limit.
+      if ((await own.membershipOf(id)) === undefined) return;
       const placement = await storageController.locate(id, timeout.signal);
       // Generation 1 is also what an imported timeline gets, whoever has it.
       if (placement !== 'NotManaged' && placement.generation > 1) await judge(id, placement);

@@ -210,3 +210,17 @@ test('the seed of a rescue is not planted again after the next loss', () =>
     expect(ALL.filter((id) => world.neon.safekeeper(id).replica(timeline!) !== undefined)).toEqual([]);
     await it.decideUntilSafe();
   }));
+
+test('a lost quorum and its rescue ask the storage controller once for each timeline, because it throttles', () =>
+  hour({ ...TYPICAL, generations: 'Everywhere', storageController: true }, async (it) => {
+    const asked: string[] = [];
+    await it.stopComputes();
+    it.world.network.observers.add(({ url }) => url.endsWith('/locate') && asked.push(url));
+    it.strike(ALL);
+    await it.untilPlanned();
+    const untilPlanned = asked.splice(0).length;
+    await it.world.pass(60);
+    await it.decideUntilSafe();
+    expect(untilPlanned).toBeGreaterThanOrEqual(it.timelines.length);
+    expect(asked.length).toBeLessThanOrEqual(it.timelines.length);
+  }));

@@ -3,6 +3,7 @@ import type { FenceEntry, HistoryEntry, RecoveryEntry, SafekeeperTimelineStatus 
 import type { Clock } from '../../base/clock.ts';
 import { Failure } from '../../base/failure.ts';
 import { parseSafekeeperId, type SafekeeperId } from '../../domain/ids.ts';
+import type { Membership } from '../../domain/membership.ts';
 import type { Observation, ProcessStart, Reading } from '../../domain/observation.ts';
 import type { Fence } from '../../domain/recovery/fence.ts';
 import type { FailedAttempts } from '../../domain/recovery/plan.ts';
@@ -18,6 +19,14 @@ import type { TimelineRecord } from './record.ts';
 /** Failed attempts, and the last one as the status shows it. */
 export interface FailedRecovery extends FailedAttempts {
   readonly entry: RecoveryEntry;
+}
+
+interface KnownPlacement {
+  /** It counts while what the replicas show is the same. */
+  readonly askedFor: string;
+  /** Monotonic time in ms. */
+  readonly atMs: number;
+  readonly membership: Membership;
 }
 
 /** The work in progress on one timeline. Losing it costs time, never safety: what safety needs is in the record. Others get it read-only. */
@@ -38,6 +47,8 @@ export class Tracking {
   ended: readonly HistoryEntry[] = [];
   /** A status that the API server has refused, and the monotonic time in ms at which it is offered again. */
   refused: { readonly status: SafekeeperTimelineStatus; readonly againMs: number } | undefined;
+  /** The configuration for the seeds of a rescue. */
+  placement: KnownPlacement | undefined;
   private wait: { readonly kind: string | undefined; readonly sinceMs: number } | undefined;
 
   /** A restarted operator continues with the fence and the failed attempts in the status. */
@@ -59,6 +70,10 @@ export class Tracking {
 
   rereadOffloaded(atMs: number | undefined): void {
     this.rereadsOffloadedAtMs = atMs;
+  }
+
+  keepPlacement(placement: KnownPlacement | undefined): void {
+    this.placement = placement;
   }
 
   begin(task: RecoveryTask): void {

@@ -125,7 +125,7 @@ async function askWhetherDeleted(
   const isDeleted =
     holder === undefined
       ? await isNamedNowhere(ownership, safekeepers.keys(), timeline, sinceMs, signal)
-      : (await ownership.of(holder, timeline, sinceMs, signal)) === 'Deleted';
+      : (await ownership.of(holder, timeline, sinceMs, signal, 'Existence')) === 'Deleted';
   if (isDeleted) record.learnDeletion(lacking, 'Controller');
 }
 

@@ -27,6 +27,9 @@ export interface ControllerCacheOptions {
   readonly onMissingScope: (scope: TokenScope) => void;
 }
 
+/** Only `Placement` takes a request for each timeline. Without it all that is not `Deleted` is `NoAnswer`. */
+export type Question = 'Existence' | 'Placement';
+
 /** `admin` shows the safekeepers of a timeline, `pageserverapi` whether it was deleted. */
 export type TokenScope = 'admin' | 'pageserverapi';
 
@@ -64,6 +67,7 @@ export class ControllerCache {
     timeline: TenantTimelineId,
     sinceMs: number,
     signal: AbortSignal,
+    question: Question = 'Placement',
   ): Promise<OwnershipEvidence> {
     const { clock, client } = this.options;
     if (clock.monotonicMs() < this.pausedUntilMs) return 'NoAnswer';
@@ -73,6 +77,7 @@ export class ControllerCache {
       );
       if (existing === 'NoAnswer') return 'NoAnswer';
       if (typeof existing === 'object' && !existing.has(timeline.timelineId)) return 'Deleted';
+      if (question === 'Existence') return 'NoAnswer';
       using _permit = await this.permits.acquire(signal);
       const placement = await this.unlessForbidden('admin', id, signal, () => client.locate(timeline, signal));
       if (typeof placement === 'object') return placement;

@@ -5,7 +5,13 @@ import { describeError, Failure } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../../domain/ids.ts';
 import type { OwnershipEvidence } from '../../domain/observation.ts';
-import { RESPONSE_AGE_MAX_MS, ControllerCache, PAUSE_AFTER_FAILURE_MS, type TokenScope } from './controller-cache.ts';
+import {
+  RESPONSE_AGE_MAX_MS,
+  ControllerCache,
+  PAUSE_AFTER_FAILURE_MS,
+  type Question,
+  type TokenScope,
+} from './controller-cache.ts';
 import type { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 import type { TimelineNames } from './timeline-names.ts';
 
@@ -80,13 +86,14 @@ export class Ownership {
     timeline: TenantTimelineId,
     sinceMs: number,
     signal: AbortSignal,
+    question: Question = 'Placement',
   ): Promise<OwnershipEvidence> {
     const nowMs = this.options.clock.monotonicMs();
     const oldestMs = Math.max(sinceMs, nowMs - RESPONSE_AGE_MAX_MS);
     const isFresh = () => (this.lists.get(id)?.startedMs ?? Number.NEGATIVE_INFINITY) >= oldestMs;
     const mayRead = this.hasLists && !isFresh() && nowMs >= (this.pausedUntilMs.get(id) ?? 0);
     if (mayRead) await this.waitFor(this.read(id), signal);
-    if (!this.hasLists) return await this.askAbout(id, timeline, sinceMs, signal);
+    if (!this.hasLists) return await this.askAbout(id, timeline, sinceMs, signal, question);
     if (!isFresh()) return 'NoAnswer';
     return this.lists.get(id)?.timelines.has(formatTenantTimelineId(timeline)) === true ? 'Named' : 'NotNamed';
   }
@@ -106,10 +113,11 @@ export class Ownership {
     timeline: TenantTimelineId,
     sinceMs: number,
     signal: AbortSignal,
+    question: Question,
   ): Promise<OwnershipEvidence> {
     using timeout = startDeadline(this.options.waitMs, "the storage controller's response", signal);
     try {
-      return await this.answers.of(id, timeline, sinceMs, timeout.signal);
+      return await this.answers.of(id, timeline, sinceMs, timeout.signal, question);
     } catch {
       signal.throwIfAborted();
       return 'NoAnswer';
@@ -212,7 +220,7 @@ export async function isNamedNowhere(
   signal: AbortSignal,
 ): Promise<boolean> {
   for (const id of safekeepers) {
-    const answer = await ownership.of(id, timeline, sinceMs, signal);
+    const answer = await ownership.of(id, timeline, sinceMs, signal, 'Existence');
     if (answer === 'Deleted') return true;
     if (answer !== 'NotNamed') return false;
   }

@@ -19,6 +19,8 @@ const STRIDES_MAX = 1_024;
 const TAIL_BYTES = 8n;
 const USUAL_PG_PORT = 5454;
 const TOMBSTONES_KNOWN_MS = 60_000;
+/** The storage controller answers ten requests a second for a tenant. Without a quorum it can begin a move, but not make one. */
+const PLACEMENT_KNOWN_MS = 5 * 60_000;
 
 /** By client, so that the timelines of a rescue share one request. */
 const tombstones = new WeakMap<object, { readonly atMs: number; readonly isLasting: Promise<boolean> }>();
@@ -104,13 +106,28 @@ export async function findRemoteWal(
 
 /** See `RescueInput.membership`. The storage controller knows best, then a replica, then the baseline. */
 export async function findMembership(
-  { record, cluster, timeline }: Observed,
+  observed: Observed,
   members: Members,
   signal: AbortSignal,
 ): Promise<Membership | undefined> {
+  const { record, tracking, clock } = observed;
   const { baseline } = record.positions;
   const known = Math.max(members.membership.generation, baseline?.generation ?? 0) as Membership['generation'];
   if (known === 0 && (baseline?.commitLsn ?? INVALID_LSN) !== INVALID_LSN) return NO_MEMBERSHIP;
+  const [askedFor, atMs] = [`${known} ${members.all.join()} ${record.memberFacts.isConfigured}`, clock.monotonicMs()];
+  const last = tracking.placement;
+  if (last?.askedFor === askedFor && atMs - last.atMs < PLACEMENT_KNOWN_MS) return last.membership;
+  const membership = await askForMembership(observed, members, known, signal);
+  tracking.keepPlacement(membership === undefined ? undefined : { askedFor, atMs, membership });
+  return membership;
+}
+
+async function askForMembership(
+  { record, cluster, timeline }: Observed,
+  members: Members,
+  known: Membership['generation'],
+  signal: AbortSignal,
+): Promise<Membership | undefined> {
   const url = cluster.spec.storageController?.url;
   const controller =
     url === undefined ? undefined : new StorageControllerClient({ http: cluster.connection.storageController, url });
