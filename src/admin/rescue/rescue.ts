@@ -9,7 +9,7 @@ import { nameSafekeepers } from '../../status/model/words.ts';
 import { formatSeconds } from '../../terminal/quantities.ts';
 import { confirm, type Session } from '../session.ts';
 import { type Case, noteLines, planLines, progressLine, resultLines } from './lines.ts';
-import { type Choice, listTimelines, type Note, type Survey, survey } from './survey.ts';
+import { type Choice, listTimelines, type Note, pauseAfterList, type Survey, survey } from './survey.ts';
 
 export interface RescueOptions extends Choice {
   /** Safekeepers that the person has given up. */
@@ -37,7 +37,6 @@ const NOTHING = {
 } as const;
 
 const WRITES_AT_ONCE = 16;
-const POLL_MS = 1_000;
 /** The operator repeats a failed step every second. */
 const PROBLEM_MS_MAX = 20_000;
 
@@ -160,11 +159,12 @@ async function follow(
   { selector, timeoutMs, order }: RescueOptions,
   say: (lines: readonly string[]) => void,
 ): Promise<Case[]> {
-  const { clock, signal } = session;
+  const { clock } = session;
   const startedMs = clock.monotonicMs();
   const names = new Set(decided.map(({ timeline }) => timeline.metadata.name));
   const problemsSinceMs = new Map<Case, number>();
-  for (let shown = ''; ; await clock.sleep(POLL_MS, signal)) {
+  for (let shown = ''; ; ) {
+    const listedAtMs = clock.monotonicMs();
     const listed = await listTimelines(session, selector, ({ metadata }) => names.has(metadata.name));
     const current = new Map(listed.map((timeline) => [timeline.metadata.name, timeline]));
     const nowMs = clock.monotonicMs();
@@ -181,6 +181,7 @@ async function follow(
     if (line !== shown) say([`${formatSeconds(nowMs - startedMs).padStart(7)}  ${line}`]);
     shown = line;
     if (cases.every(({ result }) => result !== 'UnderWay') || nowMs - startedMs >= timeoutMs) return cases;
+    await pauseAfterList(session, listedAtMs);
   }
 }
 

@@ -36,18 +36,21 @@ export interface Survey {
 
 /** Without progress. Pods need this long to find that all disks are empty, and the operator to read them. */
 const SETTLE_MS_MAX = 45_000;
-const POLL_MS = 1_000;
+const POLL_MS = { min: 1_000, max: 15_000 };
+/** A list of hundreds costs the API server as much as the operator's writes of them, which it would slow down. */
+const LISTING_SHARE_MAX = 1 / 6;
 const UNPROVEN_SHOWN_MAX = 10;
 
 /** Waits a while for plans that the operator is about to make. */
 export async function survey(session: Session, { targets, selector }: Choice, waits: boolean): Promise<Survey> {
-  const { clock, console, signal } = session;
+  const { clock, console } = session;
   const named = await Promise.all(targets.map((target) => findOne(session, target)));
   const isNamed = (kind: 'cluster' | 'timeline', name: string) =>
     named.some((each) => each.kind === kind && each.object.metadata.name === name);
   const isWhole = selector === undefined && named.every(({ kind }) => kind === 'cluster');
   let fewest = { count: Infinity, atMs: clock.monotonicMs() };
   for (let isFirst = true; ; isFirst = false) {
+    const listedAtMs = clock.monotonicMs();
     const all = await listAll<SafekeeperCluster>(session, CLUSTER_RESOURCE, {});
     if (all.length === 0) throw badUsage(`namespace ${session.namespace} has no SafekeeperCluster`);
     const isChosen = ({ metadata, spec }: SafekeeperTimeline) =>
@@ -77,8 +80,14 @@ export async function survey(session: Session, { targets, selector }: Choice, wa
       return { timelines, notes: known.length > 0 || !waits ? known : unproven, restarting };
     }
     if (isFirst) console.warn('Waiting until the operator has read what is left…');
-    await clock.sleep(POLL_MS, signal);
+    await pauseAfterList(session, listedAtMs);
   }
+}
+
+/** Waits the longer, the longer the list that began at this monotonic time in ms has taken. */
+export async function pauseAfterList({ clock, signal }: Session, beganMs: number): Promise<void> {
+  const pauseMs = (clock.monotonicMs() - beganMs) * (1 / LISTING_SHARE_MAX - 1);
+  await clock.sleep(Math.min(POLL_MS.max, Math.max(POLL_MS.min, pauseMs)), signal);
 }
 
 /** What does not show that its quorum is intact: whole clusters, or the chosen timelines. */
