@@ -18,7 +18,13 @@ import { withCommand, withIds } from './name-commands.ts';
 import { type InventoryObjects, isPartOfMassLoss } from './objects.ts';
 import { isTransientProgress } from './requeue.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
-import { arePositionsOutdated, buildStatus, buildUnreadStatus, needsStatusUpdate } from './status.ts';
+import {
+  arePositionsOutdated,
+  awaitsAnnouncedRestart,
+  buildStatus,
+  buildUnreadStatus,
+  needsStatusUpdate,
+} from './status.ts';
 import { correlation, type Judged, type ReconcileContext } from './steps.ts';
 import type { Tracking } from '../state/tracking.ts';
 
@@ -104,7 +110,8 @@ export class Reporter {
     const { storable, clock } = this.options;
     const status = buildStatus(context, object, judged, outcome);
     const isDue =
-      needsStatusUpdate(storable(before), storable(status), isTransientProgress(judged)) ||
+      (needsStatusUpdate(storable(before), storable(status), isTransientProgress(judged)) &&
+        !awaitsAnnouncedRestart(before, status, judged.rescuing?.restarting)) ||
       arePositionsOutdated(
         before,
         status,

@@ -75,7 +75,7 @@ export function againAfterMs(outcome: Outcome, clock: Pick<Clock, 'monotonicMs'>
         outcome.untilMs - clock.monotonicMs(),
         outcome.reason === 'RetryBackoff' ? 0 : AGAIN_MS_MIN,
       );
-      if (outcome.reason === 'Migrating') return waitMs;
+      if (outcome.reason === 'Migrating' || outcome.reason === 'Rescuing') return waitMs;
       // Skips a read shortly before the decisive one, because many timelines may wait for the same time.
       return waitMs <= 2 * PROGRESS_INTERVAL_MS ? waitMs : PROGRESS_INTERVAL_MS;
     }

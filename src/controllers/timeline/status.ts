@@ -146,6 +146,19 @@ export function needsStatusUpdate(
   );
 }
 
+/** Whether a rescue only waits for the restart that its status has announced. Each of its timelines would say so. */
+export function awaitsAnnouncedRestart(
+  before: SafekeeperTimelineStatus,
+  after: SafekeeperTimelineStatus,
+  restarting: SafekeeperId | undefined,
+): boolean {
+  const rest = ({ rescue, replicas = [] }: SafekeeperTimelineStatus) => [
+    sorted(rescue),
+    replicas.flatMap(({ safekeeperId, state }) => (safekeeperId === Number(restarting) ? [] : [safekeeperId, state])),
+  ];
+  return restarting !== undefined && JSON.stringify(rest(before)) === JSON.stringify(rest(after));
+}
+
 /** The next operator would otherwise miss commits whose loss was accepted. */
 function hasGivenUpCommits(...statuses: [before: SafekeeperTimelineStatus, after: SafekeeperTimelineStatus]): boolean {
   const [before, after] = statuses.map(({ baseline }) => parseLsn(baseline?.highestCommitLsn ?? ''));

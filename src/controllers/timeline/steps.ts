@@ -77,6 +77,8 @@ export interface Rescuing {
   readonly notes?: RescueNotes;
   /** Undefined unless it is under way. `Preparing`: it will soon need a restart, for which others wait to share it. */
   readonly stage?: 'Preparing' | 'Running';
+  /** The member for whose planned restart it waits. */
+  readonly restarting?: SafekeeperId | undefined;
   /** For the safekeeper that is to be restarted. */
   readonly seed?: Seed | undefined;
   /** Takes the place of all that is remembered of the replicas. */

@@ -46,6 +46,12 @@ export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep |
   return resetSetting(rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? retire(input, rescue, step) ?? step;
 }
 
+/** Most of many timelines have nothing to upload, and need not store that they would. */
+export function skipUpload(input: RescueInput, begun: Rescue): Rescue {
+  const first = nextRescueStep(input, begun);
+  return first?.kind === 'SaveState' && first.rescue.phase === 'Probing' ? first.rescue : begun;
+}
+
 /** Whether a person has given up a timeline that cannot go on: in so many words, or by creating the branch that was advised. */
 export function isGivenUp(input: RescueInput, id: string, refusal: RescueRefusal | undefined): boolean {
   const { decision, timeline, pageserver } = input;

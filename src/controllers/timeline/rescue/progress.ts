@@ -1,5 +1,6 @@
 import { cut } from '../../../api/bounds.ts';
 import { type RescueEntry, rescueEntry, rescueNotes, rescueOf } from '../../../api/rescue.ts';
+import type { SafekeeperId } from '../../../domain/ids.ts';
 import { blocked, type Plan } from '../../../domain/recovery/plan.ts';
 import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
 import type { Ancestry } from '../../../domain/rescue/branches.ts';
@@ -37,6 +38,8 @@ interface Offer {
 const POLL_MS = 1_000;
 /** Of many rescues 50 a second are looked at while they wait. */
 const POLL_MS_EACH = 20;
+/** Fewer while they wait for a restart, because the scans notice that. */
+const RESTART_POLL_MS_EACH = 100;
 /** A phase that lasts longer needs a look by a person, and no longer holds back the restarts of others. */
 const PHASE_MS_MAX = 3 * 60_000;
 /** The same for one that keeps going back to earlier phases. */
@@ -72,7 +75,7 @@ export function inProgress(
   { step, rescue, obstacle }: Shown,
   decided = observed.status.rescue,
 ): Acted & { readonly rescuing: Rescuing } {
-  const { cluster, rescue: before } = observed;
+  const { rescue: before } = observed;
   const { times, restarts } = decided ?? {};
   const entry = { ...rescueEntry(rescue), times, restarts };
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
@@ -80,13 +83,12 @@ export function inProgress(
   const isLate = isOverdue(input, rescue);
   const late = isLate && step.kind !== 'SaveState' ? { problem: `${doing}, ${whyLate(observed, step)}.` } : undefined;
   const problem = obstacle ?? late;
-  const isWaiting = problem !== undefined || WAITS.has(step.kind);
   const plan: Plan = {
     kind: 'Wait',
     reason: 'Rescuing',
     ready: 'ReplicaLost',
     stalled: problem === undefined ? undefined : 'Rescuing',
-    untilMs: input.nowMs + (isWaiting ? Math.max(POLL_MS, cluster.trackings.size * POLL_MS_EACH) : 0),
+    untilMs: input.nowMs + pauseMsAfter(observed, { step, rescue }, problem !== undefined),
     message: describeProblem(obstacle, late) ?? `${doing}. Keep computes and pageservers running.`,
     ...(step.kind === 'Restart' ? { repair: { id: step.id, acceptedLoss: acceptanceOf(rescue) } } : {}),
   };
@@ -96,6 +98,7 @@ export function inProgress(
       entry: { ...entry, ...(problem === undefined ? {} : stored(problem)) },
       notes: rescueNotes(rescue),
       stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
+      restarting: problem === undefined ? awaitedRestart(observed, step) : undefined,
       seed: step.kind === 'Restart' ? step.seed : undefined,
       baseline: rescue.phase === before?.phase ? undefined : baselineAfter(input, rescue),
     },
@@ -175,6 +178,18 @@ const NO_PLAN: Omit<RescueEntry, 'id'> = {
   absent: [],
   deletes: [],
 };
+
+function pauseMsAfter(observed: Observed, { step, rescue }: Shown, hasProblem: boolean): number {
+  const hasStored = rescue.checkpointTimeout !== observed.rescue?.checkpointTimeout;
+  if (!hasProblem && (hasStored || !WAITS.has(step.kind))) return 0;
+  const isForRestart = step.kind === 'Restart' || awaitedRestart(observed, step) !== undefined;
+  return Math.max(POLL_MS, observed.cluster.trackings.size * (isForRestart ? RESTART_POLL_MS_EACH : POLL_MS_EACH));
+}
+
+function awaitedRestart({ cluster }: Observed, step: RescueStep): SafekeeperId | undefined {
+  const { away } = cluster.podWatch.restarts;
+  return step.kind === 'Wait' && step.on === 'Member' && step.id === away ? away : undefined;
+}
 
 function isOverdue(input: RescueInput, rescue: Rescue): boolean {
   const ageMs = Math.abs(input.wallTimeMs - rescue.startedMs);

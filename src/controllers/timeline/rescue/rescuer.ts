@@ -11,7 +11,7 @@ import {
   type RescuePlan,
   restartsOf,
 } from '../../../domain/rescue/rescue-plan.ts';
-import { isGivenUp, nextRescueStep } from '../../../domain/rescue/rescue-step.ts';
+import { isGivenUp, nextRescueStep, skipUpload } from '../../../domain/rescue/rescue-step.ts';
 import { beginRescue, isUnderWay, type Rescue, type RescueStep } from '../../../domain/rescue/rescue.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
@@ -107,7 +107,7 @@ export class Rescuer {
       return retired(observed, acted.planned, { ...entry, refusal: plan.refusal });
     const isAutomatic = verdict !== 'Decided';
     if (mayAct && (!isAutomatic || (cluster.spec.pageservers?.autoRescue === true && needsNobody(input, plan)))) {
-      const rescue = beginRescue(input, plan);
+      const rescue = skipUpload(input, beginRescue(input, plan));
       this.options.log.info({ ...correlation(observed), plan: planEntry(plan), isAutomatic }, 'Rescue started');
       const begun = inProgress(observed, acted.planned, input, { step: { kind: 'SaveState', rescue }, rescue }, entry);
       return {
