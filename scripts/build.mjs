@@ -45,6 +45,23 @@ const dropUnusedHttpClients = {
   },
 };
 
+/** Each of these imports would cost every command a tenth of its start, and a safekeeper waits for that of `restore`. */
+const ON_DEMAND = {
+  // From Node 22 on, an import reads all exports, and thereby loads Node's own fetch and web sockets.
+  'node:http': `module.exports = require('node:http');`,
+  // It compiles Unicode's tables.
+  'string-width': `module.exports = (text) => /^[ -~]*$/.test(text) ? text.length : require('string-width').default(text);`,
+};
+const loadOnDemand = {
+  name: 'load-on-demand',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^(node:http|string-width)$/ }, ({ path, kind }) =>
+      kind === 'import-statement' ? { path, namespace: 'on-demand' } : undefined,
+    );
+    onLoad({ filter: /./, namespace: 'on-demand' }, ({ path }) => ({ contents: ON_DEMAND[path], resolveDir: '.' }));
+  },
+};
+
 const { outputFiles, metafile } = await build({
   entryPoints: [
     'src/cli/safekeeper-operator.ts',
@@ -65,7 +82,7 @@ const { outputFiles, metafile } = await build({
   banner: {
     js: "import{createRequire as __createRequire}from'node:module';const require=__createRequire(import.meta.url);",
   },
-  plugins: [dropUnusedKubernetesModels, dropUnusedHttpClients],
+  plugins: [dropUnusedKubernetesModels, dropUnusedHttpClients, loadOnDemand],
   logLevel: 'warning',
   write: false,
 });
