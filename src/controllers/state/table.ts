@@ -233,7 +233,8 @@ export class TimelineTable {
         continue;
       for (const [safekeeperId, { sinceMs, unloadableUntilMs }] of losses) {
         const wasThere = memberFacts.holders.includes(safekeeperId) && !memberFacts.replaced.includes(safekeeperId);
-        if (wasThere && unloadableUntilMs === undefined) yield { ...name, safekeeperId, sinceMs };
+        if (wasThere && unloadableUntilMs === undefined)
+          yield { tenantId: name.tenantId, timelineId: name.timelineId, safekeeperId, sinceMs };
       }
     }
   }

@@ -39,6 +39,7 @@ export function stormBrake(input: StormInput): string | undefined {
   if (areTooManyAway(input)) {
     return `${input.unreachableCount} of ${input.safekeeperCount} safekeepers are unreachable. No recovery is started until they are back.`;
   }
+  if (input.lost.every(({ safekeeperId }) => safekeeperId === input.lost[0]?.safekeeperId)) return undefined;
   const lost = input.lost.toSorted((a, b) => a.sinceMs - b.sinceMs);
   const safekeepers = new Counter();
   const timelines = new Counter();
