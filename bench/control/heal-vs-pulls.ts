@@ -88,7 +88,12 @@ function operatorRun(cluster: BenchCluster, namespace: string, count: number, lo
       operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
       await until('safekeeper_operator_recoveries_running', '', 1);
     },
-    run: () => until('safekeeper_operator_recoveries_total', 'result="Recovered"', count),
+    run: async () => {
+      // Requests to the operator would slow it down.
+      for (const endMs = performance.now() + TIMEOUT_MS; meter.pulls.length < count && performance.now() < endMs; )
+        await pause(POLL_MS);
+      await until('safekeeper_operator_recoveries_total', 'result="Recovered"', count);
+    },
     cleanUp: async () => {
       const endMs = Date.now();
       await operator?.untilTimelines('AllReplicasPresent', count, TIMEOUT_MS);
