@@ -79,12 +79,10 @@ test('a pod that returns ready but empty while the operator is down lets no othe
 function spoil(world: World, id: number, timelineIndex: number, how: 'Corrupt' | 'Damaged' | 'Hollow'): void {
   const [safekeeper, timeline] = [world.neon.safekeeper(id), world.neon.timelines[timelineIndex]!];
   const replica = safekeeper.replica(timeline)!;
-  safekeeper.stop();
   if (how === 'Corrupt') replica.isCorrupt = true;
   if (how === 'Damaged') replica.damage = { atMs: world.time.nowMs, position: replica.commit };
   if (how === 'Hollow') safekeeper.disk.set(timeline, emptyReplica());
-  safekeeper.start(world.time.wallMs);
-  world.pods.countRestart(id);
+  world.restartContainer(safekeeper);
 }
 
 test('a replica that is missing after a crash is repaired without the grace period, and without a pull', async () => {

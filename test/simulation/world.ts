@@ -134,6 +134,13 @@ export class World {
     this.neon.emit('pod');
   }
 
+  /** As the kubelet does after a crash, which runs no init container. */
+  restartContainer(safekeeper: Safekeeper): void {
+    safekeeper.stop();
+    safekeeper.start(this.time.wallMs);
+    this.pods.countRestart(safekeeper.id);
+  }
+
   wipe(safekeeper: Safekeeper): void {
     this.restart(safekeeper, new Map());
   }

@@ -77,12 +77,14 @@ export const DISK_ACTIONS = {
     return `safekeeper ${safekeeper.id} loses WAL files of ${timeline.name}`;
   },
 
-  corruptControlFile(world, { safekeeper, timeline }) {
+  corruptControlFile(world, { safekeeper, timeline, pick }) {
     const replica = safekeeper.replica(timeline);
     if (!safekeeper.process || !replica) return;
     replica.isCorrupt = true;
-    world.restart(safekeeper);
-    return `safekeeper ${safekeeper.id} starts, and cannot load ${timeline.name}`;
+    const isCrash = world.protection !== undefined && pick([true, false]);
+    if (isCrash) world.restartContainer(safekeeper);
+    else world.restart(safekeeper);
+    return `safekeeper ${safekeeper.id} starts${isCrash ? ' in its pod' : ''}, and cannot load ${timeline.name}`;
   },
 
   backUp(world) {
