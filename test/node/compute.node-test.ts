@@ -11,6 +11,9 @@ async function evict(ordinal: number): Promise<string> {
   return await kubectl(`create --raw /api/v1/namespaces/neon/pods/sk-${ordinal}/eviction -f - <<<'${eviction}'`);
 }
 
+const untilRedundancy = (redundancy: string) =>
+  expect.poll(() => kubectl('get skt -o jsonpath={..redundancy}'), SLOW).toBe(redundancy);
+
 beforeAll(async () => {
   await removeAll();
   await run('make build image deploy; npm install --global --ignore-scripts .; kubectl create namespace neon');
@@ -64,6 +67,10 @@ test('three damages in a row are repaired, and nobody is called', async () => {
   await compute.expectNoPause('repairs', async () => {
     for (const [ordinal, damage] of damages.entries()) {
       await kubectl(`exec sk-${ordinal} -c main -- sh -c 'cd /wal/sk/${TENANT}/${TIMELINE}; ${damage}; kill 1'`);
+      await untilRedundancy('2/3');
+      const noticedMs = performance.now();
+      await untilRedundancy('3/3');
+      console.log(`${damage}: ${((performance.now() - noticedMs) / 1_000).toFixed(0)} s from 2/3 to 3/3`);
       await expect
         .poll(() => status(`protection.backoffs[?(@.safekeeper==${ordinal + 1})].result`), SLOW)
         .toBe('Succeeded');
