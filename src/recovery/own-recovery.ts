@@ -29,6 +29,7 @@ import { RecoveryEngine } from './engine.ts';
 import { KnownDisks } from './known-disks.ts';
 import { MemberReader, type MemberReaderOptions } from './access/member-reader.ts';
 import { type OpenWait, type OwnDecision, toOwnDecision, waitForWitnesses } from './own-decision.ts';
+import { probeCompute } from './probe-compute.ts';
 import { describeUnheard, type Peer } from './access/peers.ts';
 
 export interface OwnRecoveryOptions extends MemberReaderOptions {
@@ -217,11 +218,11 @@ export class OwnRecovery {
   /** Returns why it has failed, if so. */
   private async probe(probes: readonly Probe[], signal: AbortSignal): Promise<string | undefined> {
     const { peers, timeline, clock } = this.options;
-    const place = async ({ id, horizonLsn }: Probe) => {
+    const place = async ({ id, ...probe }: Probe) => {
       const peer = peers.get(id);
       assert(peer !== undefined, 'a witness is a peer');
-      await peer.client.setPeerHorizon(timeline, horizonLsn, signal);
-      this.memory = rememberProbe(this.memory, id, clock.monotonicMs());
+      const isHeard = await probeCompute(peer.client, timeline, probe, clock, signal);
+      this.memory = rememberProbe(this.memory, id, isHeard, clock.monotonicMs());
     };
     const results = await Promise.allSettled(probes.map(place));
     signal.throwIfAborted();

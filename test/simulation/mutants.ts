@@ -130,7 +130,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
     suits: isTypical,
   },
   'A compute shows that it lives': {
-    edits: [['domain/recovery/unfenced-copy.ts', 'HEARTBEATS_MIN = 3', 'HEARTBEATS_MIN = 0']],
+    edits: [['domain/recovery/unfenced-copy.ts', '!isLevelWithCompute(input, each)', 'false']],
     fails: 'a copy lacks commits',
     needs: ['machineWithTwoDisksDies'],
     suits: isTypical,

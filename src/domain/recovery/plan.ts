@@ -131,10 +131,11 @@ export interface SealRepair {
   readonly acceptedLoss: string | undefined;
 }
 
-/** Sets a replica's `peer_horizon_lsn` to this, which the next message of a living compute undoes. */
+/** Lowers a replica's `peer_horizon_lsn` to this, and waits for a message of its compute; see horizon-probe.ts. */
 export interface Probe {
   readonly id: SafekeeperId;
   readonly horizonLsn: Lsn;
+  readonly timeoutMs: number;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { isElectionUnderWay } from './fence.ts';
+import { isProbed } from './horizon-probe.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { compareLogEnds, type LogPosition } from '../log-position.ts';
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
@@ -15,8 +16,10 @@ interface Position extends LogPosition {
   readonly unmovedSinceMs: number;
   /** Since when a probe has been waiting for the compute's next message; undefined without one. */
   readonly probedSinceMs: number | undefined;
-  /** Probes that the compute has answered since the replica's commit_lsn last moved. */
-  readonly heartbeats: number;
+  /** Probes in a row that have not heard the compute. */
+  readonly failedProbes: number;
+  /** When probes have heard the compute, since the replica's term or commit_lsn last changed. */
+  readonly heard: { readonly firstMs: number; readonly lastMs: number } | undefined;
   /** Like the first, but since when others have also committed more than a segment beyond it; undefined when they have not. */
   readonly stuckSinceMs: number | undefined;
 }
@@ -60,6 +63,9 @@ export function remember(memory: RecoveryMemory, observation: Observation, nowMs
     const isBehind = committed - status.flushLsn > BigInt(status.walSegmentSize);
     positions.set(id, positionOf(status, earlier, isBehind, nowMs));
   }
+  // A member that was back for a while may have acknowledged commits since the compute was heard.
+  if ([...since].some(([id, entry]) => entry !== memory.since.get(id)))
+    for (const [id, position] of positions) positions.set(id, { ...position, heard: undefined });
   return {
     since,
     positions,
@@ -81,21 +87,23 @@ function positionOf(status: ReplicaStatus, earlier: Position | undefined, isBehi
   const unmovedSinceMs = unmoved?.unmovedSinceMs ?? nowMs;
   const stuckSinceMs = isBehind ? (unmoved?.stuckSinceMs ?? nowMs) : undefined;
   const probedSinceMs = isProbed(status) ? (earlier?.probedSinceMs ?? nowMs) : undefined;
-  const isAnswered = earlier?.probedSinceMs !== undefined && probedSinceMs === undefined;
-  const heartbeats = earlier?.commitLsn === commitLsn ? earlier.heartbeats + Number(isAnswered) : 0;
-  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, stuckSinceMs, probedSinceMs, heartbeats };
+  const failedProbes = earlier?.failedProbes ?? 0;
+  const heard = earlier?.commitLsn === commitLsn && earlier.term === term ? earlier.heard : undefined;
+  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, stuckSinceMs, probedSinceMs, failedProbes, heard };
 }
 
-/** Records end at multiples of 8, so only a probe leaves an odd `peer_horizon_lsn`. */
-export function isProbed({ peerHorizonLsn }: Pick<ReplicaStatus, 'peerHorizonLsn'>): boolean {
-  return peerHorizonLsn % 2n === 1n;
-}
-
-/** The memory after a safekeeper has confirmed a probe, which its compute may answer before the next read. */
-export function rememberProbe(memory: RecoveryMemory, id: SafekeeperId, nowMs: number): RecoveryMemory {
+export function rememberProbe(
+  memory: RecoveryMemory,
+  id: SafekeeperId,
+  isHeard: boolean,
+  nowMs: number,
+): RecoveryMemory {
   const position = memory.positions.get(id);
   if (position === undefined) return memory;
-  return { ...memory, positions: new Map(memory.positions).set(id, { ...position, probedSinceMs: nowMs }) };
+  const result = isHeard
+    ? { failedProbes: 0, heard: { firstMs: position.heard?.firstMs ?? nowMs, lastMs: nowMs } }
+    : { failedProbes: position.failedProbes + 1 };
+  return { ...memory, positions: new Map(memory.positions).set(id, { ...position, ...result }) };
 }
 
 function committedIn(observation: Observation): Lsn {

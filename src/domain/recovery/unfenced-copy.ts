@@ -1,20 +1,23 @@
-import { lsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { relate } from '../replicas/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
-import { type Plan, type PlanInput, wait } from './plan.ts';
+import { canBeProbed, isProbed, loweredHorizon } from './horizon-probe.ts';
+import { type Plan, type PlanInput, type Probe, wait } from './plan.ts';
 import { isQuorumLost, witnessesOf } from './recovery-intent.ts';
-import { isProbed } from './recovery-memory.ts';
 
 // "A compute's survivor" in docs/internals/safety.md. Only a stopped safekeeper makes this copy, for itself.
 //
 // A safekeeper lists a compute whose machine has died as streaming for ten minutes, so that proves nothing. A living one sends
-// a message every second, and each sets the replica's peer_horizon_lsn. So that is lowered by a byte, and has to come back.
+// a message every second, which a probe can hear.
 
-/** The broker may once bring back a value that the safekeeper has sent before the probe. */
-const HEARTBEATS_MIN = 3;
+/** A safekeeper flushes once a second, so committed WAL that still arrives moves its commit_lsn within this time. */
+const LEVEL_MS = 2_000;
 const HEARTBEAT_TIMEOUT_MS = 5_000;
+/** A probe holds up other timelines, so it waits longer only after something has undone an earlier one. */
+const FIRST_PROBE_MS = 1_200;
+/** The broker can undo probes for ever. */
+const FAILED_PROBES_MAX = 5;
 const PROBE_RECHECK_MS = 200;
 const TURN_RECHECK_MS = 500;
 
@@ -27,11 +30,10 @@ export function planUnfencedCopy(
 ): 'Copy' | Plan | undefined {
   if (members.sets.length > 1 || (members.former ?? []).length > 0) return undefined;
   if (!hasStreamingSurvivor(members, replicas)) return undefined;
-  const { observation, memory, baseline, nowMs } = input;
+  const { observation, baseline, nowMs } = input;
   const survivors = witnessesOf(replicas);
-  const heardOf = ({ id }: Witness) => memory.positions.get(id);
-  if (survivors.some((each) => nowMs - (heardOf(each)?.probedSinceMs ?? nowMs) >= HEARTBEAT_TIMEOUT_MS))
-    return undefined;
+  const unproven = survivors.filter((each) => !isLevelWithCompute(input, each));
+  if (unproven.some((each) => isComputeSilent(input, each))) return undefined;
   // Two copies of the survivor would be a majority without it.
   const first = [...observation.values()].find(
     ({ id, answer }) =>
@@ -41,20 +43,38 @@ export function planUnfencedCopy(
     const message = `Safekeeper ${first.id} has lost the timeline, too, and gets its copy first.`;
     return wait('WaitingForWitnesses', nowMs + TURN_RECHECK_MS, message);
   }
-  // A compute sends its WAL before a heartbeat, and every commit would move the survivor's commit_lsn.
-  if (survivors.every((each) => (heardOf(each)?.heartbeats ?? 0) >= HEARTBEATS_MIN)) {
+  if (unproven.length === 0) {
     const hasAll = ({ status }: Witness) => baseline === undefined || relate(baseline, status).kind === 'Extension';
     return survivors.every(hasAll) ? 'Copy' : undefined;
   }
-  // Survivors tell each other their horizons, so all are probed at once.
-  const isDue = survivors.every(({ status }) => !isProbed(status));
   return {
     ...wait(
       'WaitingForCompute',
       nowMs + PROBE_RECHECK_MS,
       'Waiting until the compute has shown that it lives, and has sent every commit to the last replica.',
     ),
-    probes: isDue ? survivors.map(({ id, status }) => ({ id, horizonLsn: lsn(status.peerHorizonLsn - 1n) })) : [],
+    probes: unproven.flatMap((each) => dueProbe(input, each) ?? []),
+  };
+}
+
+/** A compute sends its WAL before a heartbeat, and every commit that the survivor lacked would have moved its commit_lsn. */
+function isLevelWithCompute({ memory }: PlanInput, { id }: Witness): boolean {
+  const heard = memory.positions.get(id)?.heard;
+  return heard !== undefined && heard.lastMs - heard.firstMs >= LEVEL_MS;
+}
+
+function isComputeSilent({ memory, nowMs }: PlanInput, { id }: Witness): boolean {
+  const { probedSinceMs = nowMs, failedProbes = 0 } = memory.positions.get(id) ?? {};
+  return nowMs - probedSinceMs >= HEARTBEAT_TIMEOUT_MS || failedProbes >= FAILED_PROBES_MAX;
+}
+
+function dueProbe({ memory, nowMs }: PlanInput, { id, status }: Witness): Probe | undefined {
+  const { heard, failedProbes = 0 } = memory.positions.get(id) ?? {};
+  if (isProbed(status) || (heard !== undefined && nowMs - heard.firstMs < LEVEL_MS)) return undefined;
+  return {
+    id,
+    horizonLsn: loweredHorizon(status),
+    timeoutMs: failedProbes === 0 ? FIRST_PROBE_MS : HEARTBEAT_TIMEOUT_MS,
   };
 }
 
@@ -67,6 +87,7 @@ export function hasStreamingSurvivor(members: Members, replicas: readonly Replic
   );
 }
 
-function followsLeader({ compute, term, lastLogTerm, peerHorizonLsn }: ReplicaStatus): boolean {
-  return compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn > 0n;
+function followsLeader(status: ReplicaStatus): boolean {
+  const { compute, term, lastLogTerm, peerHorizonLsn, flushLsn } = status;
+  return compute === 'Streaming' && lastLogTerm === term && canBeProbed(status) && peerHorizonLsn <= flushLsn;
 }

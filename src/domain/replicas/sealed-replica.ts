@@ -1,7 +1,7 @@
 import type { SafekeeperId } from '../ids.ts';
 import type { Members } from '../members/members.ts';
 import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
-import { isProbed } from '../recovery/recovery-memory.ts';
+import { isProbed } from '../recovery/horizon-probe.ts';
 import { RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { hasStreamingSurvivor } from '../recovery/unfenced-copy.ts';
 import type { Replica } from './replica-state.ts';

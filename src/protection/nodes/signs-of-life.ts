@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { describeError, Failure } from '../../base/failure.ts';
+import { isProbed } from '../../domain/recovery/horizon-probe.ts';
 import type { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ScannedCluster } from '../scanned-cluster.ts';
 
@@ -44,9 +45,10 @@ export async function listenFor(
   if (response !== undefined) return { kind: 'Alive', sign: response };
   const after = await read();
   signal.throwIfAborted();
+  // The end of a probe by `restore` raises the horizon, too.
   if (
-    after.some(
-      (status, index) => status !== undefined && status.peerHorizonLsn > (before[index] ?? status).peerHorizonLsn,
+    before.some(
+      (old, index) => old !== undefined && !isProbed(old) && (after[index] ?? old).peerHorizonLsn > old.peerHorizonLsn,
     )
   )
     return { kind: 'Alive', sign: 'it acknowledges WAL of a compute' };

@@ -3,6 +3,7 @@ import { SharedReading } from '../../base/shared-reading.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import { minLsn } from '../../domain/lsn.ts';
 import type { Answer, ReplicaStatus } from '../../domain/observation.ts';
+import { effectiveHorizon } from '../../domain/recovery/horizon-probe.ts';
 import type { NodeStatus, TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import { WalClient } from '../../safekeeper/http-api/wal-client.ts';
 import { segmentCount, snapshotSegmentRange } from '../../safekeeper/wal/wal-segment.ts';
@@ -66,7 +67,7 @@ export function toReplicaStatus(status: TimelineStatus): ReplicaStatus {
     term: status.term,
     commitLsn: status.commitLsn,
     membership: status.membership,
-    peerHorizonLsn: status.peerHorizonLsn,
+    peerHorizonLsn: effectiveHorizon({ ...status, walSegmentSize }),
     compute: streaming ? 'Streaming' : computes.length > 0 ? 'Connected' : 'None',
     computes: computes.length,
     peers: status.peers.map(({ id }) => id),

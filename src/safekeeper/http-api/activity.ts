@@ -3,6 +3,7 @@ import { limits } from '../../base/limits.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../domain/lsn.ts';
 import { type Membership, NO_MEMBERSHIP } from '../../domain/membership.ts';
+import { effectiveHorizon } from '../../domain/recovery/horizon-probe.ts';
 import { INITIAL_TERM, type Term } from '../../domain/term.ts';
 import { boundedBody, readJsonArray } from '../../http/json-array.ts';
 import { readJsonMember } from '../../http/json-member.ts';
@@ -68,7 +69,12 @@ const activity = record((field): TimelineActivity => {
     tenantId: field('tenant_id', tenantId),
     timelineId: field('timeline_id', timelineId),
     ...stored,
-    peerHorizonLsn: maxLsn(stored.peerHorizonLsn, currentHorizonLsn),
+    peerHorizonLsn: effectiveHorizon({
+      peerHorizonLsn: maxLsn(stored.peerHorizonLsn, currentHorizonLsn),
+      walSegmentSize: segmentBytes,
+      flushLsn,
+      timelineStartLsn: stored.timelineStartLsn,
+    }),
     segmentBytes,
     flushLsn,
     computes,

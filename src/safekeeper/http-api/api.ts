@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import type { Lsn } from '../../domain/lsn.ts';
 import { type Membership, NO_MEMBERSHIP } from '../../domain/membership.ts';
@@ -138,12 +139,27 @@ export function parseNodeStatus(text: string): NodeStatus {
   return parseResponse(nodeStatusSchema, 'node status', text);
 }
 
-const patchedHorizon = record((field) =>
-  field(
-    'new_control_file',
-    record((inner) => inner('peer_horizon_lsn', lsn)),
-  ),
-);
+const horizon = record((field) => field('peer_horizon_lsn', lsn));
+const patchedHorizon = record((field) => field('new_control_file', horizon));
+const horizonInMemory = record((field) => field('mem_state', horizon));
+const horizons = record((field) => ({
+  savedLsn: field('control_file', horizon),
+  currentLsn: field('memory', horizonInMemory),
+}));
+const dumpedHorizons = record((field) => field('timelines', list(horizons)));
+
+/** A replica's `peer_horizon_lsn` in its control file, and in memory. */
+export interface PeerHorizons {
+  readonly savedLsn: Lsn;
+  readonly currentLsn: Lsn;
+}
+
+/** `GET /v1/debug_dump` for one timeline. */
+export function parsePeerHorizons(body: string): PeerHorizons {
+  const [found] = decodeResponse(dumpedHorizons, 'debug dump', body);
+  if (found === undefined) throw new Failure('UnexpectedAnswer', 'debug dump: timelines: expected one timeline');
+  return found;
+}
 
 /** `PATCH …/control_file`. */
 export function parsePatchedHorizon(body: string): Lsn {

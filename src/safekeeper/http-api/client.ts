@@ -19,6 +19,8 @@ import {
   parseFilesystemUsage,
   parseNodeStatus,
   parsePatchedHorizon,
+  parsePeerHorizons,
+  type PeerHorizons,
   parseTermBump,
   parseTimelineStatus,
   parseUtilization,
@@ -213,6 +215,11 @@ export class SafekeeperClient {
     const body = await this.patch(timeline, { peer_horizon_lsn: formatLsn(lsn) }, signal);
     if (parsePatchedHorizon(body) !== lsn)
       throw new Failure('UnexpectedAnswer', `${this.url} has not changed its peer_horizon_lsn`);
+  }
+
+  async peerHorizons(timeline: TenantTimelineId, signal: AbortSignal): Promise<PeerHorizons> {
+    const query = `tenant_id=${timeline.tenantId}&timeline_id=${timeline.timelineId}&${activityQuery(false)}`;
+    return parsePeerHorizons(await this.body({ method: 'GET', path: `/v1/debug_dump?${query}` }, signal));
   }
 
   /** Undefined when the safekeeper does not have the timeline or this API. */

@@ -1,39 +1,59 @@
 import { expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
+import { effectiveHorizon, loweredHorizon } from '../../../src/domain/recovery/horizon-probe.ts';
 import { EMPTY_MEMORY, remember, rememberProbe } from '../../../src/domain/recovery/recovery-memory.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { id, LOST, observe, planInput, SILENT } from '../../support/domain/observations.ts';
 import { changed, recordOf, written } from '../../support/domain/rescues.ts';
 
-const SURVIVOR = changed(written(1_000, [3, 1]), { compute: 'Streaming', computes: 1, peerHorizonLsn: 800n });
+const SURVIVOR = changed(written(1_000, [3, 1]), {
+  compute: 'Streaming',
+  computes: 1,
+  peerHorizonLsn: 800n,
+  walSegmentSize: 512,
+});
 const RESTORING: Answer = { kind: 'NotFound', isRestoring: true };
 const SEALED: Answer = { kind: 'NotFound', seal: 'Managed' };
 
 interface Script {
-  /** When the safekeeper gets a message of its compute, or an old one of its own from the broker. */
+  /** When the safekeeper gets a message of its compute. */
   readonly messagesAtMs: (nowMs: number) => boolean;
   /** Until then each message has a later commit. */
   readonly lagsUntilMs?: number;
+  /** The broker undoes every probe. */
+  readonly echoes?: boolean;
   readonly second?: Answer;
+  /** For this one read the other lost member is unreachable. */
+  readonly unreachableAtMs?: number;
   readonly own?: number;
   readonly changes?: object;
 }
 
 const EVERY_SECOND = (nowMs: number) => nowMs % 1_000 === 0;
 
-/** What the `restore` of a lost member comes to within 20 s, and when. */
-function restore({ messagesAtMs, lagsUntilMs = 0, second = LOST, own = 3, changes }: Script) {
-  let [memory, peerHorizonLsn, commitLsn] = [EMPTY_MEMORY, 800n, 900n];
-  for (let nowMs = 200; ; nowMs += 200) {
-    if (messagesAtMs(nowMs)) [peerHorizonLsn, commitLsn] = [800n, commitLsn + (nowMs <= lagsUntilMs ? 8n : 0n)];
-    const [two, three] = own === 3 ? [second, LOST] : [LOST, second];
+/** What the `restore` of a lost member comes to within 30 s, and when. */
+function restore({ messagesAtMs, lagsUntilMs = 0, echoes, second = LOST, unreachableAtMs, own = 3, changes }: Script) {
+  let [memory, peerHorizonLsn, commitLsn, nowMs] = [EMPTY_MEMORY, 800n, 900n, 0];
+  const tick = () => {
+    nowMs += 200;
+    if (messagesAtMs(nowMs) || echoes) peerHorizonLsn = 800n;
+    if (messagesAtMs(nowMs) && nowMs <= lagsUntilMs) commitLsn += 8n;
+  };
+  for (;;) {
+    tick();
+    const other = nowMs === unreachableAtMs ? SILENT : second;
+    const [two, three] = own === 3 ? [other, LOST] : [LOST, other];
     const answers = { 1: changed(SURVIVOR, { peerHorizonLsn, commitLsn }), 2: two, 3: three };
     memory = remember(memory, observe(answers, nowMs), nowMs);
     const { plan } = planRecovery(planInput(answers, { memory, nowMs, ownRecipient: id(own), ...changes }));
-    if (plan.kind !== 'Wait' || nowMs >= 20_000) return { plan, nowMs };
+    if (plan.kind !== 'Wait' || nowMs >= 30_000) return { plan, nowMs };
     for (const probe of plan.probes ?? []) {
-      peerHorizonLsn = probe.horizonLsn;
-      memory = rememberProbe(memory, probe.id, nowMs);
+      peerHorizonLsn = effectiveHorizon({ ...SURVIVOR.status, peerHorizonLsn: probe.horizonLsn });
+      for (let leftMs = probe.timeoutMs; leftMs > 0; leftMs -= 200) {
+        tick();
+        if (messagesAtMs(nowMs)) break;
+      }
+      memory = rememberProbe(memory, probe.id, messagesAtMs(nowMs), nowMs);
     }
   }
 }
@@ -41,20 +61,36 @@ function restore({ messagesAtMs, lagsUntilMs = 0, second = LOST, own = 3, change
 const COPY = { kind: 'Pull', intent: { donor: 1n, isUnfenced: true, fence: { term: 3n } } };
 const REFUSAL = { kind: 'Blocked', reason: 'QuorumLost' };
 
-test('the survivor is copied after three heartbeats of its compute', () => {
-  expect(restore({ messagesAtMs: EVERY_SECOND })).toMatchObject({ plan: COPY, nowMs: 3_000 });
+test('the survivor is copied when its compute was heard twice, two seconds apart', () => {
+  expect(restore({ messagesAtMs: EVERY_SECOND })).toMatchObject({ plan: COPY, nowMs: 4_200 });
 });
 
 test('not for a compute that is only listed as streaming', () => {
-  expect(restore({ messagesAtMs: () => false })).toMatchObject({ plan: REFUSAL, nowMs: 5_200 });
+  expect(restore({ messagesAtMs: () => false })).toMatchObject({ plan: REFUSAL, nowMs: 6_600 });
 });
 
-test('nor for one that dies meanwhile, or for what the broker still had', () => {
+test('nor for a horizon that only the broker brings back', () => {
+  expect(restore({ messagesAtMs: () => false, echoes: true }).plan).toMatchObject(REFUSAL);
+});
+
+test('the proof begins again when a lost member may have been back', () => {
+  expect(restore({ messagesAtMs: EVERY_SECOND, unreachableAtMs: 2_200 })).toMatchObject({ plan: COPY, nowMs: 6_200 });
+});
+
+test('a probe that stays hides one byte of the horizon, and no other horizon is taken for a probe', () => {
+  const read = (changes: object) => effectiveHorizon({ ...SURVIVOR.status, ...changes });
+  const peerHorizonLsn = loweredHorizon(SURVIVOR.status);
+  expect(read({ peerHorizonLsn })).toBe(799n);
+  expect(read({ peerHorizonLsn, timelineStartLsn: peerHorizonLsn })).toBe(peerHorizonLsn);
+  for (const other of [0n, 399n, 400n, 797n]) expect(read({ peerHorizonLsn: other })).toBe(other);
+});
+
+test('nothing is copied for a compute that dies meanwhile', () => {
   expect(restore({ messagesAtMs: (nowMs) => nowMs === 400 || nowMs === 1_400 }).plan).toMatchObject(REFUSAL);
 });
 
 test('heartbeats count only once the survivor has every commit', () => {
-  expect(restore({ messagesAtMs: EVERY_SECOND, lagsUntilMs: 8_000 })).toMatchObject({ plan: COPY, nowMs: 11_000 });
+  expect(restore({ messagesAtMs: EVERY_SECOND, lagsUntilMs: 8_000 })).toMatchObject({ plan: COPY, nowMs: 12_200 });
 });
 
 test('a survivor that lacks a commit of the record is not copied, whatever its compute does', () => {

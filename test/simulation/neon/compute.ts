@@ -23,6 +23,11 @@ export interface Connection {
 /** Records that a safekeeper takes at once. */
 const BATCH_MAX = 60;
 
+function sendHorizon({ horizon }: Leader, replica: Replica): void {
+  replica.savedHorizon ??= replica.horizon;
+  replica.horizon = Math.max(replica.horizon, horizon);
+}
+
 /** A Postgres that writes all the time, and its walproposer (pgxn/neon/walproposer.c). */
 export class Compute {
   /** Safekeepers that it cannot reach, though others may. */
@@ -140,7 +145,7 @@ export class Compute {
       const from = this.streamFrom(replica, log);
       if (from === undefined) continue;
       replica.log = prefixOf(log, Math.min(leader.log.end, from + BATCH_MAX));
-      replica.horizon = Math.max(replica.horizon, leader.horizon);
+      sendHorizon(leader, replica);
       connection.status = 'Streaming';
       acks.set(id, replica.log.end);
     }
@@ -162,7 +167,7 @@ export class Compute {
     for (const [id, { replica, status }] of this.connections) {
       if (status !== 'Streaming' || this.delayedTo.includes(id)) continue;
       replica.commit = Math.max(replica.commit, Math.min(commit, replica.log.end));
-      replica.horizon = Math.max(replica.horizon, leader.horizon);
+      sendHorizon(leader, replica);
     }
   }
 }

@@ -176,6 +176,7 @@ export class Neon extends EventEmitter<Events> {
       for (const replica of online().filter(({ log }) => log.history.length > 0))
         for (const { horizon, commit, term } of sent) {
           replica.horizon = Math.max(replica.horizon, horizon);
+          delete replica.savedHorizon;
           if (term === lastTermOf(replica.log))
             replica.commit = Math.max(replica.commit, Math.min(commit, replica.log.end));
         }

@@ -123,6 +123,7 @@ export class SafekeeperApi {
     replica: Replica,
     { mconf, acceptor_state: votes, peer_horizon_lsn: horizon, commit_lsn: commit },
   ): Response {
+    delete replica.savedHorizon;
     if (commit) replica.commit = parsePosition(commit);
     if (horizon) replica.horizon = parsePosition(horizon);
     if (mconf) replica.membership = parseMembership(mconf);

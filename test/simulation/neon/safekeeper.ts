@@ -10,6 +10,8 @@ export interface Replica {
   commit: number;
   /** What all members are known to have had. */
   horizon: number;
+  /** That of its control file, if a compute has raised it in memory since. */
+  savedHorizon?: number;
   membership: Membership;
   /** Where its timeline begins, if a compute has created that again. */
   start?: number;

@@ -86,6 +86,7 @@ export function dumpJson(timeline: Timeline, safekeeper: Host, replica: Replica)
       acceptor_state: { term: replica.term, term_history: [] },
       server: SERVER,
       ...stored,
+      peer_horizon_lsn: positionsOf({ ...replica, horizon: replica.savedHorizon ?? replica.horizon }).peer_horizon_lsn,
       partial_backup: { segments: [] },
       eviction_state: 'Present',
       creation_ts: { secs_since_epoch: Math.floor((replica.createdAtMs ?? 0) / 1_000), nanos_since_epoch: 0 },
