@@ -43,7 +43,7 @@ undeploy:
 	kubectl delete rolebinding,clusterrolebinding -A -l app.kubernetes.io/name=safekeeper-operator
 	-kubectl delete -f deploy/protection/rollout-guard.yaml --ignore-not-found
 	-kubectl delete clusterrolebinding,rolebinding,clusterrole,role,validatingadmissionpolicybinding,validatingadmissionpolicy -A -l safekeeper.dev/volumes
-	kubectl delete pdb -A -l app.kubernetes.io/managed-by=safekeeper-operator
+	kubectl delete pdb,configmap -A -l app.kubernetes.io/managed-by=safekeeper-operator
 
 ## test: the whole test suite (FILE=test/domain for a part of it)
 test: test-tools build

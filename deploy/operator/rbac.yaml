@@ -26,6 +26,28 @@ rules:
   - apiGroups: [""]
     resources: [secrets, configmaps]
     verbs: [get]
+  # The ledger: what the operator has read of each timeline, for its successor and for the restore container.
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [create, patch, delete]
+    resourceNames:
+      - safekeeper-operator-ledger-0
+      - safekeeper-operator-ledger-1
+      - safekeeper-operator-ledger-2
+      - safekeeper-operator-ledger-3
+      - safekeeper-operator-ledger-4
+      - safekeeper-operator-ledger-5
+      - safekeeper-operator-ledger-6
+      - safekeeper-operator-ledger-7
+      - safekeeper-operator-ledger-8
+      - safekeeper-operator-ledger-9
+      - safekeeper-operator-ledger-10
+      - safekeeper-operator-ledger-11
+      - safekeeper-operator-ledger-12
+      - safekeeper-operator-ledger-13
+      - safekeeper-operator-ledger-14
+      - safekeeper-operator-ledger-15
+      - safekeeper-operator-ledger-16
   # For spec.discovery, and to reach pods that were replaced before DNS knows their addresses.
   - apiGroups: [""]
     resources: [pods]

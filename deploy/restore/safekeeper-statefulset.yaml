@@ -201,11 +201,31 @@ spec:
               mountPath: /data
       volumes:
         - name: safekeeper-operator
-          downwardAPI:
-            items:
-              - path: roster
-                fieldRef:
-                  fieldPath: metadata.annotations['safekeeper.dev/roster']
+          projected:
+            sources:
+              - downwardAPI:
+                  items:
+                    - path: roster
+                      fieldRef:
+                        fieldPath: metadata.annotations['safekeeper.dev/roster']
+              # The operator's record of every timeline.
+              - configMap: { name: safekeeper-operator-ledger-0, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-1, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-2, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-3, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-4, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-5, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-6, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-7, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-8, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-9, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-10, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-11, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-12, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-13, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-14, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-15, optional: true }
+              - configMap: { name: safekeeper-operator-ledger-16, optional: true }
   volumeClaimTemplates:
     - metadata:
         name: data

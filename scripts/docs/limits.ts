@@ -46,7 +46,7 @@ function sections(constant: (name: string) => number): Record<string, readonly L
       [
         'Timelines without an object that the status remembers',
         count(bounds.recordCountMax),
-        'The cluster reports [`RecordsIncomplete`](../runbooks/troubleshooting.md#recordsincomplete)',
+        'Only the [ledger](inventory.md#the-ledger) has the others',
       ],
       [
         'Time for which a healed timeline keeps its object, with `timelines: UnderReplicated`',
@@ -91,7 +91,7 @@ function sections(constant: (name: string) => number): Record<string, readonly L
       [
         "Timelines that a pod's roster names",
         count(constant('NAMED_TIMELINES_MAX')),
-        'The roster names only those in trouble, and the peers list the others',
+        'The roster names only those in trouble, and the [ledger](inventory.md#the-ledger) has the others',
       ],
       [
         "Wait for a timeline's other members, on an empty disk",

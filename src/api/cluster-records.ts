@@ -1,10 +1,13 @@
 import * as z from 'zod';
+import { parseSafekeeperId, type SafekeeperId, sortedIds } from '../domain/ids.ts';
+import { type MemberFacts, NO_MEMBER_FACTS } from '../domain/replicas/timeline-facts.ts';
 import { bounds } from './bounds.ts';
 import { flag, safekeeperId, timestamp } from './fields.ts';
 import { atomicList } from './lists.ts';
 
 export type ClusterRecords = z.output<typeof recordsSchema>;
 export type RecordGroup = z.output<typeof groupSchema>;
+type MemberFactsEntry = z.output<typeof memberFactsSchema>;
 export type LossEntry = z.output<typeof lossSchema>;
 
 export const FINGERPRINT_LENGTH = 8;
@@ -18,7 +21,7 @@ const lossSchema = z.object({
   processStartedAt: timestamp().describe('Start time of the process that has reported it since then.').optional(),
 });
 
-const groupSchema = z.object({
+export const memberFactsSchema = z.object({
   members: ids('Their members.'),
   membersWhenWhole: ids('The members when all of them last had the timelines.'),
   holders: ids('Safekeepers that have had them since then.'),
@@ -30,6 +33,9 @@ const groupSchema = z.object({
   replaced: ids('Members that were replaced, or are being replaced.'),
   hasMoved: flag().describe('Whether their successors have had the timelines.').optional(),
   computeHasList: flag().describe('Whether computes know the successors.').optional(),
+});
+
+const groupSchema = memberFactsSchema.extend({
   lost: atomicList(lossSchema, bounds.safekeeperCountMax)
     .describe('Lost replicas, which the storm brake counts.')
     .optional(),
@@ -50,3 +56,32 @@ export const recordsSchema = z
   })
   .meta({ 'x-kubernetes-map-type': 'atomic' })
   .describe('What a restarted operator has to know of timelines without an object.');
+
+const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
+const FLAGS = ['isConfigured', 'isDeletedAtController', 'hasMoved', 'computeHasList'] as const;
+
+export function memberFactsEntry(memberFacts: MemberFacts): MemberFactsEntry {
+  return {
+    ...Object.fromEntries(LISTS.map((name) => [name, idEntries(memberFacts[name])])),
+    ...Object.fromEntries(FLAGS.map((name) => [name, memberFacts[name] || undefined])),
+  };
+}
+
+export function parseMemberFacts(group: MemberFactsEntry): MemberFacts {
+  return {
+    ...NO_MEMBER_FACTS,
+    ...Object.fromEntries(LISTS.map((name) => [name, parseIds(group[name])])),
+    ...Object.fromEntries(FLAGS.map((name) => [name, group[name] ?? false])),
+  };
+}
+
+export function parseIds(ids: readonly number[] = []): SafekeeperId[] {
+  return sortedIds(ids.flatMap((id) => parseSafekeeperId(id) ?? []));
+}
+
+/** Undefined for none. A replica's configuration may have ids that the schema does not allow. */
+export function idEntries(ids: readonly SafekeeperId[]): number[] | undefined {
+  return ids.length === 0
+    ? undefined
+    : ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.safekeeperCountMax);
+}

@@ -6,10 +6,11 @@ import { TERMS_MAX } from '../domain/replicas/history.ts';
 import { type KnownPosition, migrateBaseline, type Positions } from '../domain/replicas/timeline-facts.ts';
 import { term } from '../domain/term.ts';
 
-// Positions as one line: in memory, in a cluster's status and in a roster. As objects they would take five times the space.
+// Positions as one line: in memory, in the ledger, in a status and in a roster. As objects they would take five times the space.
 
 const NUMBERS = /^[0-9a-f]{1,16}$/;
 const U32_MAX = 2n ** 32n - 1n;
+const READ_TIME = /^((?:[0-9a-f]+:){5})[0-9a-f]+/;
 const RESCUE_ID = /^[0-9a-f]{12}$/;
 
 export function packPositions({ baseline, replicas }: Positions): string {
@@ -42,6 +43,11 @@ export function unpackPositions(line: string): Positions {
     replicas.set(id as SafekeeperId, { commitLsn: lsn(commit), ...log });
   }
   return { baseline: unpackBaseline(first, replicas), replicas };
+}
+
+/** Whether two lines differ in more than the time of the last read, which also changes for a timeline at rest. */
+export function havePositionsChanged(before: string, after: string): boolean {
+  return before !== after && before.replace(READ_TIME, '$1') !== after.replace(READ_TIME, '$1');
 }
 
 function pack(...numbers: readonly (bigint | number)[]): string {

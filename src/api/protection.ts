@@ -1,4 +1,6 @@
 import * as z from 'zod';
+import type { SafekeeperId } from '../domain/ids.ts';
+import type { MemberFacts } from '../domain/replicas/timeline-facts.ts';
 import { bounds } from './bounds.ts';
 import {
   choice,
@@ -281,6 +283,7 @@ export const protectionStatusSchema = z
           'Whether there are any. A disk does not start while it and all others are empty, unless it can seal them.',
         ),
         areAllNamed: flag().describe('Set if groups has all of them.').optional(),
+        areAllStored: flag().describe('Set if the ledger has all of them.').optional(),
         groups: atomicList(timelineGroupSchema, NAMED_TIMELINES_MAX).describe(
           `All of them, or of more than ${NAMED_TIMELINES_MAX} the first that lack a replica or were deleted.`,
         ),
@@ -295,3 +298,17 @@ export const protectionStatusSchema = z
       .optional(),
   })
   .describe('Whether a lost disk would be healed, and what the restore container has done.');
+
+/** What `restore` needs of these facts. */
+export function groupOf(memberFacts: MemberFacts): Omit<TimelineGroup, 'names'> {
+  const { members, holders, replaced, hasMoved, isConfigured, deletedOn } = memberFacts;
+  if (deletedOn.length > 0) return { isDeleted: true };
+  const fits = members.length <= bounds.memberCountMax && members.every((id) => Number.isSafeInteger(Number(id)));
+  const listed = (ids: readonly SafekeeperId[]) => (fits && ids.length > 0 ? ids.map(Number) : undefined);
+  const lacking = listed(members.filter((id) => !holders.includes(id)));
+  return {
+    members: listed(members),
+    successors: replaced.length > 0 && !hasMoved && !isConfigured ? lacking : undefined,
+    hasGeneration: isConfigured || undefined,
+  };
+}

@@ -13,7 +13,7 @@ export type RosterPeer = Roster['peers'][number];
 export type RestoreReport = z.output<typeof reportSchema>;
 
 /** Raise it when a container that is left as it was protects less than today's. `check` then prints its patch. */
-export const CONTAINER_REVISION = 1;
+export const CONTAINER_REVISION = 2;
 
 /**
  * The variable with the safekeeper's `--remote-storage`, and the prefix of those that the container has from the safekeeper's.
@@ -59,6 +59,9 @@ const rosterSchema = z.object({
   /** Whether there are timelines now, and those that the operator names. */
   hasTimelines: z.boolean().optional(),
   namesAllTimelines: z.boolean().optional(),
+  /** Whose ledger counts, and whether that has every timeline. */
+  clusterUid: z.string().optional(),
+  storesAllTimelines: z.boolean().optional(),
   timelines: z.array(timelineGroupSchema).optional(),
   acceptedLosses: z.array(acceptedLossSchema).optional(),
   /** The name that the peers' certificates carry. */

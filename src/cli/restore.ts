@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { Command } from 'commander';
 import { systemClock } from '../base/clock.ts';
 import { badUsage, describeError, Failure } from '../base/failure.ts';
@@ -26,6 +27,7 @@ import { followRoster } from '../restore/follow-roster.ts';
 import { BY_FLAGS, type Placement } from '../restore/placement.ts';
 import { stoppedSafekeeper } from '../restore/stopped-safekeeper.ts';
 import { inheritedStorage } from '../restore/pod/inherited-storage.ts';
+import { readLedgerFiles } from '../restore/pod/mounted-ledger.ts';
 import { isInPod, PodReport } from '../restore/pod/pod-report.ts';
 import { prepareVolume } from '../restore/pod/pod-volume.ts';
 import { startCommand } from '../restore/pod/start-command.ts';
@@ -158,6 +160,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
     const readAnnotation = () => readFile(roster, 'utf8').catch(() => '');
     const pod = {
       readAnnotation,
+      readLedger: () => readLedgerFiles(dirname(roster)),
       address: { namespace, pod: POD_NAME, podIp },
       id: flags.id,
       hasPeerFlags: peerUrls.length > 0,

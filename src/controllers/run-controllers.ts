@@ -15,6 +15,7 @@ import { Reflector } from '../kube/watching/reflector.ts';
 import type { Change } from '../kube/watching/store.ts';
 import type { Registry } from '../observability/metrics.ts';
 import { createOperatorMetrics } from '../observability/operator-metrics.ts';
+import { Ledgers } from './cluster/ledgers.ts';
 import { ClusterReconciler } from './cluster/reconcile.ts';
 import { ClusterRegistry } from './state/registry.ts';
 import { ClusterReporter } from './cluster/report.ts';
@@ -173,8 +174,20 @@ export async function runControllers(
     }),
   });
   const cached = { ...shared, clusters: clusters.store, objects, registry, reporter: clusterReporter };
+  const ledgers = new Ledgers({ ...cached, client, isLeading: options.isLeading });
+  const ledgerController = new Controller({
+    name: 'ledger',
+    runtime,
+    sources: [watches(clusters, (cluster) => [keyOf(cluster)], { when: intentChanged })],
+    reconcile: ledgers.reconcile,
+    retryDelayMaxMs: RETRY_DELAY_MAX_MS,
+    workerCount: CLUSTER_WORKERS,
+    drainTimeoutMs: DRAIN_TIMEOUT_MS,
+    reconcileTimeoutMs: CLUSTER_RECONCILE_TIMEOUT_MS,
+  });
   const clusterReconciler = new ClusterReconciler({
     ...cached,
+    ledgers,
     metrics,
     client,
     openHttp,
@@ -248,8 +261,9 @@ export async function runControllers(
     timelineController.run(drain, signal),
     summaryController.run(drain, signal),
     protectionController.run(drain, signal),
+    ledgerController.run(drain, signal),
   ]);
-  await timelineReconciler.executor.settled();
+  await Promise.all([timelineReconciler.executor.settled(), ledgers.saveAll(signal)]);
 }
 
 /** Makes a controller wait for a cache that it reads, without reacting to its changes. */

@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { parseRoster, type Roster, type RosterPeer } from '../api/roster.ts';
 import { startDeadline } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
+import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
 import type { HttpClient } from '../http/client.ts';
 import { RestoringPeerClient } from './peer-server.ts';
 import type { RestoreResult } from './restore.ts';
-import type { RestoreOptions } from './restore-options.ts';
+import type { RestoreOptions, Told } from './restore-options.ts';
 import { awaitStartOrder } from './start-order.ts';
 import {
   isForeign,
@@ -17,13 +17,19 @@ import {
   type RosterAddress,
   type ProbedPeer,
 } from '../domain/start/pod-start.ts';
-import { BY_FLAGS, isAwaited, type Placement, placementOf, toldBy } from './placement.ts';
+import { BY_FLAGS, isAwaited, type Placement, placementOf } from './placement.ts';
+import { type LedgerFiles, MountedLedger, NO_LEDGER } from './pod/mounted-ledger.ts';
+import { toldBy, toldByLedger } from './told.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
 
 export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand' | 'timeoutMs' | 'clock' | 'log'> {
-  readonly own: Pick<StoppedSafekeeper, 'contents' | 'readId' | 'markFinished' | 'isOrdered' | 'removeOrder'>;
+  readonly own: Pick<
+    StoppedSafekeeper,
+    'contents' | 'readId' | 'timelineIds' | 'markFinished' | 'isOrdered' | 'removeOrder'
+  >;
   /** The pod's annotation as it is now; empty without one. */
   readonly readAnnotation: () => Promise<string>;
+  readonly readLedger: () => Promise<LedgerFiles>;
   /** Who this pod is, as far as it is told. */
   readonly address: RosterAddress;
   /** `--id`, for a pod that the operator does not know. */
@@ -36,13 +42,16 @@ export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand'
   readonly onProblem: (problem: string) => void;
 }
 
+type Options = FollowRosterOptions & { readonly ledger: MountedLedger };
+
 const POLL_MS = 250;
 const PROBE_TIMEOUT_MS = 2_000;
 /** With these a replica that must not vote may still be in its place. */
 const DISK_REASONS: ReadonlySet<string | undefined> = new Set(['DiskFailed', 'DiskFull']);
 
 /** Runs `restore` with the id and the peers that the operator names, and again when these change. */
-export async function followRoster(options: FollowRosterOptions, signal: AbortSignal): Promise<RestoreResult> {
+export async function followRoster(given: FollowRosterOptions, signal: AbortSignal): Promise<RestoreResult> {
+  const options = { ...given, ledger: new MountedLedger(given.readLedger, given.address.namespace) };
   const { own, log } = options;
   const contents = await own.contents();
   if (contents.kind === 'Timelines') return await checkUsedDisk(options, contents.count, signal);
@@ -59,7 +68,7 @@ export async function followRoster(options: FollowRosterOptions, signal: AbortSi
 }
 
 /** Only a failing disk keeps the safekeeper from starting. Without its peers the disk is still checked. */
-async function checkUsedDisk(options: FollowRosterOptions, count: number, signal: AbortSignal): Promise<RestoreResult> {
+async function checkUsedDisk(options: Options, count: number, signal: AbortSignal): Promise<RestoreResult> {
   const { plan, roster } = await awaitPlan(options, true, signal);
   if (plan.kind !== 'Restore') options.log.warn({ why: plan.why }, 'the disk is checked without its peers');
   const placement = await place(options, roster);
@@ -79,7 +88,7 @@ async function checkUsedDisk(options: FollowRosterOptions, count: number, signal
 }
 
 /** Waits until there is something else to do, or a person orders the start. Without a roster the flags count. */
-async function awaitPlan(options: FollowRosterOptions, isUsed: boolean, stop: AbortSignal) {
+async function awaitPlan(options: Options, isUsed: boolean, stop: AbortSignal) {
   const { clock, timeoutMs, hasPeerFlags, startCommand } = options;
   const sinceMs = clock.monotonicMs();
   let waitsFor: string[] = [];
@@ -100,7 +109,7 @@ async function awaitPlan(options: FollowRosterOptions, isUsed: boolean, stop: Ab
 }
 
 async function decide(
-  options: FollowRosterOptions,
+  options: Options,
   roster: Roster | undefined,
   situation: Pick<PodStart, 'isUsed' | 'waitedMs'>,
   signal: AbortSignal,
@@ -134,7 +143,7 @@ async function probe(http: HttpClient, peer: RosterPeer, isNew: boolean, stop: A
 }
 
 /** Undefined when the roster changed first. Timelines that are restored by then stay. */
-async function restoreUntilChange(options: FollowRosterOptions, roster: Roster | undefined, stop: AbortSignal) {
+async function restoreUntilChange(options: Options, roster: Roster | undefined, stop: AbortSignal) {
   const ended = new AbortController();
   // A pod that is being added is no reason to begin a long copy again.
   const significant = (each: Roster | undefined) => [
@@ -163,22 +172,44 @@ async function restoreUntilChange(options: FollowRosterOptions, roster: Roster |
   }
 }
 
-async function place(options: FollowRosterOptions, roster: Roster | undefined): Promise<Placement> {
-  if (roster === undefined) return BY_FLAGS;
-  const id = await idOf(options, roster);
-  const placement = placementOf(roster, id);
-  const readTold = async () => toldBy((await readRoster(options)) ?? roster, id);
+async function place(options: Options, given: Roster | undefined): Promise<Placement> {
+  const id = await idOf(options, given);
+  if (given === undefined) return await placeByFlags(options, id);
+  const placement = placementOf((await withLedger(options, given)).roster, id);
+  let last: { readonly roster: Roster; readonly ledger: unknown; readonly told: Told } | undefined;
+  const readTold = async () => {
+    const { roster, ledger } = await withLedger(options, (await readRoster(options)) ?? given);
+    if (last?.ledger !== ledger || !isDeepStrictEqual(last.roster, roster))
+      last = { roster, ledger, told: toldBy(roster, ledger, id) };
+    return last.told;
+  };
   return { ...placement, options: { ...placement.options, readTold } };
 }
 
+/** What the operator has stored counts as all timelines only if this pod can read all of it. */
+async function withLedger(options: Options, roster: Roster) {
+  const ledger = await options.ledger.read(roster);
+  return { ledger, roster: ledger.isWhole ? roster : { ...roster, storesAllTimelines: false } };
+}
+
+/** A pod that was created while no operator ran has no roster, but it has the ledger. */
+async function placeByFlags(options: Options, id: number | undefined): Promise<Placement> {
+  const unused = parseRoster(await options.readAnnotation());
+  const isCopy = unused !== undefined && isForeign(unused, options.address);
+  const ledger = isCopy ? NO_LEDGER : await options.ledger.read(unused);
+  const onDisk = ledger.entries.size === 0 ? [] : await options.own.timelineIds();
+  const told = toldByLedger(ledger, onDisk.map(formatTenantTimelineId), id);
+  return told.timelines.size === 0 ? BY_FLAGS : { ...BY_FLAGS, options: { readTold: async () => told } };
+}
+
 /** The disk knows best, then the operator. */
-async function idOf({ own, id }: FollowRosterOptions, roster: Roster | undefined): Promise<number | undefined> {
+async function idOf({ own, id }: Options, roster: Roster | undefined): Promise<number | undefined> {
   const known = (await own.readId(undefined).catch(() => undefined)) ?? roster?.id ?? id;
   return known === undefined ? undefined : Number(known);
 }
 
 /** Flags know more than an operator that has not seen a timeline yet, or a roster with old addresses. */
-async function readRoster({ readAnnotation, hasPeerFlags, address }: FollowRosterOptions): Promise<Roster | undefined> {
+async function readRoster({ readAnnotation, hasPeerFlags, address }: Options): Promise<Roster | undefined> {
   const roster = parseRoster(await readAnnotation());
   if (roster === undefined || isForeign(roster, address)) return undefined;
   return hasPeerFlags && (roster.isNew || isOutdated(roster, address.podIp)) ? undefined : roster;

@@ -1,11 +1,9 @@
 import { isIP, type LookupFunction } from 'node:net';
 import { toSafekeeperId } from '../api/fields.ts';
-import { unpackPositions } from '../api/packed-positions.ts';
-import { seedOf } from '../api/rescue.ts';
 import type { Roster, RosterPeer } from '../api/roster.ts';
-import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
 import type { HttpClientOptions } from '../http/client.ts';
-import { NOTHING_TOLD, type RestoreOptions, type Told, type ToldTimeline } from './restore-options.ts';
+import type { RestoreOptions } from './restore-options.ts';
+import { knowsAllTimelines, parseName } from './told.ts';
 
 /** Who a safekeeper is and where its peers are, as options that replace those of the command line. */
 export interface Placement {
@@ -43,48 +41,9 @@ export function placementOf(roster: Roster, id: number | undefined): Placement {
 }
 
 /** Whether the peer may have timelines that nobody else names. One that starts after this pod would be awaited for good. */
-export function isAwaited(
-  { id, isComplete, namesAllTimelines }: Roster,
-  { isSpare, startsLater }: RosterPeer,
-): boolean {
-  const namesAll = id !== undefined && isComplete && namesAllTimelines === true;
+export function isAwaited(roster: Roster, { isSpare, startsLater }: RosterPeer): boolean {
+  const namesAll = roster.id !== undefined && roster.isComplete && knowsAllTimelines(roster);
   return isSpare !== true && !(startsLater === true && namesAll);
-}
-
-/** What the roster says about the timelines of the safekeeper `id`. */
-export function toldBy(roster: Roster | undefined, id: number | undefined): Told {
-  if (roster === undefined) return NOTHING_TOLD;
-  const accepted = new Map(
-    (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each]),
-  );
-  const timelines = new Map<string, ToldTimeline>();
-  for (const group of roster.timelines ?? []) {
-    const { names, members, positions = [], successors = [], hasGeneration = false, isDeleted = false } = group;
-    const common = {
-      members: members?.map(toSafekeeperId),
-      hasGeneration,
-      isDeleted,
-      isSuccessor: successors.some((each) => each === id),
-    };
-    for (const [at, name] of names.entries()) {
-      const timeline = parseName(name);
-      const { proposal: acceptedLoss, seed } = accepted.get(name) ?? {};
-      if (timeline !== undefined)
-        timelines.set(name, {
-          ...common,
-          id: timeline,
-          positions: unpackPositions(positions[at] ?? ''),
-          acceptedLoss,
-          seed: seed === undefined ? undefined : seedOf(seed),
-        });
-    }
-  }
-  return { timelines, expectsTimelines: (roster.hasTimelines ?? !roster.isNew) && roster.namesAllTimelines !== true };
-}
-
-function parseName(name: string): TenantTimelineId | undefined {
-  const [tenant, timeline] = name.split('/');
-  return parseTypedTimeline(tenant, timeline);
 }
 
 function lookupIn({ peers }: Roster): LookupFunction {

@@ -24,8 +24,8 @@ export interface ToldTimeline {
   readonly members: readonly SafekeeperId[] | undefined;
   readonly hasGeneration: boolean;
   readonly isDeleted: boolean;
-  /** The record of its history, and what each member had committed. */
-  readonly positions: Positions;
+  /** The record of its history, and what each member had committed. Unpacked on demand: there may be 100,000. */
+  readonly positions: () => Positions;
   /** Whether this safekeeper gets its first copy from the operator, which makes sure that the replaced one is gone. */
   readonly isSuccessor: boolean;
   /** Id of the proposal for which a person has accepted the loss of WAL. */
@@ -35,7 +35,7 @@ export interface ToldTimeline {
 }
 
 export interface Told {
-  /** By `tenant/timeline`. Of a large cluster only those in trouble. */
+  /** By `tenant/timeline`. */
   readonly timelines: ReadonlyMap<string, ToldTimeline>;
   readonly expectsTimelines: boolean;
 }

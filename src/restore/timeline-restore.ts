@@ -68,7 +68,7 @@ export class TimelineRestore implements AsyncDisposable {
       peers,
       listedBy: known.listedBy,
       declared: declared ?? toldMembers ?? knownMembers(known, context.memberSets ?? [], peers.everybody),
-      baseline: told?.positions.baseline,
+      baseline: told?.positions().baseline,
       acceptedLoss: told?.acceptedLoss,
       sinceMs,
       unknownTimeoutMs,
@@ -122,7 +122,7 @@ export class TimelineRestore implements AsyncDisposable {
     const { map, own, log } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
     const told = this.context.told.timelines.get(formatTenantTimelineId(id));
-    const baseline = told?.positions.baseline;
+    const baseline = told?.positions().baseline;
     if (told?.acceptedLoss === undefined || baseline === undefined) return undefined;
     const setAside = await own.findSetAside(map, id, signal);
     if (setAside === undefined) return undefined;
@@ -150,14 +150,14 @@ export class TimelineRestore implements AsyncDisposable {
       seed,
       { id: map.safekeeperId, status },
       await this.recovery.read(signal),
-      told.positions.baseline,
+      told.positions().baseline,
     );
     if (objection?.isFinal === false) return this.waitForAnswers(`The rescue waits: ${objection.message}.`);
     if (objection !== undefined) {
       log.info({ tenant: id.tenantId, timeline: id.timelineId, problem: objection.message }, 'no seed is planted');
       return undefined;
     }
-    return ended(await this.probeAndPlant(seed, told.positions.baseline, signal));
+    return ended(await this.probeAndPlant(seed, told.positions().baseline, signal));
   }
 
   /** Storage that fails has not said that it has nothing, so nothing is planted then. */
@@ -263,7 +263,7 @@ export class TimelineRestore implements AsyncDisposable {
     if (isAccused || mayBeHollow(present, this.known)) {
       const { positions } = this.context.told.timelines.get(formatTenantTimelineId(this.known)) ?? {};
       const outdated =
-        positions === undefined ? undefined : whyOutdated(ownStatus(present), map.safekeeperId, positions);
+        positions === undefined ? undefined : whyOutdated(ownStatus(present), map.safekeeperId, positions());
       const hollow =
         outdated === undefined
           ? await this.recovery.hollowness(ownStatus(present), isAccused, signal)

@@ -8,6 +8,7 @@ import type { Pod } from '../../src/protection/pods/pod.ts';
 import { quarantinesOf, updateRestores } from '../../src/protection/pods/restores.ts';
 import { admit } from '../../src/protection/webhook/admit.ts';
 import { pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
+import { LEDGER_SOURCES } from '../../src/protection/pods/restore-container.ts';
 
 function create(view: ClusterView, { metadata, spec }: Pod) {
   const fresh = { metadata: { ...metadata, uid: undefined }, spec } as Pod;
@@ -120,7 +121,12 @@ test('credentials are optional mounts, and peers behind TLS keep their names', (
   });
   const { created, roster } = create(view, pod(1));
   expect(created.spec.volumes?.at(-1)?.projected).toMatchObject({
-    sources: [{}, { secret: { name: 'jwt', optional: true } }, { configMap: { name: 'ca', optional: true } }],
+    sources: [
+      {},
+      { secret: { name: 'jwt', optional: true } },
+      { configMap: { name: 'ca', optional: true } },
+      ...LEDGER_SOURCES,
+    ],
   });
   expect(roster?.peers[0]).toMatchObject({ url: 'https://sk-1.sk:7676', ip: '10.0.0.2' });
 });

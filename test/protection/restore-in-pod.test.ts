@@ -5,6 +5,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { encodePage, fileName } from '../../src/api/ledger.ts';
+import { NO_MEMBER_FACTS } from '../../src/domain/replicas/timeline-facts.ts';
 import type { Roster } from '../../src/api/roster.ts';
 import { createLogger } from '../../src/base/log.ts';
 import { planPodStart, type PodStart } from '../../src/domain/start/pod-start.ts';
@@ -59,7 +61,7 @@ function openPod() {
     return ended(child);
   };
   const annotate = (changes: Partial<Roster>) => writeFileSync(file, JSON.stringify({ ...ROSTER, ...changes }));
-  return { data: disk.path, roster: `--roster=${file}`, restore, annotate };
+  return { data: disk.path, mounted: mounted.path, roster: `--roster=${file}`, restore, annotate };
 }
 
 async function startPeers(...ids: number[]) {
@@ -81,6 +83,21 @@ test('in a cluster of four it waits for a member without a pod, and restores whe
   expect(walOf(pod.data, TIMELINE)).toEqual(walOf(agents[0]!.dataDirectory, TIMELINE));
   expect(readFileSync(join(pod.data, 'safekeeper.id'), 'utf8')).toBe('3');
 });
+
+test.each([true, false])(
+  'the mounted ledger seals a replica that went back; there is a roster: %s',
+  async (hasRoster) => {
+    const [pod, { peers }] = [openPod(), await startPeers(1, 2)];
+    pod.annotate({ id: 3, peers });
+    expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
+    const entries = new Map([[`${TENANT}/${TIMELINE}`, { memberFacts: NO_MEMBER_FACTS, packed: '0:ffffffffff:0' }]]);
+    writeFileSync(join(pod.mounted, fileName('uid', 0)), encodePage({ namespace: 'neon', shards: [], entries }));
+    if (hasRoster) pod.annotate({ id: 3, peers, clusterUid: 'uid' });
+    else writeFileSync(join(pod.mounted, 'roster'), '');
+    expect(await pod.restore(pod.roster)).toMatchObject({ code: 0 });
+    expect(existsSync(join(directoryOf(pod.data, TIMELINE), 'safekeeper-operator.sealed'))).toBe(true);
+  },
+);
 
 test("a pod's log ends with a summary for people, and standard output stays one line of JSON", async () => {
   const [pod, { peers }] = [openPod(), await startPeers(1, 2)];

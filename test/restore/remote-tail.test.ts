@@ -143,7 +143,7 @@ test('one that was written since the last rescue is taken', async () => {
 async function restoreWith(data: string, seed: Seed, storage: string) {
   await using first = await startPeer(1, []);
   await using second = await startPeer(2, []);
-  const positions = { baseline: RECORD, replicas: new Map() };
+  const positions = () => ({ baseline: RECORD, replicas: new Map() });
   const timeline = { id: ID, hasGeneration: true, isDeleted: false, acceptedLoss: 'x', positions, seed };
   let failure: RestoreFailure | undefined;
   await run(data, [first, second], {

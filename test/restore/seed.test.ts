@@ -25,7 +25,7 @@ const FAR = lsn(0x7_0000_0028n);
 
 function toldOf(changes: Partial<Seed> = {}) {
   const seed = { lsn: FAR, term: term(9n), membership: MEMBERS, pgVersion: 17, gone: [], ...changes };
-  const positions = { baseline: undefined, replicas: new Map() };
+  const positions = () => ({ baseline: undefined, replicas: new Map() });
   const timeline = { id: ID, hasGeneration: true, isDeleted: false, acceptedLoss: 'x', positions, seed };
   const told = { timelines: new Map([[`${TENANT}/${FIRST}`, timeline]]), expectsTimelines: false };
   return {

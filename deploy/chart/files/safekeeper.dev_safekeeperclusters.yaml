@@ -1764,6 +1764,9 @@ spec:
                         areAllNamed:
                           description: Set if groups has all of them.
                           type: boolean
+                        areAllStored:
+                          description: Set if the ledger has all of them.
+                          type: boolean
                         exist:
                           description: Whether there are any. A disk does not start while it and all others are empty, unless it can seal them.
                           type: boolean

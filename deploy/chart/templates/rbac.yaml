@@ -33,6 +33,13 @@ rules:
     resources: [secrets, configmaps]
     verbs: [get]
   - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [create, patch, delete]
+    resourceNames:
+      {{- range until 17 }}
+      - safekeeper-operator-ledger-{{ . }}
+      {{- end }}
+  - apiGroups: [""]
     resources: [pods]
     verbs: [list, watch]
   - apiGroups: [policy]

@@ -71,7 +71,6 @@ export class Notices {
 export function noticesOf(
   cluster: ClusterRuntime,
   { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,
-  unstoredCount: number,
 ): Notice[] {
   const { creations, ownership, pageservers } = cluster;
   const when = (detail: string | number | undefined, reason: NoticeReason, text: string) =>
@@ -104,9 +103,9 @@ export function noticesOf(
       `${REASONS.LeftoverSeals} If their commits are no longer wanted, remove the directories of these timelines from the data directory of each pod (docs/runbooks/troubleshooting.md#leftoverseals). Timelines`,
     ),
     ...when(
-      unstoredCount || undefined,
+      cluster.timelines.ledgerProblem,
       'RecordsIncomplete',
-      `${REASONS.RecordsIncomplete} Use membership generations, or inventory.timelines: All. Timelines that a restarted operator may not heal`,
+      `${REASONS.RecordsIncomplete} After a restart, volumes that went back in time may pass for healthy. The last write of its ConfigMaps has failed`,
     ),
   ];
 }

@@ -25,6 +25,7 @@ import { findExcluded, foundBefore, PodSearch } from '../access/discovery/discov
 import type { Place } from '../access/discovery/pod-directory.ts';
 import type { PodWatchOptions } from '../access/discovery/pod-watch.ts';
 import { recheckMs } from '../access/inventory/inventory.ts';
+import type { Ledgers } from './ledgers.ts';
 import { findOlderCluster } from './older-cluster.ts';
 import type { ClusterRegistry } from '../state/registry.ts';
 import { describeRecreated, findRecreated } from './recreated.ts';
@@ -37,6 +38,7 @@ export interface ClusterReconcilerOptions extends ClusterRuntimeOptions {
   readonly objects: TimelineStore;
   readonly clusters: Pick<Store<SafekeeperCluster>, 'get' | 'values'>;
   readonly registry: ClusterRegistry;
+  readonly ledgers: Pick<Ledgers, 'load'>;
   readonly client: Pick<KubeClient, 'apply' | 'create' | 'delete' | 'get' | 'list'>;
   readonly reporter: Pick<ClusterReporter, 'report' | 'warn' | 'forget'>;
   readonly metrics: Pick<OperatorMetrics, 'unexpectedErrors'>;
@@ -199,7 +201,8 @@ export class ClusterReconciler {
     connection.apply(spec, readiness.credentials);
     known?.update(spec);
     const cluster =
-      known ?? new ClusterRuntime({ key, connection, timelines: this.tableOf(object) }, spec, this.options);
+      known ??
+      new ClusterRuntime({ key, connection, timelines: await this.tableOf(object, signal) }, spec, this.options);
     cluster.noteCredentials(readiness.problem);
     return cluster;
   }
@@ -280,12 +283,18 @@ export class ClusterReconciler {
   }
 
   /** A cluster that was deleted and created again gets a new table, which also ends its alarms. */
-  private tableOf(cluster: SafekeeperCluster): TimelineTable {
-    const { registry, objects, clock } = this.options;
+  private async tableOf(cluster: SafekeeperCluster, signal: AbortSignal): Promise<TimelineTable> {
+    const { registry, objects, ledgers, clock } = this.options;
     const known = registry.timelinesOf(keyOf(cluster));
     if (known !== undefined && known.uid === cluster.metadata.uid) return known;
     // Of several objects for one timeline the last one counts.
-    return new TimelineTable(cluster, byPrecedence(objects.byIndex('cluster', keyOf(cluster))).toReversed(), clock);
+    const table = new TimelineTable(
+      cluster,
+      byPrecedence(objects.byIndex('cluster', keyOf(cluster))).toReversed(),
+      clock,
+    );
+    await ledgers.load(cluster, table, signal);
+    return table;
   }
 
   /** Makes a new cluster visible to its timelines. */

@@ -41,13 +41,13 @@ export function buildClusterStatus(
 ): SafekeeperClusterStatus {
   const { timelines } = cluster;
   const census = censusOf(cluster);
-  const { unstoredCount, ...stored } = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
+  const stored = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
   const { safekeepers = [], maintenance } = maintenanceOf(cluster, census);
   const isRefilling = safekeepers.some(({ waiting }) => waiting === true);
   const verdict = judgeCluster(cluster, census);
   const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);
   const { generation } = object.metadata;
-  const found = noticesOf(cluster, census, unstoredCount);
+  const found = noticesOf(cluster, census);
   const notices = claimConditions(object.status?.conditions ?? [], found, generation, wallTimeMs);
   return {
     observedGeneration: object.metadata.generation,

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
 import type { JudgedTimeline, TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
@@ -10,7 +11,8 @@ import {
 } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
-import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
+import type { LedgerEntry } from '../../api/ledger.ts';
+import { havePositionsChanged, packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import { shared } from './shared.ts';
 
 /** What is stored of a timeline: in its object, or in its cluster's status. */
@@ -28,25 +30,31 @@ interface ShowingObject {
   readonly isStored: boolean;
 }
 
+export interface RecordObserver {
+  /** Hears of every change while a replica is lost, and of the end of the last loss. */
+  readonly onLossChange: (record: TimelineRecord) => void;
+  /** Hears of every change that the ledger has to store. */
+  readonly onEntryChange: (record: TimelineRecord) => void;
+}
+
 /** All that is known of one timeline, whether it has an object or not. */
-export class TimelineRecord implements JudgedTimeline {
+export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   readonly name: TimelineName;
   /** Whether a former operator has seen it, even if nothing else of it was stored. */
   readonly isInherited: boolean;
-  private readonly onLossChange: (record: TimelineRecord) => void;
+  private readonly observer: RecordObserver;
   private currentObject: ShowingObject | undefined;
   private currentMemberFacts = NO_MEMBER_FACTS;
   private currentLosses = NO_LOSSES;
-  private packed = '-';
+  private currentPacked = '-';
   private lastVerdict: TimelineVerdict | undefined;
   private lastReadAtMs = Number.NEGATIVE_INFINITY;
   private voidedAtMs: number | undefined;
 
-  /** `onLossChange` hears of every change while a replica is lost, and of the end of the last loss. */
-  constructor(name: TimelineName, isInherited: boolean, onLossChange: (record: TimelineRecord) => void) {
+  constructor(name: TimelineName, isInherited: boolean, observer: RecordObserver) {
     this.name = name;
     this.isInherited = isInherited;
-    this.onLossChange = onLossChange;
+    this.observer = observer;
   }
 
   get object(): ShowingObject | undefined {
@@ -58,7 +66,11 @@ export class TimelineRecord implements JudgedTimeline {
   }
 
   get positions(): Positions {
-    return unpackPositions(this.packed);
+    return unpackPositions(this.currentPacked);
+  }
+
+  get packed(): string {
+    return this.currentPacked;
   }
 
   get losses(): Losses {
@@ -91,16 +103,22 @@ export class TimelineRecord implements JudgedTimeline {
     return members.length === 0 || members.includes(id) || holders.includes(id) || replaced.includes(id);
   }
 
+  matches({ memberFacts, packed }: LedgerEntry): boolean {
+    return !havePositionsChanged(packed, this.currentPacked) && isDeepStrictEqual(memberFacts, this.currentMemberFacts);
+  }
+
   showBy(object: ShowingObject | undefined): void {
     this.currentObject = object;
   }
 
   learn({ memberFacts, positions, losses }: Partial<Facts>): void {
     const hadLosses = this.currentLosses.size > 0;
+    const before = { memberFacts: this.currentMemberFacts, packed: this.currentPacked };
     if (memberFacts !== undefined) this.currentMemberFacts = shared(memberFacts);
-    if (positions !== undefined) this.packed = packPositions(positions);
+    if (positions !== undefined) this.currentPacked = packPositions(positions);
     if (losses !== undefined) this.currentLosses = losses.size === 0 ? NO_LOSSES : losses;
-    if (hadLosses || this.currentLosses.size > 0) this.onLossChange(this);
+    if (!this.matches(before)) this.observer.onEntryChange(this);
+    if (hadLosses || this.currentLosses.size > 0) this.observer.onLossChange(this);
   }
 
   /** The timeline was reported to be deleted on these safekeepers, which lack it. */
@@ -121,7 +139,7 @@ export class TimelineRecord implements JudgedTimeline {
     this.lastVerdict = shared(verdict);
     this.lastReadAtMs = readAtMs;
     if (readAtMs >= (this.voidedAtMs ?? readAtMs)) this.voidedAtMs = undefined;
-    if (this.currentLosses.size > 0) this.onLossChange(this);
+    if (this.currentLosses.size > 0) this.observer.onLossChange(this);
   }
 
   /** The facts stay. */

@@ -1,11 +1,12 @@
 import { bounds } from '../../api/bounds.ts';
+import { idEntries, parseIds } from '../../api/cluster-records.ts';
 import { parseTimelineStatus } from '../../api/parse.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { toCount } from '../../api/rescue.ts';
 import type { BaselineEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import { type Clock, formatTimestamp } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
-import { parseSafekeeperId, type SafekeeperId, sortedIds } from '../../domain/ids.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import { type Generation, generation } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
@@ -104,17 +105,6 @@ export function replicaEntry({ id, state }: Replica, { memberFacts, positions, l
   };
 }
 
-export function parseIds(ids: readonly number[] = []): SafekeeperId[] {
-  return sortedIds(ids.flatMap((id) => parseSafekeeperId(id) ?? []));
-}
-
-/** Undefined for none. A replica's configuration may have ids that the schema does not allow. */
-export function idEntries(ids: readonly SafekeeperId[]): number[] | undefined {
-  return ids.length === 0
-    ? undefined
-    : ids.map(Number).filter(Number.isSafeInteger).slice(0, bounds.safekeeperCountMax);
-}
-
 /** `replicas` stand in for what an earlier release did not store. */
 export function parseBaseline(entry: Partial<BaselineEntry>, replicas: Iterable<KnownPosition>): Baseline | undefined {
   const [startLsn, commitLsn] = [parseLsn(entry.startLsn ?? ''), parseLsn(entry.commitLsn ?? '')];
@@ -145,5 +135,5 @@ function parsePosition(entry: ReplicaEntry): KnownPosition {
   return { commitLsn, flushLsn, term, lastLogTerm, generation: parseGeneration(entry.generation) };
 }
 
-/** Stored positions of a timeline that is being written are renewed at this age, or later in a large cluster. */
+/** Positions in a status are renewed at this age, or later in a large cluster. The ledger has the current ones. */
 export const POSITIONS_AGE_MS_MAX = 60 * 60_000;

@@ -1,6 +1,12 @@
 import { hash } from 'node:crypto';
 import { bounds } from '../../api/bounds.ts';
-import { FINGERPRINT_LENGTH, type RecordGroup } from '../../api/cluster-records.ts';
+import {
+  FINGERPRINT_LENGTH,
+  memberFactsEntry,
+  parseIds,
+  parseMemberFacts,
+  type RecordGroup,
+} from '../../api/cluster-records.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
@@ -16,19 +22,14 @@ import {
 import { lossEntry, type Losses, NO_LOSSES, parseLosses } from './losses.ts';
 import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import type { Facts, TimelineRecord } from './record.ts';
-import { idEntries, parseBaseline, parseIds } from './stored-facts.ts';
+import { parseBaseline } from './stored-facts.ts';
 
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
 
 /** Healthy timelines whose members a restarted operator can derive are stored only up to this number. */
 const DERIVABLE_COUNT_MAX = 1_000;
 
-export interface WrittenRecords extends Pick<SafekeeperClusterStatus, 'records' | 'baselines'> {
-  /** Timelines whose facts cannot be derived, and did not fit. */
-  readonly unstoredCount: number;
-}
-
-/** The facts of timelines without an object, in their cluster's status. */
+/** The facts of timelines without an object, in their cluster's status. It is written at once; the ledger has what does not fit. */
 export class StoredRecords {
   /** Timelines that a former operator has named, as `tenant/timeline`. */
   readonly names: readonly string[];
@@ -76,7 +77,10 @@ export class StoredRecords {
   }
 
   /** Timelines in trouble come first. `cluster` are the ids of all safekeepers. */
-  write(records: Iterable<TimelineRecord>, cluster: readonly SafekeeperId[]): WrittenRecords {
+  write(
+    records: Iterable<TimelineRecord>,
+    cluster: readonly SafekeeperId[],
+  ): Pick<SafekeeperClusterStatus, 'records' | 'baselines'> {
     const [troubled, needed, derivable] = [[], [], []] as [TimelineRecord[], TimelineRecord[], TimelineRecord[]];
     const allMemberFacts = new Map<MemberFacts, TimelineRecord[]>();
     for (const record of records) {
@@ -100,7 +104,7 @@ export class StoredRecords {
     if (hasOthers) groups.add({ memberFacts: { ...NO_MEMBER_FACTS, holders: this.holders }, losses: NO_LOSSES });
     const store = (record: TimelineRecord) => !groups.isFull && groups.add(record, fingerprint(record.name.key));
     const first = [...troubled, ...needed];
-    const unstoredCount = first.filter((record) => !store(record)).length;
+    for (const record of first) store(record);
     for (const [print, facts] of this.unclaimed) groups.add(facts, print);
     const rest = derivable.slice(0, DERIVABLE_COUNT_MAX).filter(store);
     const sample = [...first, ...rest]
@@ -119,7 +123,6 @@ export class StoredRecords {
         positions: sample.map(({ name, positions }) => `${name.key} ${packPositions(positions)}`),
       },
       baselines: baselines.length === 0 ? undefined : baselines,
-      unstoredCount,
     };
   }
 }
@@ -176,24 +179,12 @@ function fingerprint(key: string): string {
   return hash('sha256', key, 'base64url').slice(0, FINGERPRINT_LENGTH);
 }
 
-const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
-const FLAGS = ['isConfigured', 'isDeletedAtController', 'hasMoved', 'computeHasList'] as const;
-
 function groupEntry(memberFacts: MemberFacts, losses: Losses): Omit<RecordGroup, 'timelines'> {
   return {
-    ...Object.fromEntries(LISTS.map((name) => [name, idEntries(memberFacts[name])])),
-    ...Object.fromEntries(FLAGS.map((name) => [name, memberFacts[name] || undefined])),
+    ...memberFactsEntry(memberFacts),
     lost:
       losses.size === 0
         ? undefined
         : [...losses].map(([id, loss]) => lossEntry(id, loss)).sort((a, b) => a.safekeeperId - b.safekeeperId),
-  };
-}
-
-function parseMemberFacts(group: RecordGroup): MemberFacts {
-  return {
-    ...NO_MEMBER_FACTS,
-    ...Object.fromEntries(LISTS.map((name) => [name, parseIds(group[name])])),
-    ...Object.fromEntries(FLAGS.map((name) => [name, group[name] ?? false])),
   };
 }

@@ -1,9 +1,11 @@
+import type { LedgerEntry } from '../../api/ledger.ts';
+import { unpackPositions } from '../../api/packed-positions.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type SafekeeperId, sortedIds, type TenantTimelineId } from '../../domain/ids.ts';
 import { soundMembers } from '../../domain/maintenance/timeline-verdict.ts';
 import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
-import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
+import { laterOf, type MemberFacts, NO_MEMBER_FACTS } from '../../domain/replicas/timeline-facts.ts';
 import { listedBefore } from '../access/discovery/discover.ts';
 import { EmptiedCluster } from '../access/inventory/emptied.ts';
 import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
@@ -12,7 +14,7 @@ import { parseTimelineKey, TimelineNames } from '../../recovery/access/timeline-
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { timelineIdOf } from './timeline-keys.ts';
 import { StoredRecords } from './stored-records.ts';
-import { type Facts, TimelineRecord } from './record.ts';
+import { type Facts, type RecordObserver, TimelineRecord } from './record.ts';
 import { memoized, shared } from './shared.ts';
 import { factsOf } from './stored-facts.ts';
 
@@ -25,7 +27,7 @@ export interface Invalidated {
 }
 
 /**
- * All timelines of one cluster, with all that is known of them. Objects and the cluster's status only store its facts, and
+ * All timelines of one cluster, with all that is known of them. The ledger and the statuses only store its facts, and
  * are read once. It lives as long as the SafekeeperCluster, whatever problems that has meanwhile.
  */
 export class TimelineTable {
@@ -36,6 +38,9 @@ export class TimelineTable {
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
   private readonly withLosses = new Set<TimelineRecord>();
+  /** Timelines that have changed since the ledger last asked. */
+  private unsaved = new Set<string>();
+  private problem: string | undefined;
   private changeCount = 0;
   private readonly emptied: EmptiedCluster;
   private lastScan = EMPTY_INVENTORY;
@@ -73,6 +78,15 @@ export class TimelineTable {
     return this.withLosses.size;
   }
 
+  get hasUnsaved(): boolean {
+    return this.unsaved.size > 0;
+  }
+
+  /** Why the ledger cannot be written, if that lasts. */
+  get ledgerProblem(): string | undefined {
+    return this.problem;
+  }
+
   get inventory(): Inventory {
     return this.lastScan;
   }
@@ -108,7 +122,7 @@ export class TimelineTable {
     const name = this.names.intern(id);
     const known = this.records.get(name.key);
     if (known !== undefined) return known;
-    const record = new TimelineRecord(name, isInherited, this.noteChange);
+    const record = new TimelineRecord(name, isInherited, this.observer);
     this.records.set(name.key, record);
     this.changeCount++;
     record.learn(this.stored.claim(name.key));
@@ -118,6 +132,7 @@ export class TimelineTable {
   remove({ name }: TimelineRecord): void {
     const record = this.records.get(name.key);
     this.records.delete(name.key);
+    this.unsaved.add(name.key);
     if (record !== undefined) this.noteChange(record);
   }
 
@@ -126,6 +141,35 @@ export class TimelineTable {
     if (record.losses.size > 0 && this.records.get(record.name.key) === record) this.withLosses.add(record);
     else this.withLosses.delete(record);
   };
+
+  private readonly observer: RecordObserver = {
+    onLossChange: this.noteChange,
+    onEntryChange: ({ name }) => void this.unsaved.add(name.key),
+  };
+
+  /** Takes an entry of the ledger. A status has a change of members sooner, but its positions may be an hour old. */
+  inherit(key: string, { memberFacts, packed }: LedgerEntry): TimelineRecord | undefined {
+    const id = parseTimelineKey(key);
+    if (id === undefined) return undefined;
+    const record = this.add(id, true);
+    if (record.memberFacts === NO_MEMBER_FACTS) record.learn({ memberFacts });
+    const stored = unpackPositions(packed);
+    record.learn({
+      positions:
+        record.object?.isStored === true ? laterOf(record.positions, stored) : laterOf(stored, record.positions),
+    });
+    return record;
+  }
+
+  takeUnsaved(): ReadonlySet<string> {
+    const { unsaved } = this;
+    this.unsaved = new Set();
+    return unsaved;
+  }
+
+  noteLedgerProblem(problem: string | undefined): void {
+    this.problem = problem;
+  }
 
   /** Makes the object show the timeline. Its status counts only while we have not read the timeline ourselves. */
   bind(record: TimelineRecord, object: SafekeeperTimeline): void {
@@ -287,7 +331,7 @@ function withWarnings(facts: Facts, { memberFacts: other, positions }: Facts): F
   return {
     memberFacts: { ...base, deletedOn: both('deletedOn'), hollow: both('hollow'), damaged: both('damaged') },
     // They show what the hollow replicas lack.
-    positions: other.hollow.length > 0 && positions.replicas.size > 0 ? positions : facts.positions,
+    positions: other.hollow.length > 0 && positions.replicas.size > 0 ? positions : laterOf(facts.positions, positions),
     losses: facts.losses,
   };
 }

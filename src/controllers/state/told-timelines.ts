@@ -1,16 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
-import { bounds } from '../../api/bounds.ts';
-import { NAMED_TIMELINES_MAX, type ProtectionStatus, type TimelineGroup } from '../../api/protection.ts';
-import type { SafekeeperId } from '../../domain/ids.ts';
+import { groupOf, NAMED_TIMELINES_MAX, type ProtectionStatus, type TimelineGroup } from '../../api/protection.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
-import type { MemberFacts, Positions } from '../../domain/replicas/timeline-facts.ts';
+import type { Positions } from '../../domain/replicas/timeline-facts.ts';
 import type { TimelineRecord } from './record.ts';
 import { POSITIONS_AGE_MS_MAX } from './stored-facts.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * What `restore` is told of the timelines. Peers list the healthy ones, so a large cluster names only the others: those that a
+ * What a roster says of the timelines. The ledger has all of them, so a large cluster names only the urgent ones: those that a
  * person has decided on, then those that lack a replica, then deleted ones. The positions in `kept` stay while the WAL has
  * only grown, or every commit would rewrite the status and all pods.
  */
@@ -28,7 +26,7 @@ export function toldTimelines(
   for (const { memberFacts, name, positions } of named
     .slice(0, NAMED_TIMELINES_MAX)
     .sort((a, b) => (a.name.key < b.name.key ? -1 : 1))) {
-    const common = describe(memberFacts);
+    const common = groupOf(memberFacts);
     const key = JSON.stringify(common);
     const group = groups.get(key) ?? { ...common, names: [] };
     group.names.push(name.key);
@@ -37,8 +35,10 @@ export function toldTimelines(
   }
   const exist =
     table.unnamedCount + table.unseenCount > 0 || seen.some(({ memberFacts }) => memberFacts.deletedOn.length === 0);
-  const areAllNamed = (fitsAll && table.unnamedCount + table.unseenCount === 0) || undefined;
-  return { exist, areAllNamed, groups: [...groups.values()] };
+  const areAllKnown = table.unnamedCount + table.unseenCount === 0;
+  const areAllNamed = (areAllKnown && fitsAll) || undefined;
+  const areAllStored = (areAllKnown && table.ledgerProblem === undefined) || undefined;
+  return { exist, areAllNamed, areAllStored, groups: [...groups.values()] };
 }
 
 function lineOf({ baseline, replicas }: Positions, kept: string | undefined): string {
@@ -69,17 +69,4 @@ function rankOf({ verdict, memberFacts, losses }: TimelineRecord): number | unde
   if (verdict?.acceptedLoss !== undefined) return 0;
   if (memberFacts.deletedOn.length > 0) return 2;
   return losses.size > 0 ? 1 : undefined;
-}
-
-function describe(memberFacts: MemberFacts): Omit<TimelineGroup, 'names'> {
-  const { members, holders, replaced, hasMoved, isConfigured, deletedOn } = memberFacts;
-  if (deletedOn.length > 0) return { isDeleted: true };
-  const fits = members.length <= bounds.memberCountMax && members.every((id) => Number.isSafeInteger(Number(id)));
-  const listed = (ids: readonly SafekeeperId[]) => (fits && ids.length > 0 ? ids.map(Number) : undefined);
-  const lacking = listed(members.filter((id) => !holders.includes(id)));
-  return {
-    members: listed(members),
-    successors: replaced.length > 0 && !hasMoved && !isConfigured ? lacking : undefined,
-    hasGeneration: isConfigured || undefined,
-  };
 }

@@ -218,7 +218,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Check the clocks of the nodes that run the operator and `restore`. Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run `restore` or `install` by hand.',
   },
   RecordsIncomplete: {
-    todo: 'A restarted operator would report `MembersUnknown` for these timelines, or mistake the leftover replica of a deleted one for a loss. Use membership generations, or set `inventory.timelines: All`. During a large recovery it ends by itself.',
+    todo: 'The operator cannot write the ConfigMaps of its [ledger](../reference/inventory.md#the-ledger), and the message says why. Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and `restore` may know only old positions, and miss a rollback.',
   },
   AnotherOperator: {
     todo: 'Stop one of the two operators, or limit it to other namespaces with `--namespace`.',

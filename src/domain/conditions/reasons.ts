@@ -70,7 +70,7 @@ export const REASONS = {
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',
   LeftoverSeals: 'Timelines that the operator does not know are sealed, so no compute can start on them.',
   ReplicaRecreated: 'A compute has created a lost replica again, which could vote before it had its WAL.',
-  RecordsIncomplete: "The cluster's status cannot store all that is known of timelines without an object.",
+  RecordsIncomplete: 'The operator cannot store all that it knows of the timelines.',
   AnotherOperator: 'Another operator manages the same cluster.',
   RecoveryDisabled: 'Recovery is disabled in the spec.',
   Paused: 'Recovery is paused.',

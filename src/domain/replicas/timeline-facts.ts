@@ -140,6 +140,22 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   };
 }
 
+/**
+ * Of two stored copies of a timeline's positions, the one that was read later; the first if nothing tells them apart. The time
+ * comes before the LSNs, because a decision takes a record back.
+ */
+export function laterOf(one: Positions, other: Positions): Positions {
+  const ageOf = ({ baseline, replicas }: Positions) => [
+    baseline?.readAtMs ?? -1,
+    baseline?.replacedBytes ?? -1n,
+    baseline?.endLsn ??
+      [...replicas.values()].reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), INVALID_LSN),
+  ];
+  const [first, second] = [ageOf(one), ageOf(other)];
+  const at = first.findIndex((part, index) => part !== second[index]);
+  return (second[at] ?? 0) > (first[at] ?? 0) ? other : one;
+}
+
 /** Whether a person has forced a donor. A rescue brings its own record. */
 function isForced(plan: Plan): boolean {
   const isRepair = 'repair' in plan && plan.reason === 'ReplicaSealed';

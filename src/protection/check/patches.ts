@@ -2,9 +2,9 @@ import { Failure } from '../../base/failure.ts';
 import { shellWord } from '../../base/text.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
-import { findRestore, hasPulled } from '../pods/layout.ts';
+import { findRestore, hasPulled, mountsLedger, rosterVolume } from '../pods/layout.ts';
 import { namePods, type Pod, workloadOf } from '../pods/pod.ts';
-import { injectionFor, injectionPatch, withoutInjection } from '../pods/restore-container.ts';
+import { injectionFor, injectionPatch, LEDGER_SOURCES, withoutInjection } from '../pods/restore-container.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isOutdated } from './earlier-releases.ts';
 
@@ -34,7 +34,7 @@ export async function patchCommands(patching: Patching): Promise<string[]> {
     const source = await sourceOf(patching, pod);
     const { spec, root, commandFor } = source;
     if (findRestore({ ...pod, spec }) !== undefined) {
-      const update = isOutdated(pod, image) ? updateCommand(pod, source, image) : undefined;
+      const update = updateCommand(pod, source, image);
       if (update !== undefined) commands.add(update);
       continue;
     }
@@ -69,22 +69,40 @@ async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
   if (next === undefined) return 'The webhook gives the current one to each new pod.';
   if (next.image === image) return `Create the pods again, one at a time, on nodes that have the current ${image}.`;
   const command = updateCommand(pod, source, image);
-  if (command === undefined) return byHand;
+  if (command === undefined || imagePatch(pod, source, image).length === 0) return byHand;
   return source.root === ''
     ? command.replace(/^# /, '')
     : `This restarts the pods with the current one: \`${command}\`.`;
 }
 
+function updateCommand(pod: Pod, source: Source, image: string): string | undefined {
+  const patch = [...(isOutdated(pod, image) ? imagePatch(pod, source, image) : []), ...ledgerPatch(pod, source)];
+  return patch.length === 0 ? undefined : source.commandFor(patch);
+}
+
+/** Adds the ledger to the volume with the roster. */
+function ledgerPatch(pod: Pod, { spec, root }: Source): object[] {
+  const volume = mountsLedger({ ...pod, spec }) ? undefined : rosterVolume({ ...pod, spec });
+  const { name, projected, downwardAPI } = volume ?? {};
+  if (volume === undefined || (projected ?? downwardAPI) === undefined) return [];
+  const own = projected?.sources ?? [{ downwardAPI: { items: downwardAPI?.items } }];
+  const path = `${root}/spec/volumes/${spec.volumes?.indexOf(volume)}`;
+  return [
+    { op: 'test', path: `${path}/name`, value: name },
+    { op: 'replace', path, value: { name, projected: { ...projected, sources: [...own, ...LEDGER_SOURCES] } } },
+  ];
+}
+
 /** Released flags stay, so only the image changes. A command of the user's own may need the user's own image. */
-function updateCommand(pod: Pod, { spec, root, commandFor }: Source, image: string): string | undefined {
+function imagePatch(pod: Pod, { spec, root }: Source, image: string): object[] {
   const container = findRestore({ ...pod, spec });
-  if (container === undefined || container.image === image) return undefined;
-  if (container.command !== undefined && !hasPulled(pod, image)) return undefined;
+  if (container === undefined || container.image === image) return [];
+  if (container.command !== undefined && !hasPulled(pod, image)) return [];
   const path = `${root}/spec/initContainers/${spec.initContainers?.indexOf(container)}`;
-  return commandFor([
+  return [
     { op: 'test', path: `${path}/name`, value: container.name },
     { op: 'replace', path: `${path}/image`, value: image },
-  ]);
+  ];
 }
 
 async function sourceOf({ client, view: { namespace }, kubectl, signal }: Patching, pod: Pod): Promise<Source> {

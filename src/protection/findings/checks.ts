@@ -12,6 +12,7 @@ import { isTerminating, namePods, type Pod } from '../pods/pod.ts';
 import type { Evidence } from './evidence.ts';
 import { applyManifests, finding, findingFor, isAccepted, restartOne, setting } from './finding.ts';
 import { checkNextPods } from './next-pods.ts';
+import { checkLedger } from './ledger.ts';
 
 /** Leaves time to act before safekeepers refuse a copy. */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
@@ -24,6 +25,7 @@ export function runChecks(all: Evidence): Finding[] {
     checkIds,
     checkAbsence,
     checkVolumes,
+    checkLedger,
     checkPeerTokens,
     checkWalLength,
     checkRollouts,

@@ -23,6 +23,7 @@ export const FINDING_REASONS = [
   'PeersUnreachable',
   'PostgresVersionUnknown',
   'NoRestore',
+  'RecordsIncomplete',
   'TooFewSafekeepers',
   'NoPeerToken',
   'TooMuchWal',

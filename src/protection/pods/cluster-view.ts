@@ -12,6 +12,8 @@ import { isTerminating, isUnready, type Pod, restartsOf } from './pod.ts';
 export interface ClusterView {
   readonly name: string;
   readonly namespace: string;
+  /** Absent for a cluster that `check` only proposes. */
+  readonly uid?: string | undefined;
   readonly spec: ClusterSpec;
   readonly status: SafekeeperClusterStatus;
   readonly identities: readonly Identity[];

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { configMapName, PAGES } from '../../api/ledger.ts';
 import { parseRestoreReport, type RestoreReport } from '../../api/roster.ts';
 import { err, ok, type Result } from '../../base/result.ts';
 import { IMAGE_REASONS } from '../../kube/pod-trouble.ts';
@@ -137,6 +138,19 @@ export function cannotPullRestore(pod: Pod): boolean {
 export function readsRoster(pod: Pod): boolean {
   const container = findRestore(pod);
   return container !== undefined && hasFlag(container, '--roster');
+}
+
+/** The volume from which `restore` reads its roster. The ledger has to be in the same directory. */
+export function rosterVolume(pod: Pod): Volume | undefined {
+  const container = findRestore(pod);
+  const path = container === undefined ? undefined : flagValue(container, '--roster');
+  const mount = container === undefined || path === undefined ? undefined : mountOf(container, path);
+  return pod.spec.volumes?.find(({ name }) => name === mount?.name);
+}
+
+export function mountsLedger(pod: Pod): boolean {
+  const mounted = rosterVolume(pod)?.projected?.sources?.map(({ configMap }) => configMap?.name) ?? [];
+  return PAGES.every((page) => mounted.includes(configMapName(page)));
 }
 
 /** Whether the pod has pulled this image, or another version of it. */

@@ -12,7 +12,7 @@ import { hasEnded, type Pod, PODS } from './pod.ts';
 /** The cluster with its current pods, which one that lists its safekeepers does not have. Never from a cache. */
 export async function readView(
   client: Pick<KubeClient, 'list'>,
-  { metadata: { name, namespace, annotations: marks }, status = {} }: SafekeeperCluster,
+  { metadata: { name, namespace, uid, annotations: marks }, status = {} }: SafekeeperCluster,
   spec: ClusterSpec,
   signal: AbortSignal,
 ): Promise<ClusterView> {
@@ -25,5 +25,5 @@ export async function readView(
   if (pods.length > bounds.safekeeperCountMax)
     throw new Failure('InvalidSpec', `the selector matches more than ${bounds.safekeeperCountMax} pods`);
   const orderedDisk = parseNewDisk(marks?.[annotations.newDisk]);
-  return { name, namespace, spec, status, identities: status.protection?.identities ?? [], pods, orderedDisk };
+  return { name, namespace, uid, spec, status, identities: status.protection?.identities ?? [], pods, orderedDisk };
 }

@@ -1,4 +1,5 @@
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
+import { configMapName, PAGES } from '../../api/ledger.ts';
 import { podMarks } from '../../api/protection.ts';
 import { ok, type Result } from '../../base/result.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -17,6 +18,8 @@ export interface Injection {
 
 const VOLUME = 'safekeeper-operator';
 const MOUNT_PATH = '/run/safekeeper-operator';
+/** Optional, because a small cluster has only the first, and no pod may wait for the operator. */
+export const LEDGER_SOURCES = PAGES.map((page) => ({ configMap: { name: configMapName(page), optional: true } }));
 /** The user `neon` of Neon's image. */
 export const NEON_USER = 1000;
 
@@ -62,7 +65,7 @@ export function injectionFor(view: ClusterView, pod: Pod, image: string): Result
     securityContext: securityContextOf(pod, main, learnedFor(pod, view.identities, 'user') ?? protection?.runAsUser),
   };
   const roster = { path: 'roster', fieldRef: { fieldPath: `metadata.annotations['${podMarks.roster}']` } };
-  const sources = [{ downwardAPI: { items: [roster] } }, ...credentials.map(({ source }) => source)];
+  const sources = [{ downwardAPI: { items: [roster] } }, ...credentials.map(({ source }) => source), ...LEDGER_SOURCES];
   const isNew = (secret: { readonly name: string }) =>
     pod.spec.imagePullSecrets?.some((each) => each.name === secret.name) !== true;
   const imagePullSecrets = protection?.imagePullSecrets?.filter(isNew) ?? [];

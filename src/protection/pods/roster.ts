@@ -1,4 +1,5 @@
 import type { PodDiscovery } from '../../api/discovery.ts';
+import { podMarks } from '../../api/protection.ts';
 import type { Roster, RosterPeer } from '../../api/roster.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { urlOf } from '../../api/pod-selection.ts';
@@ -6,6 +7,11 @@ import { type ClusterView, idOf, isNewCluster, isReplaced, memberSetsOf } from '
 import { isTerminating, type Pod } from './pod.ts';
 import { whyNotRestartable } from './restartable.ts';
 import { comesAfter, type Workload } from './workloads.ts';
+
+/** Kubernetes' limit for all annotations of an object. */
+const ANNOTATION_BYTES_MAX = 256 * 1024;
+/** For annotations that later webhooks, the network plugin and the operator add. */
+const RESERVED_BYTES = 16 * 1024;
 
 /** What the `restore` container of a pod needs to know about the cluster. The webhook does not read the pod's workload. */
 // oxlint-disable-next-line complexity
@@ -36,7 +42,7 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const unknown = others
     .filter((other) => identities.every(({ id }) => id !== idOf(view, other)))
     .map((other) => ({ id: idOf(view, other), ...addressOf(other, namespace, discovery), isSpare: hasAllHolders }));
-  return {
+  const roster = {
     id: ownId,
     namespace,
     pod: pod.metadata.name === '' ? undefined : pod.metadata.name,
@@ -55,8 +61,41 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     hasTimelines: status.protection?.timelines?.exist,
     namesAllTimelines: status.protection?.timelines?.areAllNamed,
     timelines: status.protection?.timelines?.groups,
+    clusterUid: view.uid,
+    storesAllTimelines: status.protection?.timelines?.areAllStored,
     serverName: spec.tls?.serverName,
   };
+  return fitInto(pod, roster);
+}
+
+/**
+ * Leaves out timelines until Kubernetes accepts the pod. The ledger has their records, and a later restart repairs them. A decision
+ * goes last, and together with its record.
+ */
+function fitInto({ metadata }: Pod, roster: Roster): Roster {
+  const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => key !== podMarks.roster);
+  const bytesMax = ANNOTATION_BYTES_MAX - RESERVED_BYTES - Buffer.byteLength(others.flat().join(''));
+  const { acceptedLosses = [], repair = [], timelines = [] } = roster;
+  const named = timelines.flatMap(({ names }) => names);
+  const all = [...new Set([...acceptedLosses.map(({ timeline }) => timeline), ...repair, ...named])];
+  let fitted = roster;
+  for (let count = all.length; count > 0 && Buffer.byteLength(JSON.stringify(fitted)) > bytesMax; ) {
+    count = Math.floor(count * 0.9);
+    const kept = new Set(all.slice(0, count));
+    const groups = timelines.map(({ names, positions, ...common }) => ({
+      ...common,
+      names: names.filter((name) => kept.has(name)),
+      positions: positions?.filter((_, at) => kept.has(names[at] ?? '')),
+    }));
+    fitted = {
+      ...roster,
+      acceptedLosses: acceptedLosses.filter(({ timeline }) => kept.has(timeline)),
+      repair: repair.filter((name) => kept.has(name)),
+      timelines: groups.filter(({ names }) => names.length > 0),
+      namesAllTimelines: undefined,
+    };
+  }
+  return fitted;
 }
 
 /** Where other pods reach it. */

@@ -81,13 +81,12 @@ test('a safekeeper is verified when its process has shown its replicas, and need
   expect([table.needs(id(3)), table.needs(id(4))]).toEqual([true, false]);
 });
 
-test('members that cannot be derived are stored compactly, and what does not fit is counted', () => {
+test('members that cannot be derived are stored compactly in the status, as far as they fit', () => {
   const count = bounds.recordCountMax + 5;
   const table = scan(tableOf(), { 1: count });
   for (const record of table.values()) record.learn({ memberFacts: WHOLE });
-  expect(table.stored.write(table.values(), ALL).unstoredCount).toBe(0);
-  const { unstoredCount, ...status } = table.stored.write(table.values(), ids(1, 2, 3, 4));
-  expect(unstoredCount).toBe(5);
+  expect(JSON.stringify(table.stored.write(table.values(), ALL)).length).toBeLessThan(count);
+  const status = table.stored.write(table.values(), ids(1, 2, 3, 4));
   expect(JSON.stringify(status).length).toBeLessThan(9 * count);
 
   // An operator that has seen no list passes everything on.

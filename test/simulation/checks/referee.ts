@@ -91,7 +91,8 @@ export class Referee {
     network.observers.add(() => counts.requests++);
     kubernetes.observers.add(({ plural, type, object }) => {
       if (plural === 'events') return findings.add(reports.ofReason(object.reason, object.message));
-      counts.writes++;
+      // The ledger follows the commits of a compute.
+      if (plural !== 'configmaps' || neon.timelines.every(({ compute }) => compute === undefined)) counts.writes++;
       const { state, message } = (object.status ?? {}) as Record<string, unknown>;
       if (type !== 'DELETED') findings.add(reports.ofReason(state, message));
     });

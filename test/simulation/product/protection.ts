@@ -124,6 +124,7 @@ export class Protection {
     if (!operator.isRunning || !isRegistered || this.obstacles.blocksWebhook) return undefined;
     return {
       name: 'main',
+      uid: kubernetes.get('safekeeperclusters', 'main')?.metadata.uid,
       namespace: NAMESPACE,
       spec: clusterSpecSchema.parse(resources.spec),
       status: resources.status,
@@ -199,7 +200,14 @@ export class Protection {
       pod: `safekeeper-${safekeeper.id}`,
       podIp: new URL(safekeeper.podUrl!).hostname,
     };
-    return { readAnnotation: async () => read() ?? '', address };
+    const readLedger = async () => {
+      const sources = this.podOf(safekeeper)?.spec.volumes?.flatMap(({ projected }) => projected?.sources ?? []) ?? [];
+      const files = sources.flatMap(({ configMap }) =>
+        Object.entries<string>(this.world.kubernetes.get('configmaps', configMap?.name ?? '')?.['binaryData'] ?? {}),
+      );
+      return new Map(files.map(([name, value]) => [name, Buffer.from(value, 'base64')]));
+    };
+    return { readAnnotation: async () => read() ?? '', readLedger, address };
   }
 
   /** The set's own controller, which the admission policy stops only at guarded pods. */

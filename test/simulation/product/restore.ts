@@ -30,7 +30,7 @@ export interface RestoreFlags {
   readonly members: readonly number[] | undefined;
   readonly storageControllerUrl: string | undefined;
   /** `--roster`, in a protected pod. */
-  readonly pod?: Pick<FollowRosterOptions, 'readAnnotation' | 'address'>;
+  readonly pod?: Pick<FollowRosterOptions, 'readAnnotation' | 'readLedger' | 'address'>;
 }
 
 /** Timelines of a Postgres version that safekeepers know, and `restore` does not. */

@@ -33,6 +33,7 @@ export class ClusterController {
 
   constructor(client: object = {}, { openHttp = (options) => new HttpClient(options), lease }: OperatorChanges = {}) {
     this.reconciler = new ClusterReconciler({
+      ledgers: { load: async () => {} },
       clusters: { get: () => this.object, values: () => [].values() },
       objects: { byIndex: () => [] },
       registry: this.registry,

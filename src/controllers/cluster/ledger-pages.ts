@@ -1,0 +1,61 @@
+import { clusterUidOf, configMapName, fileName, JOURNAL, PAGES } from '../../api/ledger.ts';
+import { labels } from '../../api/names.ts';
+import { isApiError } from '../../kube/api-error.ts';
+import { CONFIG_MAPS } from '../../kube/core-objects.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { PageStore } from '../state/ledger.ts';
+import { unlessGone } from '../timeline/stale-input.ts';
+
+// The ledger's ConfigMaps. They have no owner reference, because Argo CD refreshes an application whenever a child of its
+// resources changes. So the operator removes them itself.
+
+export type LedgerClient = Pick<KubeClient, 'apply' | 'delete' | 'get' | 'mergePatch'>;
+
+export function configMapPages(client: LedgerClient, namespace: string, clusterUid: string): PageStore {
+  return {
+    namespace,
+    async read(page, signal) {
+      const object = await unlessGone(client.get(CONFIG_MAPS, { namespace, name: configMapName(page) }, signal));
+      const value = object?.binaryData?.[fileName(clusterUid, page)];
+      return value === undefined ? undefined : Buffer.from(value, 'base64');
+    },
+    async write(page, bytes, signal) {
+      const at = { namespace, name: configMapName(page) };
+      const binaryData = { [fileName(clusterUid, page)]: bytes.toString('base64') };
+      if ((await unlessGone(client.mergePatch(CONFIG_MAPS, at, { binaryData }, signal))) !== undefined) return;
+      // RBAC can limit a creation to certain names only if it is an apply.
+      const metadata = { ...at, labels: { [labels.managedBy]: 'safekeeper-operator' } };
+      const fieldManager = `safekeeper-operator-${clusterUid}`;
+      await client.apply(CONFIG_MAPS, { metadata, binaryData }, { fieldManager, force: true }, signal);
+    },
+  };
+}
+
+/** Removes the pages of deleted clusters. Their journals go last, and so show whether anything is left to do. */
+export async function removeOrphanedPages(
+  client: LedgerClient,
+  namespace: string,
+  exists: (clusterUid: string) => boolean,
+  signal: AbortSignal,
+): Promise<void> {
+  const find = async (page: number) => {
+    const object = await unlessGone(client.get(CONFIG_MAPS, { namespace, name: configMapName(page) }, signal));
+    const files = Object.keys(object?.binaryData ?? {});
+    const orphans = files.filter((file) => !exists(clusterUidOf(file) ?? ''));
+    return object === undefined || orphans.length === 0 ? undefined : { metadata: object.metadata, files, orphans };
+  };
+  try {
+    for (const page of (await find(JOURNAL)) === undefined ? [] : PAGES.toReversed()) {
+      const found = await find(page);
+      if (found === undefined) continue;
+      const { metadata, files, orphans } = found;
+      const binaryData = Object.fromEntries(orphans.map((file) => [file, null]));
+      const preconditions = { resourceVersion: metadata.resourceVersion ?? '' };
+      if (orphans.length < files.length) await client.mergePatch(CONFIG_MAPS, metadata, { binaryData }, signal);
+      else await client.delete(CONFIG_MAPS, metadata, { preconditions }, signal);
+    }
+  } catch (error) {
+    // A namespace that is being deleted loses its role bindings, and its ConfigMaps as well.
+    if (!isApiError(error, 'Forbidden')) throw error;
+  }
+}

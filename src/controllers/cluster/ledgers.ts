@@ -1,0 +1,115 @@
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import type { Clock } from '../../base/clock.ts';
+import { startDeadline } from '../../base/deadline.ts';
+import { describeError, Failure } from '../../base/failure.ts';
+import { isApiError, KubeApiError } from '../../kube/api-error.ts';
+import { keyOf, nameOf, type ObjectKey } from '../../kube/object.ts';
+import type { ReconcileResult } from '../../kube/queue/controller.ts';
+import type { Store } from '../../kube/watching/store.ts';
+import { Ledger } from '../state/ledger.ts';
+import type { ClusterRegistry } from '../state/registry.ts';
+import type { TimelineTable } from '../state/table.ts';
+import { configMapPages, type LedgerClient, removeOrphanedPages } from './ledger-pages.ts';
+
+export interface LedgersOptions {
+  readonly client: LedgerClient;
+  readonly clusters: Pick<Store<SafekeeperCluster>, 'get' | 'values'>;
+  readonly registry: Pick<ClusterRegistry, 'timelinesOf'>;
+  readonly isLeading: () => boolean;
+  readonly clock: Clock;
+}
+
+interface Open {
+  readonly table: TimelineTable;
+  readonly ledger: Ledger;
+  /** Monotonic. */
+  checkedAtMs: number | undefined;
+  savedAtMs: number;
+}
+
+/** A change waits this long for others. With all shards the pause is 44 s, so a change is still stored within a minute. */
+const WRITE_PAUSE_MS = 20_000;
+const SHARD_PAUSE_MS = 1_500;
+/** Costs no request. */
+const IDLE_PAUSE_MS = 5_000;
+const CHECK_INTERVAL_MS = 60_000;
+const LAG_MS_MAX = 60_000;
+/** The next leader waits for it. */
+const LAST_SAVE_TIMEOUT_MS = 2_000;
+
+/** Decides when the clusters' ledgers are written. No recovery waits for that. */
+export class Ledgers {
+  private readonly options: LedgersOptions;
+  private readonly opened = new WeakMap<TimelineTable, Open>();
+
+  constructor(options: LedgersOptions) {
+    this.options = options;
+  }
+
+  /** Throws while the ledger cannot be read: without it, replicas that went back could be called safe. */
+  async load({ metadata }: SafekeeperCluster, table: TimelineTable, signal: AbortSignal): Promise<void> {
+    const { client, clock } = this.options;
+    const ledger = new Ledger(table, configMapPages(client, metadata.namespace, metadata.uid ?? ''));
+    try {
+      await ledger.load(signal);
+    } catch (error) {
+      // With roles that allow no ConfigMaps, nothing was stored either. The first write reports that.
+      if (!isApiError(error, 'Forbidden')) throw error;
+    }
+    this.opened.set(table, { table, ledger, checkedAtMs: undefined, savedAtMs: clock.monotonicMs() });
+  }
+
+  readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
+    const { clusters, clock } = this.options;
+    if (clusters.get(key) === undefined) {
+      await this.removeOrphans(key, signal);
+      return { kind: 'Done' };
+    }
+    const open = this.writable(key);
+    if (open === undefined) return { kind: 'RequeueAfter', delayMs: IDLE_PAUSE_MS };
+    try {
+      const delayMs = await this.update(key, open, signal);
+      open.savedAtMs = clock.monotonicMs();
+      open.table.noteLedgerProblem(undefined);
+      return { kind: 'RequeueAfter', delayMs };
+    } catch (error) {
+      if (signal.aborted || !(error instanceof Failure)) throw error;
+      const isRefused = error instanceof KubeApiError && [400, 403, 413, 422].includes(error.code);
+      if (isRefused || clock.monotonicMs() - open.savedAtMs > LAG_MS_MAX)
+        open.table.noteLedgerProblem(describeError(error));
+      return { kind: 'RequeueAfter', delayMs: isRefused ? WRITE_PAUSE_MS : IDLE_PAUSE_MS };
+    }
+  };
+
+  /** For an orderly stop, after the controllers have ended. Never rejects. */
+  async saveAll(signal: AbortSignal): Promise<void> {
+    using deadline = startDeadline(LAST_SAVE_TIMEOUT_MS, 'the last write of the ledgers', signal);
+    const ledgers = [...this.options.clusters.values()].flatMap((each) => this.writable(keyOf(each))?.ledger ?? []);
+    await Promise.allSettled(ledgers.filter(({ isBehind }) => isBehind).map((each) => each.save(deadline.signal)));
+  }
+
+  /** Returns the pause in ms. */
+  private async update(key: ObjectKey, open: Open, signal: AbortSignal): Promise<number> {
+    const nowMs = this.options.clock.monotonicMs();
+    if (open.checkedAtMs === undefined) await this.removeOrphans(key, signal);
+    open.checkedAtMs ??= nowMs;
+    if (nowMs - open.checkedAtMs >= CHECK_INTERVAL_MS) {
+      await open.ledger.check(signal);
+      open.checkedAtMs = nowMs;
+    }
+    return open.ledger.isBehind ? WRITE_PAUSE_MS + SHARD_PAUSE_MS * (await open.ledger.save(signal)) : IDLE_PAUSE_MS;
+  }
+
+  private writable(key: ObjectKey): Open | undefined {
+    const { clusters, registry, isLeading } = this.options;
+    const table = registry.timelinesOf(key);
+    const isCurrent = table !== undefined && table.uid === clusters.get(key)?.metadata.uid;
+    return isCurrent && isLeading() ? this.opened.get(table) : undefined;
+  }
+
+  private async removeOrphans(key: ObjectKey, signal: AbortSignal): Promise<void> {
+    const { client, clusters } = this.options;
+    const exists = (uid: string) => [...clusters.values()].some(({ metadata }) => metadata.uid === uid);
+    await removeOrphanedPages(client, nameOf(key).namespace ?? '', exists, signal);
+  }
+}

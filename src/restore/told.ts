@@ -1,0 +1,84 @@
+import { toSafekeeperId } from '../api/fields.ts';
+import { unpackPositions } from '../api/packed-positions.ts';
+import { type AcceptedLoss, groupOf, type TimelineGroup } from '../api/protection.ts';
+import { seedOf } from '../api/rescue.ts';
+import type { Roster } from '../api/roster.ts';
+import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
+import { laterOf, type MemberFacts } from '../domain/replicas/timeline-facts.ts';
+import type { LedgerContent } from './pod/mounted-ledger.ts';
+import type { Told, ToldTimeline } from './restore-options.ts';
+
+type Common = Pick<ToldTimeline, 'members' | 'hasGeneration' | 'isDeleted' | 'isSuccessor'>;
+
+/** What roster and ledger say about the timelines of the safekeeper `id`. Either may have the later positions. */
+export function toldBy(roster: Roster, { entries }: LedgerContent, id: number | undefined): Told {
+  const accepted = new Map(
+    (id === roster.id ? (roster.acceptedLosses ?? []) : []).map((each) => [each.timeline, each]),
+  );
+  // The roster is the first to drop a timeline that was given up.
+  const timelines = fromLedger(roster.namesAllTimelines === true ? [] : entries.keys(), entries, id, accepted);
+  for (const group of roster.timelines ?? []) {
+    const common = commonOf(group, id);
+    for (const [at, name] of group.names.entries()) {
+      const stored = common.isDeleted ? undefined : entries.get(name)?.packed;
+      add(timelines, name, common, [group.positions?.[at] ?? '', stored ?? ''], accepted.get(name));
+    }
+  }
+  return { timelines, expectsTimelines: (roster.hasTimelines ?? !roster.isNew) && !knowsAllTimelines(roster) };
+}
+
+/** Without a roster, only the timelines on its disk show that a safekeeper belongs to the ledger's cluster. */
+export function toldByLedger({ entries }: LedgerContent, onDisk: readonly string[], id: number | undefined): Told {
+  return { timelines: fromLedger(onDisk, entries, id, new Map()), expectsTimelines: false };
+}
+
+export function knowsAllTimelines({ namesAllTimelines, storesAllTimelines }: Roster): boolean {
+  return namesAllTimelines === true || storesAllTimelines === true;
+}
+
+export function parseName(name: string): TenantTimelineId | undefined {
+  const [tenant, timeline] = name.split('/');
+  return parseTypedTimeline(tenant, timeline);
+}
+
+function fromLedger(
+  names: Iterable<string>,
+  entries: LedgerContent['entries'],
+  id: number | undefined,
+  accepted: ReadonlyMap<string, AcceptedLoss>,
+): Map<string, ToldTimeline> {
+  const timelines = new Map<string, ToldTimeline>();
+  const commons = new Map<MemberFacts, Common>();
+  for (const name of names) {
+    const entry = entries.get(name);
+    if (entry === undefined) continue;
+    const common = commons.get(entry.memberFacts) ?? commonOf(groupOf(entry.memberFacts), id);
+    commons.set(entry.memberFacts, common);
+    add(timelines, name, common, [common.isDeleted ? '' : entry.packed], accepted.get(name));
+  }
+  return timelines;
+}
+
+function commonOf(group: Omit<TimelineGroup, 'names'>, id: number | undefined): Common {
+  const { members, successors = [], hasGeneration = false, isDeleted = false } = group;
+  const isSuccessor = successors.some((each) => each === id);
+  return { members: members?.map(toSafekeeperId), hasGeneration, isDeleted, isSuccessor };
+}
+
+function add(
+  timelines: Map<string, ToldTimeline>,
+  name: string,
+  common: Common,
+  lines: readonly string[],
+  accepted: AcceptedLoss | undefined,
+): void {
+  const id = parseName(name);
+  if (id === undefined) return;
+  timelines.set(name, {
+    id,
+    ...common,
+    positions: () => lines.map(unpackPositions).reduce(laterOf),
+    acceptedLoss: accepted?.proposal,
+    seed: accepted?.seed === undefined ? undefined : seedOf(accepted.seed),
+  });
+}
