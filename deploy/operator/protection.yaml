@@ -32,10 +32,10 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [safekeeper-operator-webhook]
-    verbs: [get, update]
+    verbs: [get, watch, update]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicybindings]
-    verbs: [list]
+    verbs: [list, watch]
   # Whether a policy that refuses a dry run depends on who asks.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicies]
@@ -64,10 +64,10 @@ rules:
     verbs: [get]
   - apiGroups: [apps]
     resources: [statefulsets, deployments, replicasets]
-    verbs: [get]
+    verbs: [get, watch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
-    verbs: [list]
+    verbs: [list, watch]
 ---
 # Dry runs show whether the next pod would be admitted. A role of its own, so that it is never bound without the policy that
 # refuses real pods. That policy knows the role's holders by the second verb, which allows nothing.

@@ -55,7 +55,7 @@ rules:
   # Holds evictions of safekeepers back while timelines have no replica to spare.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [list, create, patch, delete]
+    verbs: [list, watch, create, patch, delete]
   # To warn of a majority in one zone, and to restart no pod that its node would not take back.
   - apiGroups: [""]
     resources: [nodes]

@@ -164,7 +164,9 @@ export const limits = {
   /** Connections for requests. */
   kubeConnectionsMax: 16,
   /** Connections for watches. */
-  kubeWatchesMax: 64,
+  kubeWatchesMax: 192,
+  /** Of these, the watches that only save polling. */
+  kubeOptionalWatchesMax: 128,
   /** Age at which credentials are read again; client-go does the same with token files. */
   kubeAccessLifetimeMs: 60_000,
   /** Time for a login that a credential plugin asks for; login codes are valid for about as long. */

@@ -127,6 +127,7 @@ export async function runControllers(
     onChanged: (cluster, hasLostRedundancy) => {
       if (hasLostRedundancy) summary.prioritize(cluster);
       summaryController.enqueue(cluster, 'routine');
+      protection.noteChange(cluster);
     },
     signal: stop,
   });
@@ -143,7 +144,7 @@ export async function runControllers(
     clusters: clusters.store,
     scanned,
     enqueue: {
-      protection: (key) => protectionController.enqueue(key, 'user'),
+      protection: (key, delayMs) => protectionController.enqueue(key, 'user', delayMs),
       status: (key) => summaryController.enqueue(key, 'routine'),
     },
   });
@@ -196,6 +197,7 @@ export async function runControllers(
     podWatch: (key) => ({ client, runtime, onChange: (change) => followPod(key, change) }),
   });
   const followPod = (key: ObjectKey, change: PodChange) => {
+    if (change === 'Minor') return protection.noteChange(key);
     protectionController.enqueue(key, 'user');
     if (change !== 'Other') clusterController.enqueue(key, 'user');
     if (change !== 'Ended') return;

@@ -1,5 +1,4 @@
 import type { PodEvent } from '../api/protection.ts';
-import type { Clock } from '../base/clock.ts';
 import { describeError } from '../base/failure.ts';
 import { applyBudget, budgetName, refusalIn } from './disruptions/budget.ts';
 import { podEvent } from './disruptions/history.ts';
@@ -8,15 +7,16 @@ import type { Observed, Registrations } from './observe.ts';
 import type { Plan } from './plan.ts';
 import { entryOf, isServing } from './pods/cluster-view.ts';
 import type { Pod } from './pods/pod.ts';
-import { Recent, recheckMs, SLOW_RECHECK_MS } from './recent.ts';
+import { Recent, SLOW_RECHECK_MS } from './recent.ts';
 import { type ReplaceOptions, replacePod } from './replace-pod.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
-import { register, type WebhookEndpoint } from './webhook/registration.ts';
+import type { WakeUps } from './wake-ups.ts';
+import type { Watches } from './watches.ts';
+import { CONFIGURATIONS, register, type WebhookEndpoint } from './webhook/registration.ts';
 
-export interface ApplierOptions extends ReplaceOptions {
+export interface ApplierOptions extends ReplaceOptions, WakeUps {
   readonly webhook: WebhookEndpoint | undefined;
-  readonly clock: Clock;
 }
 
 export interface Applied {
@@ -34,15 +34,17 @@ const READ_AGE_MS_MAX = 3_000;
 /** Carries out a plan. A step that fails becomes a finding, and the others still run. */
 export class Applier {
   private readonly options: ApplierOptions;
+  private readonly watches: Watches;
   private readonly registration: Recent<void>;
   private readonly release: Recent<void>;
   /** Monotonic. Set while a restart waits for reads, so that it gets its turn however long they take. */
   private readsSinceMs: number | undefined;
 
-  constructor(options: ApplierOptions) {
+  constructor(options: ApplierOptions, watches: Watches) {
     this.options = options;
-    this.registration = new Recent(options.clock);
-    this.release = new Recent(options.clock);
+    this.watches = watches;
+    this.registration = new Recent(options);
+    this.release = new Recent(options);
   }
 
   async apply(round: Round, observed: Observed, plan: Plan, cluster: ScannedCluster | undefined): Promise<Applied> {
@@ -117,14 +119,16 @@ export class Applier {
     const { client, webhook } = this.options;
     if (wanted === 'Keep') return 'Kept';
     const { inject, evict = false } = wanted;
+    const write = async (endpoint: WebhookEndpoint) => {
+      const call = () => register(client, endpoint, observed, wanted, signal);
+      if (inject === undefined && !evict) return await this.registration.get(wanted, SLOW_RECHECK_MS, call);
+      const own = { type: CONFIGURATIONS, fieldSelector: `metadata.name=${endpoint.service.name}` };
+      await this.watches.read(this.registration, [own], [wanted, endpoint.caBundle()], call);
+    };
     const problem =
       webhook === undefined
         ? 'the operator runs without --webhook'
-        : await this.registration
-            .get(wanted, recheckMs(inject !== undefined || evict), () =>
-              register(client, webhook, observed, wanted, signal),
-            )
-            .then(() => undefined, describeError);
+        : await write(webhook).then(() => undefined, describeError);
     const registration = { isRegistered: problem === undefined, problem };
     return { inject: inject === undefined ? undefined : registration, evict: evict ? registration : undefined };
   }

@@ -6,13 +6,21 @@ import { semanticEqual } from '../base/semantic-equal.ts';
 import { type Applied, Applier, type ApplierOptions } from './apply.ts';
 import { type Hold, holdOf } from './disruptions/may-go.ts';
 import { DeadNodes, type DeadNodesOptions } from './nodes/dead-nodes.ts';
-import { NOTHING_YET, Observer, type ObserverOptions, type Registrations } from './observe.ts';
+import { isRestartInSight, NOTHING_YET, Observer, type ObserverOptions, type Registrations } from './observe.ts';
 import { plan } from './plan.ts';
+import { disksUnderWay } from './pods/steering.ts';
+import { RECHECK_MS } from './recent.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import type { Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
+import { STEP_MS } from './wake-ups.ts';
+import { Watches, type WatchesOptions } from './watches.ts';
 
-export type ClusterProtectionOptions = ObserverOptions & ApplierOptions & ReporterOptions & DeadNodesOptions;
+export type ClusterProtectionOptions = ObserverOptions &
+  ApplierOptions &
+  ReporterOptions &
+  DeadNodesOptions &
+  WatchesOptions;
 
 /** Protection's part of the cluster's status. */
 export interface Outcome {
@@ -20,8 +28,6 @@ export interface Outcome {
   readonly internal: ReturnType<typeof ownInternal>;
   readonly budget: string | undefined;
   readonly hold: Hold | undefined;
-  /** Whether pods wait for the operator when they start or roll. */
-  readonly isActive: boolean;
 }
 
 export const UNREAD: Hold = { message: 'the operator has not read the pods' };
@@ -38,6 +44,7 @@ export function ownInternal({
 /** Protects the pods of one cluster. All that must outlive a restart is in the status and on the pods. */
 export class ClusterProtection {
   private readonly options: ClusterProtectionOptions;
+  private readonly watches: Watches;
   private readonly observer: Observer;
   private readonly applier: Applier;
   private readonly reporter: Reporter;
@@ -46,8 +53,9 @@ export class ClusterProtection {
 
   constructor(options: ClusterProtectionOptions) {
     this.options = options;
-    this.observer = new Observer(options);
-    this.applier = new Applier(options);
+    this.watches = new Watches(options);
+    this.observer = new Observer(options, this.watches);
+    this.applier = new Applier(options, this.watches);
     this.reporter = new Reporter(options);
     this.deadNodes = new DeadNodes(options);
   }
@@ -60,15 +68,24 @@ export class ClusterProtection {
     signal: AbortSignal,
   ): Promise<Outcome> {
     const round: Round = { object, findings: [], signal };
+    try {
+      return await this.run(round, spec, cluster);
+    } finally {
+      this.watches.closeUnused();
+      for (const { reason } of round.findings)
+        this.options.requestReconcile(reason === 'Undetermined' ? STEP_MS : RECHECK_MS);
+    }
+  }
+
+  private async run(round: Round, spec: ClusterSpec, cluster: ScannedCluster | undefined): Promise<Outcome> {
     const observed = await this.observer.observe(round, spec, cluster, this.registrations);
     if (observed === undefined) {
-      const { protection = NOTHING_YET, maintenance, internal } = object.status ?? {};
+      const { protection = NOTHING_YET, maintenance, internal } = round.object.status ?? {};
       return {
         protection: { ...protection, findings: round.findings },
         internal: ownInternal(internal),
         budget: maintenance?.budget,
         hold: UNREAD,
-        isActive: false,
       };
     }
     const planned = plan(observed);
@@ -84,18 +101,26 @@ export class ClusterProtection {
       ...nodes.protection,
     };
     cluster?.expectRepairs(planned.outlooks);
+    if (
+      planned.restart !== undefined ||
+      isRestartInSight(observed) ||
+      disksUnderWay(observed, observed.nowMs).length > 0
+    )
+      this.options.requestReconcile(STEP_MS);
     return {
       protection,
       internal: { ...nodes.internal, refusedDryRun: observed.refusedDryRun },
       budget: applied.budget,
       hold: holdOf(observed),
-      isActive: observed.rehearsals !== undefined,
     };
   }
 
   /** The next plan builds on what this one has changed. */
   private follow({ hasWrittenBudget, budgetRefusal, registrations }: Applied): void {
     this.observer.followBudget(hasWrittenBudget, budgetRefusal);
+    if (budgetRefusal !== undefined) this.options.requestReconcile(STEP_MS);
+    if (Object.values(this.registrations).some((each) => each?.isRegistered === false))
+      this.options.requestReconcile(RECHECK_MS);
     if (registrations === 'Kept' || semanticEqual(registrations, this.registrations)) return;
     this.registrations = registrations;
     this.options.requestReconcile();

@@ -1,6 +1,5 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
 import type { ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
-import type { Clock } from '../base/clock.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { listIfPossible, mayChangePods } from './api-calls.ts';
 import { needsProof } from './disruptions/adoption-plan.ts';
@@ -13,7 +12,7 @@ import {
   sortBudgets,
   tryBudget,
 } from './disruptions/budget.ts';
-import { type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
+import { GUARD_BINDINGS, type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
 import { crashingIds, type WantedRepairs } from './disruptions/repair-plan.ts';
 import { rolloutStatesOf } from './disruptions/rollout-state.ts';
 import { openEviction } from './withholding.ts';
@@ -25,25 +24,25 @@ import { learnIdentities, withoutSpentDecisions } from './pods/identities.ts';
 import { findRestore, readsRoster } from './pods/layout.ts';
 import { readView } from './pods/read-view.ts';
 import { successorOf } from './pods/successor.ts';
-import { type Owners, readOwners } from './pods/workloads.ts';
+import { type Owners, readOwners, selectOwners } from './pods/workloads.ts';
 import { followRefusal, overruleByRealPods } from './proofs/real-pods.ts';
 import { EvictionProbe, type EvictionWebhook } from './proofs/eviction-probe.ts';
 import { NETWORK_POLICIES, type NetworkPolicy } from './proofs/network-policies.ts';
 import { readRefusedCreation } from './proofs/refused-creation.ts';
 import { Rehearsals } from './proofs/rehearsals.ts';
 import { readSite, type Site } from './proofs/site.ts';
-import { Recent, recheckMs, SLOW_RECHECK_MS } from './recent.ts';
+import { readPermission, Recent, RECHECK_MS, SLOW_RECHECK_MS } from './recent.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
+import type { WakeUps } from './wake-ups.ts';
+import type { Watches } from './watches.ts';
 import type { Route, WebhookEndpoint } from './webhook/registration.ts';
 
-export interface ObserverOptions {
+export interface ObserverOptions extends WakeUps {
   readonly client: KubeClient;
   readonly webhook: WebhookEndpoint | undefined;
-  readonly clock: Clock;
   /** Ends the surveys and dry runs. */
   readonly stop: AbortSignal;
-  readonly requestReconcile: () => void;
 }
 
 /** All that one reconcile decides on. */
@@ -65,6 +64,7 @@ export const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], obs
 /** Reads a cluster's pods and what surrounds them. It changes nothing. What cannot be read becomes a finding, and is unknown. */
 export class Observer {
   private readonly options: ObserverOptions;
+  private readonly watches: Watches;
   private readonly surveys: Surveys;
   private readonly rehearsals: Rehearsals;
   private readonly evictions: EvictionProbe;
@@ -72,23 +72,25 @@ export class Observer {
   private budgetRefusal: string | undefined;
   private restoring: ReadonlySet<string> = new Set();
 
-  constructor(options: ObserverOptions) {
+  constructor(options: ObserverOptions, watches: Watches) {
     const { clock, requestReconcile } = options;
     this.options = options;
+    this.watches = watches;
     this.surveys = new Surveys(clock, requestReconcile);
     const lacksPolicies = async () =>
       (await readGuardPolicy(options.client, options.stop).catch(() => undefined)) === 'Unsupported';
-    this.rehearsals = new Rehearsals({ ...options, lacksPolicies, onResult: requestReconcile });
-    this.evictions = new EvictionProbe({ ...options, onResult: requestReconcile });
+    this.rehearsals = new Rehearsals({ ...options, lacksPolicies });
+    this.evictions = new EvictionProbe(options);
     this.recent = {
-      closing: new Recent<string | undefined>(clock),
-      permission: new Recent<boolean>(clock),
-      guard: new Recent<GuardPolicyState>(clock),
-      budgets: new Recent<readonly PodDisruptionBudget[]>(clock),
-      policies: new Recent<readonly NetworkPolicy[] | undefined>(clock),
-      zones: new Recent<Zones>(clock),
-      sites: new Recent<Evidence['sites']>(clock),
-      creation: new Recent<string | undefined>(clock),
+      closing: new Recent<string | undefined>(options),
+      permission: new Recent<boolean>(options),
+      owners: new Recent<Owners>(options),
+      guard: new Recent<GuardPolicyState>(options),
+      budgets: new Recent<readonly PodDisruptionBudget[]>(options),
+      policies: new Recent<readonly NetworkPolicy[] | undefined>(options),
+      zones: new Recent<Zones>(options),
+      sites: new Recent<Evidence['sites']>(options),
+      creation: new Recent<string | undefined>(options),
     };
   }
 
@@ -192,6 +194,9 @@ export class Observer {
     const { client } = this.options;
     const { pods, owners, namespace } = observed;
     if (!isRestartInSight(observed)) return {};
+    // No restart relies on a watch, which may lag.
+    this.recent.owners.forget();
+    this.recent.budgets.forget();
     const successions = pods.map((pod) => ({ pod, next: successorOf(pod, owners.get(pod)?.workload), pods }));
     const readSites = async () => {
       const sites = new Map<string, Site>();
@@ -206,10 +211,10 @@ export class Observer {
       isAway ? await readRefusedCreation(client, namespace, eviction, round.signal) : undefined;
     return {
       sites: await attempt(round, 'read the nodes and volumes', () =>
-        this.recent.sites.get(input, recheckMs(true), readSites),
+        this.recent.sites.get(input, RECHECK_MS, readSites),
       ),
       refusedCreation: await attempt(round, 'read the events', () =>
-        this.recent.creation.get([eviction, isAway], recheckMs(true), readCreation),
+        this.recent.creation.get([eviction, isAway], RECHECK_MS, readCreation),
       ),
     };
   }
@@ -219,12 +224,22 @@ export class Observer {
     if (view.spec.source.kind === 'static' && view.identities.every(({ slot }) => slot === undefined)) return false;
     const ask = () => mayChangePods(this.options.client, view.namespace, round.signal);
     return await attempt(round, 'check permissions', () =>
-      this.recent.permission.get(view.spec.protection, recheckMs(needsPermission(view)), ask),
+      needsPermission(view)
+        ? readPermission(this.recent.permission, view.spec.protection, ask)
+        : this.recent.permission.get(view.spec.protection, SLOW_RECHECK_MS, ask),
     );
   }
 
-  private readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    return attempt(round, 'read the workloads', () => readOwners(this.options.client, namespace, pods, round.signal));
+  private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
+    // Beside an older workload, a new pod would look outdated.
+    const versions = pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]);
+    const read = () => readOwners(this.options.client, namespace, pods, round.signal);
+    const owners = await attempt(round, 'read the workloads', () =>
+      this.watches.read(this.recent.owners, selectOwners(namespace, pods), versions, read),
+    );
+    if (owners === undefined) return undefined;
+    const current = new Map(pods.map((pod) => [pod.metadata.name, pod]));
+    return new Map([...owners].map(([pod, owner]) => [current.get(pod.metadata.name) ?? pod, owner]));
   }
 
   private async readGuard(round: Round, view: ClusterView): Promise<GuardPolicyState | undefined> {
@@ -232,7 +247,7 @@ export class Observer {
       return undefined;
     const read = () => readGuardPolicy(this.options.client, round.signal);
     return await attempt(round, 'look for the admission policy', () =>
-      this.recent.guard.get(undefined, recheckMs(true), read),
+      this.watches.read(this.recent.guard, [GUARD_BINDINGS], undefined, read),
     );
   }
 
@@ -245,7 +260,10 @@ export class Observer {
     const isWanted = source.kind === 'pods' && source.disruptionBudget;
     const list = async () =>
       (await this.options.client.list(DISRUPTION_BUDGETS, { namespace }, undefined, round.signal)).items;
-    const read = () => this.recent.budgets.get(isWanted, recheckMs(isWanted || protection !== undefined), list);
+    const read = () =>
+      isWanted || protection !== undefined
+        ? this.watches.read(this.recent.budgets, [{ type: DISRUPTION_BUDGETS, namespace }], isWanted, list)
+        : this.recent.budgets.get(isWanted, SLOW_RECHECK_MS, list);
     const all = isWanted
       ? await attempt(round, 'manage the PodDisruptionBudget', read)
       : await read().catch(() => undefined);
@@ -274,7 +292,9 @@ export class Observer {
 
   private readNetworkPolicies(round: Round, { namespace }: ClusterView) {
     const read = () => listIfPossible(this.options.client, NETWORK_POLICIES, namespace, round.signal);
-    return attempt(round, 'read the NetworkPolicies', () => this.recent.policies.get(undefined, recheckMs(true), read));
+    return attempt(round, 'read the NetworkPolicies', () =>
+      this.watches.read(this.recent.policies, [{ type: NETWORK_POLICIES, namespace }], undefined, read),
+    );
   }
 
   private async readZones(round: Round, { pods }: ClusterView): Promise<Zones> {
@@ -285,7 +305,7 @@ export class Observer {
   }
 }
 
-function isRestartInSight(observed: Observed): boolean {
+export function isRestartInSight(observed: Observed): boolean {
   const { spec, pods, rolloutStates, wantedRepairs } = observed;
   const isAdopting =
     spec.protection?.restartPods === true &&

@@ -1,13 +1,13 @@
-import type { Clock } from '../base/clock.ts';
 import { isApiError } from '../kube/api-error.ts';
+import { RESYNC_MS, STEP_MS, type WakeUps } from './wake-ups.ts';
 
 /** The result of an API call that need not be repeated at every reconcile. A missing permission is a result, too. */
 export class Recent<Value> {
-  private readonly clock: Pick<Clock, 'monotonicMs'>;
-  private last: { readonly key: string; readonly untilMs: number; readonly result: Promise<Value> } | undefined;
+  private readonly wakeUps: WakeUps;
+  private last: { readonly key: string; readonly atMs: number; readonly result: Promise<Value> } | undefined;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>) {
-    this.clock = clock;
+  constructor(wakeUps: WakeUps) {
+    this.wakeUps = wakeUps;
   }
 
   /** After a write that has changed the result. */
@@ -15,23 +15,28 @@ export class Recent<Value> {
     this.last = undefined;
   }
 
-  /** Calls again when the result is too old, or was for another `input`. */
+  /** Calls again when the result is too old, or was for another `input`. The end of a short lifetime is a deadline. */
   async get(input: unknown, lifetimeMs: number, call: () => Promise<Value>): Promise<Value> {
-    const [key, nowMs] = [JSON.stringify([input]), this.clock.monotonicMs()];
-    if (this.last?.key === key && nowMs < this.last.untilMs) return await this.last.result;
-    this.last = { key, untilMs: nowMs + lifetimeMs, result: call() };
+    const { clock, requestReconcile } = this.wakeUps;
+    const [key, nowMs] = [JSON.stringify([input]), clock.monotonicMs()];
+    if (this.last?.key !== key || nowMs >= this.last.atMs + lifetimeMs)
+      this.last = { key, atMs: nowMs, result: call() };
+    if (lifetimeMs < RESYNC_MS) requestReconcile(this.last.atMs + lifetimeMs - nowMs);
     try {
       return await this.last.result;
     } catch (error) {
-      if (!isApiError(error, 'Forbidden')) this.last = undefined;
+      if (isApiError(error, 'Forbidden')) throw error;
+      this.last = undefined;
+      requestReconcile(isApiError(error, 'NotFound') ? RECHECK_MS : STEP_MS);
       throw error;
     }
   }
 }
 
-const RECHECK_MS = 10_000;
+export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
 
-export function recheckMs(isInUse: boolean): number {
-  return isInUse ? RECHECK_MS : SLOW_RECHECK_MS;
+/** Somebody waits for a missing permission to be noticed. One that was granted rarely goes. */
+export async function readPermission(recent: Recent<boolean>, input: unknown, ask: () => Promise<boolean>) {
+  return (await recent.get(input, RESYNC_MS, ask)) || (await recent.get(input, RECHECK_MS, ask));
 }

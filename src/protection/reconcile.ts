@@ -4,6 +4,7 @@ import { withOutages } from '../api/outage-messages.ts';
 import { parseClusterSpec } from '../api/parse.ts';
 import { podMarks, PROTECTED } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
+import { limits } from '../base/limits.ts';
 import { isApiError } from '../kube/api-error.ts';
 import { keyOf, nameOf, type ObjectKey, objectKey } from '../kube/object.ts';
 import type { ReconcileResult } from '../kube/queue/controller.ts';
@@ -22,19 +23,28 @@ import type { Hold } from './disruptions/may-go.ts';
 import { protectedCondition } from './findings/finding.ts';
 import { PODS } from './pods/pod.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
+import { RESYNC_MS, STEP_MS } from './wake-ups.ts';
 import { register, registeredClusters } from './webhook/registration.ts';
 
-export interface ProtectionOptions extends Omit<ClusterProtectionOptions, 'requestReconcile'> {
+export interface ProtectionOptions
+  extends Omit<ClusterProtectionOptions, 'requestReconcile' | 'noteChange' | 'watchSlots'> {
   /** Undefined for all namespaces. */
   readonly namespace: string | undefined;
   readonly clusters: Pick<Store<SafekeeperCluster>, 'get'>;
   readonly scanned: (key: ObjectKey) => ScannedCluster | undefined;
-  readonly enqueue: Readonly<Record<'protection' | 'status', (key: ObjectKey) => void>>;
+  readonly enqueue: {
+    readonly protection: (key: ObjectKey, delayMs?: number) => void;
+    readonly status: (key: ObjectKey) => void;
+  };
 }
 
 interface Entry {
   readonly uid: string | undefined;
   readonly protection: ClusterProtection;
+  /** Ends its watches and probes. */
+  readonly closed: AbortController;
+  /** Monotonic. When its last reconcile began. */
+  reconciledAtMs: number;
   /** The last one that the cluster controller built. */
   status: SafekeeperClusterStatus;
   outcome?: Outcome & { readonly generation: number | undefined };
@@ -43,13 +53,11 @@ interface Entry {
 /** The key for what clusters left behind that were deleted while no operator ran. */
 export const LEFTOVERS = objectKey({ name: 'leftovers' });
 
-const ACTIVE_INTERVAL_MS = 2_000;
-const IDLE_INTERVAL_MS = 10_000;
-
 /** Reconciles the pods of SafekeeperClusters, beside their scans: a safekeeper that hangs delays no budget or roster. */
 export class ProtectionReconciler {
   private readonly options: ProtectionOptions;
   private readonly entries = new Map<ObjectKey, Entry>();
+  private readonly watchSlots = { free: limits.kubeOptionalWatchesMax };
 
   constructor(options: ProtectionOptions) {
     this.options = options;
@@ -81,9 +89,16 @@ export class ProtectionReconciler {
     };
   };
 
+  /** See `WakeUps`. */
+  noteChange(key: ObjectKey): void {
+    const { enqueue, clock } = this.options;
+    const entry = this.entries.get(key);
+    if (entry !== undefined) enqueue.protection(key, entry.reconciledAtMs + STEP_MS - clock.monotonicMs());
+  }
+
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
     if (key === LEFTOVERS) return await this.findLeftovers(signal);
-    const { clusters, scanned, enqueue } = this.options;
+    const { clusters, scanned, enqueue, clock } = this.options;
     const [object, entry] = [clusters.get(key), this.entries.get(key)];
     const spec = parseClusterSpec(object);
     const isDuplicate = findCondition(entry?.status.conditions, 'Ready')?.reason === 'Duplicate';
@@ -96,11 +111,16 @@ export class ProtectionReconciler {
       protection: entry.outcome?.protection ?? object.status?.protection,
       internal: internalOf(entry.status, entry.outcome ?? object.status),
     };
+    entry.reconciledAtMs = clock.monotonicMs();
     const found = await entry.protection.reconcile({ ...object, status }, spec.value, scanned(key), signal);
     const before = entry.outcome;
     entry.outcome = { ...found, generation: object.metadata.generation };
-    if (!semanticEqual(before, entry.outcome)) enqueue.status(key);
-    return { kind: 'RequeueAfter', delayMs: found.isActive ? ACTIVE_INTERVAL_MS : IDLE_INTERVAL_MS };
+    if (!semanticEqual(before, entry.outcome)) {
+      enqueue.status(key);
+      // The next plan builds on this outcome.
+      this.noteChange(key);
+    }
+    return { kind: 'RequeueAfter', delayMs: RESYNC_MS };
   };
 
   private remember(object: SafekeeperCluster, status: SafekeeperClusterStatus): Entry {
@@ -108,12 +128,23 @@ export class ProtectionReconciler {
     const [key, { uid }] = [keyOf(object), object.metadata];
     let entry = this.entries.get(key);
     if (entry === undefined || entry.uid !== uid) {
-      const protection = new ClusterProtection({ ...this.options, requestReconcile: () => enqueue.protection(key) });
-      entry = { uid, status, protection };
+      entry?.closed.abort();
+      const closed = new AbortController();
+      const protection = new ClusterProtection({
+        ...this.options,
+        stop: AbortSignal.any([this.options.stop, closed.signal]),
+        watchSlots: this.watchSlots,
+        requestReconcile: (delayMs = 0) => enqueue.protection(key, Math.min(Math.ceil(delayMs), RESYNC_MS)),
+        noteChange: () => this.noteChange(key),
+      });
+      entry = { uid, status, protection, closed, reconciledAtMs: -Infinity };
       this.entries.set(key, entry);
     }
     if (entry.outcome === undefined || !semanticEqual(inputsOf(entry.status), inputsOf(status)))
       enqueue.protection(key);
+    // While pods are held, a scan also brings news for rosters that no status shows.
+    else if (entry.outcome.hold !== undefined || !semanticEqual(detailsOf(entry.status), detailsOf(status)))
+      this.noteChange(key);
     entry.status = status;
     return entry;
   }
@@ -121,6 +152,7 @@ export class ProtectionReconciler {
   private async release(key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> {
     const { client, webhook } = this.options;
     const { namespace = '', name } = nameOf(key);
+    this.entries.get(key)?.closed.abort();
     this.entries.delete(key);
     if (webhook !== undefined)
       await register(client, webhook, { namespace, name }, {}, signal).catch(unlessNotInstalled);
@@ -159,6 +191,10 @@ function internalOf(
 
 function inputsOf({ state, observedGeneration, maintenance, safekeepers }: SafekeeperClusterStatus): unknown {
   return [state, observedGeneration, maintenance, safekeepers?.map((each) => ({ ...each, lastSeen: undefined }))];
+}
+
+function detailsOf({ conditions, timelines, missing }: SafekeeperClusterStatus): unknown {
+  return [conditions, timelines, missing];
 }
 
 /** Whether the parts of a status that are decided here differ. */

@@ -8,10 +8,10 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [{{ $name }}-webhook]
-    verbs: [get, update]
+    verbs: [get, watch, update]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicybindings]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicies]
     verbs: [get]
@@ -36,10 +36,10 @@ rules:
     verbs: [get]
   - apiGroups: [apps]
     resources: [statefulsets, deployments, replicasets]
-    verbs: [get]
+    verbs: [get, watch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
-    verbs: [list]
+    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -58,8 +58,9 @@ export class Controller {
   }
 
   /** Requests a reconcile independently of the sources. */
-  enqueue(key: ObjectKey, priority: Priority): void {
-    this.queue.add(key, priority);
+  enqueue(key: ObjectKey, priority: Priority, delayMs = 0): void {
+    if (delayMs > 0) this.queue.addAfter(key, delayMs, priority);
+    else this.queue.add(key, priority);
   }
 
   /**

@@ -71,7 +71,7 @@ type WatchEnd =
 
 const BACKOFF = { initialMs: 800, factor: 2, capMs: 30_000, jitter: 1 } as const;
 const WATCH_SECONDS_MIN = 300;
-const STALL_TIMEOUT_MS = 100_000;
+export const STALL_TIMEOUT_MS = 100_000;
 /**
  * A connection that breaks after this time had no problem of its own: load balancers close idle ones after half a
  * minute.

@@ -15,6 +15,7 @@ const BINDINGS: ResourceType = {
   kind: 'ValidatingAdmissionPolicyBinding',
   namespaced: false,
 };
+export const GUARD_BINDINGS = { type: BINDINGS, labelSelector: LABEL };
 /** The last is all controllers, where they have no accounts of their own. */
 const CONTROLLERS = [
   'system:serviceaccount:kube-system:statefulset-controller',

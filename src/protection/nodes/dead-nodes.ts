@@ -20,7 +20,7 @@ import { type ClusterView, neededIds } from '../pods/cluster-view.ts';
 import { VOLUMES } from '../pods/nodes.ts';
 import { readView } from '../pods/read-view.ts';
 import { disksUnderWay } from '../pods/steering.ts';
-import { Recent, recheckMs, SLOW_RECHECK_MS } from '../recent.ts';
+import { readPermission, Recent, SLOW_RECHECK_MS } from '../recent.ts';
 import { attempt, type Round } from '../round.ts';
 import type { ScannedCluster } from '../scanned-cluster.ts';
 import { claimNameOf, type DiskFacts, podsOf, readDisk, readSurroundings, type Surroundings } from './facts.ts';
@@ -72,9 +72,9 @@ export class DeadNodes {
     this.outages = new Outages(options);
     this.decidedAtMs = clock.monotonicMs();
     this.recent = {
-      permission: new Recent<boolean>(clock),
-      surroundings: new Recent<Surroundings>(clock),
-      retained: new Recent<RetainedVolume[]>(clock),
+      permission: new Recent<boolean>(options),
+      surroundings: new Recent<Surroundings>(options),
+      retained: new Recent<RetainedVolume[]>(options),
     };
   }
 
@@ -119,7 +119,7 @@ export class DeadNodes {
       (await isAllowed(client, { namespace, verb: 'delete', resource: 'persistentvolumeclaims' }, round.signal)) &&
       (await isAllowed(client, { verb: 'patch', resource: 'persistentvolumes' }, round.signal));
     const allowed = await attempt(round, 'check permissions', () =>
-      this.recent.permission.get(undefined, recheckMs(true), ask),
+      readPermission(this.recent.permission, undefined, ask),
     );
     if (allowed === false)
       round.findings.push(

@@ -1,6 +1,6 @@
 import type { Outage, Place } from '../../api/outages.ts';
 import { urlOf } from '../../api/pod-selection.ts';
-import { type Clock, formatTimestamp } from '../../base/clock.ts';
+import { formatTimestamp } from '../../base/clock.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type ClusterView, isReplaced, isServing } from '../pods/cluster-view.ts';
@@ -8,15 +8,14 @@ import { NODES, stateOf } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { Recent } from '../recent.ts';
 import type { ScannedCluster } from '../scanned-cluster.ts';
+import type { WakeUps } from '../wake-ups.ts';
 import { podsOf } from './facts.ts';
 import { type Heard, listenFor } from './signs-of-life.ts';
 
-export interface OutagesOptions {
+export interface OutagesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'get'>;
-  readonly clock: Clock;
   /** Ends the probes. */
   readonly stop: AbortSignal;
-  readonly requestReconcile: () => void;
 }
 
 type NodeReading = ReturnType<typeof stateOf> | { readonly state: 'Unknown'; readonly sinceMs: number };
@@ -77,18 +76,19 @@ export class Outages {
   }
 
   private async outageAt(place: Place, view: ClusterView, cluster: ScannedCluster, signal: AbortSignal) {
-    const { clock, stop } = this.options;
+    const { clock, stop, requestReconcile } = this.options;
     const watch = this.watchAt(place);
     const node = await watch.node.get(undefined, NODE_RECHECK_MS, () => this.readNode(place.node, signal));
     if (node.state === 'Ready' || node.state === 'Cordoned') delete watch.heard;
     else if (clock.monotonicMs() >= watch.dueMs) void this.probe(watch, view, cluster, stop).catch(() => undefined);
+    else requestReconcile(watch.dueMs - clock.monotonicMs());
     return outageOf(view, place, node, watch.heard, clock.wallTimeMs());
   }
 
   private watchAt(place: Place): Watch {
     const known = this.watches.get(place.safekeeper);
     if (known !== undefined && known.place.podUid === place.podUid && known.place.url === place.url) return known;
-    const watch = { place, node: new Recent<NodeReading>(this.options.clock), turn: 0, dueMs: 0 };
+    const watch = { place, node: new Recent<NodeReading>(this.options), turn: 0, dueMs: 0 };
     this.watches.set(place.safekeeper, watch);
     return watch;
   }
@@ -115,6 +115,7 @@ export class Outages {
       return heard;
     } finally {
       watch.dueMs = clock.monotonicMs() + PROBE_INTERVAL_MS;
+      requestReconcile(PROBE_INTERVAL_MS);
     }
   }
 }

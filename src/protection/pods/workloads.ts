@@ -36,6 +36,23 @@ export function awaitedBefore(pod: Pod, pods: readonly Pod[], workload: Workload
   return earlier.find((other) => !isReady(other))?.metadata.name;
 }
 
+function replicaSetName(pod: Pod): string {
+  return `${workloadOf(pod)?.name}-${pod.metadata.labels?.['pod-template-hash']}`;
+}
+
+/** Selects the objects that `readOwners` reads. */
+export function selectOwners(namespace: string, pods: readonly Pod[]) {
+  const select = (kind: string, name: string) => ({
+    type: workloadType(kind),
+    namespace,
+    fieldSelector: `metadata.name=${name}`,
+  });
+  return pods.filter(hasTemplate).flatMap((pod) => {
+    const { kind = '', name = '' } = workloadOf(pod) ?? {};
+    return [select(kind, name), ...(kind === 'Deployment' ? [select('ReplicaSet', replicaSetName(pod))] : [])];
+  });
+}
+
 /** Reads each workload once. */
 export async function readOwners(
   client: Pick<KubeClient, 'get'>,
@@ -54,8 +71,7 @@ export async function readOwners(
   for (const pod of pods.filter(hasTemplate)) {
     const { kind = '', name = '' } = workloadOf(pod) ?? {};
     const workload = await read(kind, name);
-    const setName = `${name}-${pod.metadata.labels?.['pod-template-hash']}`;
-    const replicaSet = kind === 'Deployment' ? await read('ReplicaSet', setName) : undefined;
+    const replicaSet = kind === 'Deployment' ? await read('ReplicaSet', replicaSetName(pod)) : undefined;
     if (workload !== undefined) owners.set(pod, { workload, replicaSet });
   }
   return owners;

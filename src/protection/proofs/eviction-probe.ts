@@ -1,9 +1,9 @@
 import { podMarks } from '../../api/protection.ts';
-import type { Clock } from '../../base/clock.ts';
 import { describeError } from '../../base/failure.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { ObjectName } from '../../kube/object.ts';
 import { PODS } from '../pods/pod.ts';
+import type { WakeUps } from '../wake-ups.ts';
 import { type DryRunOrder, ECHO } from '../webhook/admit.ts';
 
 /** Whether the API server asks the webhook about evictions. */
@@ -11,11 +11,9 @@ export type EvictionWebhook =
   | { readonly kind: 'Untried' | 'Answers' }
   | { readonly kind: 'Unavailable'; readonly problem: string };
 
-export interface EvictionProbeOptions {
+export interface EvictionProbeOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'tryEviction'>;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly stop: AbortSignal;
-  readonly onResult: () => void;
 }
 
 const INTERVAL_MS = 15_000;
@@ -38,11 +36,12 @@ export class EvictionProbe {
   update(cluster: Required<ObjectName>, isRegistered: boolean): EvictionWebhook {
     if (!isRegistered) [this.state, this.failures, this.dueMs] = [{ kind: 'Untried' }, 0, 0];
     else if (this.options.clock.monotonicMs() >= this.dueMs) void this.run(cluster);
+    else this.options.requestReconcile(this.dueMs - this.options.clock.monotonicMs());
     return this.state;
   }
 
   private async run({ namespace, name }: Required<ObjectName>): Promise<void> {
-    const { client, clock, stop, onResult } = this.options;
+    const { client, clock, stop, requestReconcile } = this.options;
     this.dueMs = Infinity;
     // Admission comes before the search for the pod, so none has to exist.
     const at = { namespace, name: `${name}-dry-run` };
@@ -53,6 +52,6 @@ export class EvictionProbe {
     const problem = /^$|not found/.test(refusal) ? 'the API server did not reach it in a dry run' : refusal;
     if (this.failures === 0) this.state = { kind: 'Answers' };
     else if (this.failures >= FAILURES_MIN) this.state = { kind: 'Unavailable', problem };
-    if (!stop.aborted) onResult();
+    if (!stop.aborted) requestReconcile();
   }
 }

@@ -1,5 +1,4 @@
 import { matchesSelector } from '../../api/pod-selection.ts';
-import type { Clock } from '../../base/clock.ts';
 import { describeError } from '../../base/failure.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type ClusterView, idOf, isReplaced, neededIds } from '../pods/cluster-view.ts';
@@ -8,6 +7,7 @@ import { findRestore, hasPulled } from '../pods/layout.ts';
 import { type Pod, workloadOf } from '../pods/pod.ts';
 import { successorOf } from '../pods/successor.ts';
 import type { Owners } from '../pods/workloads.ts';
+import type { WakeUps } from '../wake-ups.ts';
 import type { OperatorImage } from '../webhook/registration.ts';
 import { type AskerOptions, discountAsker } from './asker.ts';
 import { type Admission, dryRun, dryRunInjection } from './dry-run.ts';
@@ -28,11 +28,9 @@ export interface Rehearsal {
   readonly missingReference?: string | undefined;
 }
 
-export interface RehearsalsOptions extends AskerOptions {
+export interface RehearsalsOptions extends AskerOptions, WakeUps {
   readonly client: Pick<KubeClient, 'create' | 'get'>;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly stop: AbortSignal;
-  readonly onResult: () => void;
 }
 
 interface Entry {
@@ -72,10 +70,19 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
   });
 }
 
+/** Without the parts of a pod in which the API server generates names and times. */
+function resultsOf(entries: readonly Entry[]): string {
+  return JSON.stringify(
+    entries.map(({ rehearsal }) => rehearsal),
+    (key, value: unknown) => (['metadata', 'status', 'volumes', 'volumeMounts'].includes(key) ? undefined : value),
+  );
+}
+
 /** Tries the next pods again and again, beside the reconcile, so that a webhook that hangs delays no budget. */
 export class Rehearsals {
   private readonly options: RehearsalsOptions;
   private readonly entries = new Map<string, Entry>();
+  private runnable: readonly Entry[] = [];
   private isRunning = false;
 
   constructor(options: RehearsalsOptions) {
@@ -98,27 +105,37 @@ export class Rehearsals {
     }
     const nowMs = this.options.clock.monotonicMs();
     const mayRun = ({ rehearsal }: Entry) => rehearsal.restore !== 'Webhook' || operator !== undefined;
-    const due = [...this.entries.values()].filter((entry) => entry.dueMs <= nowMs && mayRun(entry));
+    this.runnable = [...this.entries.values()].filter(mayRun);
+    const due = this.runnable.filter(({ dueMs }) => dueMs <= nowMs);
     if (!this.isRunning && due.length > 0) void this.run(due, view, operator);
+    if (!this.isRunning) this.options.requestReconcile(this.untilDueMs());
     return [...this.entries.values()].map(({ rehearsal }) => rehearsal);
   }
 
+  private untilDueMs(): number {
+    return Math.min(...this.runnable.map(({ dueMs }) => dueMs)) - this.options.clock.monotonicMs();
+  }
+
   private async run(due: readonly Entry[], view: ClusterView, operator: OperatorImage | undefined): Promise<void> {
-    const { clock, stop, onResult } = this.options;
+    const { clock, stop, requestReconcile } = this.options;
     this.isRunning = true;
+    const before = resultsOf(due);
     for (const entry of due) {
       const result = await this.rehearse(entry.rehearsal, view, operator).catch((error: unknown) => ({
         admission: { kind: 'Unknown', message: describeError(error), isForbidden: false } as const,
       }));
       entry.failures = result.admission.kind === 'Admitted' ? 0 : entry.failures + 1;
-      const retryMs = entry.failures === 0 ? INTERVAL_MS : FIRST_RETRY_MS * 2 ** (entry.failures - 1);
-      entry.dueMs = clock.monotonicMs() + Math.min(INTERVAL_MS, retryMs);
       const isEarly =
         result.admission.kind === 'NotInjected' && entry.failures === 1 && entry.rehearsal.admission === undefined;
       if (!isEarly) entry.rehearsal = { ...entry.rehearsal, missingPullSecret: undefined, ...result };
     }
+    const endMs = clock.monotonicMs();
+    for (const entry of due) {
+      const retryMs = entry.failures === 0 ? INTERVAL_MS : FIRST_RETRY_MS * 2 ** (entry.failures - 1);
+      entry.dueMs = endMs + Math.min(INTERVAL_MS, retryMs);
+    }
     this.isRunning = false;
-    if (!stop.aborted) onResult();
+    if (!stop.aborted) requestReconcile(resultsOf(due) === before ? this.untilDueMs() : 0);
   }
 
   private async rehearse(

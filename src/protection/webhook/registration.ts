@@ -39,7 +39,7 @@ type ClusterName = Required<ObjectName>;
 
 export const WEBHOOK_TIMEOUT_SECONDS = 5;
 
-const CONFIGURATIONS: ResourceType<Configuration> = {
+export const CONFIGURATIONS: ResourceType<Configuration> = {
   group: 'admissionregistration.k8s.io',
   version: 'v1',
   plural: 'mutatingwebhookconfigurations',

@@ -15,8 +15,11 @@ export interface PodRun {
   readonly restarts: number;
 }
 
-/** `Ended`: a run has. `Ready`: a pod has become ready, or stopped being so. `Other`: rosters or findings may change. */
-export type PodChange = 'Ended' | 'Ready' | 'Other';
+/**
+ * `Ended`: a run has. `Ready`: a pod has become ready, or stopped being so. `Other`: rosters or findings may change.
+ * `Minor`: anything else, such as a label.
+ */
+export type PodChange = 'Ended' | 'Ready' | 'Other' | 'Minor';
 
 export interface PodWatchOptions {
   readonly client: KubeClient;
@@ -104,7 +107,7 @@ export class PodWatch {
     if (change.kind !== 'Updated') return change.kind === 'Added' && change.listed ? undefined : 'Other';
     if (isReady(pod) !== isReady(change.previous)) return 'Ready';
     const stateOf = ({ status }: Pod) => JSON.stringify([status?.podIP, status?.initContainerStatuses]);
-    return stateOf(pod) === stateOf(change.previous) ? undefined : 'Other';
+    return stateOf(pod) === stateOf(change.previous) ? 'Minor' : 'Other';
   }
 }
 

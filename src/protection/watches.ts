@@ -1,0 +1,106 @@
+import { startDeadline } from '../base/deadline.ts';
+import { limits } from '../base/limits.ts';
+import { KubeApiError } from '../kube/api-error.ts';
+import type { KubeClient, Selection } from '../kube/kube-client.ts';
+import type { ResourceType } from '../kube/object.ts';
+import { STALL_TIMEOUT_MS } from '../kube/watching/reflector.ts';
+import { parseWatchMessage, readLines } from '../kube/watching/watch-stream.ts';
+import { type Recent, RECHECK_MS, SLOW_RECHECK_MS } from './recent.ts';
+import type { WakeUps } from './wake-ups.ts';
+
+export type Watched = Selection & { readonly type: ResourceType };
+
+export interface WatchesOptions extends WakeUps {
+  readonly client: Pick<KubeClient, 'watch'>;
+  readonly stop: AbortSignal;
+  /** Shared by all clusters, so that connections remain for the watches without which the operator cannot work. */
+  readonly watchSlots: { free: number };
+}
+
+interface Watch {
+  /** Changes with the objects. Undefined unless the watch is open. */
+  revision?: number | undefined;
+  /** Monotonic. Infinity while it runs. */
+  retryAtMs: number;
+  cancel?: () => void;
+}
+
+const WATCH_SECONDS = 900;
+const REFUSED_RETRY_MS = 60_000;
+
+/** Keeps reads valid until a watch reports a change. What cannot be watched, as under an older role, is polled. */
+export class Watches {
+  private readonly options: WatchesOptions;
+  private readonly watches = new Map<string, Watch>();
+  private readonly used = new Set<Watch>();
+  private revision = 0;
+
+  constructor(options: WatchesOptions) {
+    this.options = options;
+  }
+
+  /** The result of `call` must depend only on `input` and the watched objects. */
+  async read<Value>(recent: Recent<Value>, of: readonly Watched[], input: unknown, call: () => Promise<Value>) {
+    const revisions = of.map((each) => this.watchOf(each).revision);
+    if (revisions.includes(undefined)) return await recent.get([input, revisions], RECHECK_MS, call);
+    try {
+      return await recent.get([input, revisions], SLOW_RECHECK_MS, call);
+    } catch (error) {
+      // No watch reports that a permission is back.
+      recent.forget();
+      throw error;
+    }
+  }
+
+  /** Ends the watches that no read has needed since the last call. */
+  closeUnused(): void {
+    for (const [key, watch] of this.watches) {
+      if (this.used.has(watch)) continue;
+      this.watches.delete(key);
+      watch.cancel?.();
+    }
+    this.used.clear();
+  }
+
+  private watchOf(watched: Watched): Watch {
+    const { clock, watchSlots } = this.options;
+    const key = JSON.stringify(watched);
+    const watch = this.watches.get(key) ?? { retryAtMs: -Infinity };
+    this.watches.set(key, watch);
+    this.used.add(watch);
+    if (clock.monotonicMs() >= watch.retryAtMs && watchSlots.free > 0) void this.run(watch, watched);
+    return watch;
+  }
+
+  private async run(watch: Watch, { type, ...selection }: Watched): Promise<void> {
+    const { client, clock, stop, watchSlots, noteChange } = this.options;
+    using silence = startDeadline(STALL_TIMEOUT_MS, `the silence of the watch of ${type.plural}`, stop);
+    const announce = (revision: number | undefined) => {
+      if (watch.revision === revision) return;
+      watch.revision = revision;
+      noteChange();
+    };
+    let retryAtMs = clock.monotonicMs() + RECHECK_MS;
+    watch.retryAtMs = Infinity;
+    watch.cancel = () => silence.cancel(new Error('the watch is not needed any more'));
+    watchSlots.free--;
+    try {
+      // Without a version it begins at the present state, so a read that follows misses nothing.
+      const from = { resourceVersion: '', timeoutSeconds: WATCH_SECONDS };
+      const body = await client.watch(type, selection, from, silence.signal);
+      announce(++this.revision);
+      for await (const line of readLines(body, limits.kubeObjectBytesMax)) {
+        silence.extend();
+        const { kind } = parseWatchMessage(line);
+        if (kind === 'Error' || kind === 'Malformed') break;
+        if (kind !== 'Bookmark') announce(++this.revision);
+      }
+    } catch (error) {
+      // The reads report what is wrong.
+      if (error instanceof KubeApiError) retryAtMs = clock.monotonicMs() + REFUSED_RETRY_MS;
+    }
+    watchSlots.free++;
+    watch.retryAtMs = retryAtMs;
+    announce(undefined);
+  }
+}
