@@ -45,9 +45,13 @@ undeploy:
 	-kubectl delete clusterrolebinding,rolebinding,clusterrole,role,validatingadmissionpolicybinding,validatingadmissionpolicy -A -l safekeeper.dev/volumes
 	kubectl delete pdb,configmap -A -l app.kubernetes.io/managed-by=safekeeper-operator
 
-## test: the whole test suite (FILE=test/domain for a part of it)
+## test: the quick tests of every folder, in five minutes (FILE=test/domain for all tests there, also the slow ones)
 test: test-tools build
-	@npx vitest run $(FILE) $(VITEST_ARGS)
+	@TEST_TIER=$(if $(FILE),all,quick) npx vitest run $(FILE) $(VITEST_ARGS)
+
+## test-all: also the files in test/slow.txt (TIER=slow for only those)
+test-all: test-tools build
+	@TEST_TIER=$(or $(TIER),all) npx vitest run $(FILE) $(VITEST_ARGS)
 
 ## test-real: what concerns the Kubernetes API, against a real kube-apiserver and etcd (needs micromamba, or KUBEBUILDER_ASSETS)
 test-real: test-tools build envtest
@@ -129,4 +133,4 @@ docs: test-tools build
 picture: node_modules/.installed
 	@npx tsx scripts/docs/picture.ts
 
-.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-release test-real test-node test-neon envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-all test-release test-real test-node test-neon envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

@@ -2,6 +2,7 @@ import { defineConfig, type TestUserConfig } from 'vitest/config';
 import { PATIENCE_MS } from './test/support/eventually.ts';
 import { filesWithOwnProcess } from './test/support/runner/own-process.ts';
 import Sequencer from './test/support/runner/sequencer.ts';
+import { filesOfTier } from './test/support/runner/tiers.ts';
 
 /** Nothing here, and no test, depends on how fast the machine is: these bounds only end what hangs. */
 export const COMMON: TestUserConfig = {
@@ -29,7 +30,8 @@ export const COMMON: TestUserConfig = {
 
 /** A project that has no number of its own follows `--maxWorkers`. */
 const PROJECT = { maxWorkers: 0 };
-const isolated = filesWithOwnProcess(import.meta.dirname);
+const files = filesOfTier(import.meta.dirname, process.env.TEST_TIER);
+const isolated = filesWithOwnProcess(import.meta.dirname, files);
 
 export default defineConfig({
   // `using` and `await using` are lowered: Node 20 does not parse them.
@@ -39,12 +41,10 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { ...PROJECT, name: 'shared', include: ['test/**/*.test.ts'], exclude: isolated, isolate: false },
+        test: { ...PROJECT, name: 'shared', include: files, exclude: isolated, isolate: false },
       },
       { extends: true, test: { ...PROJECT, name: 'isolated', include: isolated } },
     ],
-    // test/vitest.real.config.ts has those.
-    exclude: ['test/**/*.real.test.ts'],
     env: {
       // What is printed depends on it, and a bare machine has none.
       LC_ALL: 'C.UTF-8',

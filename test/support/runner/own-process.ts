@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** They fill the heap. */
@@ -16,11 +16,8 @@ const PROCESS_WIDE = [
  * The test files that get a process of their own. The others share one, which imports each module once: importing the
  * operator takes longer than the tests of most files.
  */
-export function filesWithOwnProcess(root: string): string[] {
-  return readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.test.ts'))
-    .map((path) => `test/${path}`)
-    .filter((path) => FOLDERS.test(path) || isProcessWide(readFileSync(join(root, path), 'utf8')));
+export function filesWithOwnProcess(root: string, files: readonly string[]): string[] {
+  return files.filter((path) => FOLDERS.test(path) || isProcessWide(readFileSync(join(root, path), 'utf8')));
 }
 
 function isProcessWide(source: string): boolean {
