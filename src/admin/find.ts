@@ -32,6 +32,14 @@ export async function findTimeline(
   throw await notFound(client, namespace, { ...target, kind: 'timeline' }, [], signal);
 }
 
+export async function listClusters({ client, namespace, signal }: Pick<Session, 'client' | 'namespace' | 'signal'>) {
+  const found: SafekeeperCluster[] = [];
+  const restart = () => void (found.length = 0);
+  for await (const each of listObjects<SafekeeperCluster>(client, CLUSTER_RESOURCE, { namespace }, signal, restart))
+    found.push(each);
+  return found;
+}
+
 /** The named cluster, or the only one of the namespace. */
 export async function findCluster(
   { client, namespace, signal }: Session,
@@ -43,10 +51,7 @@ export async function findCluster(
     if (found === undefined) throw await notFound(client, namespace, { kind: 'cluster', name }, [], signal);
     return found;
   }
-  const found: SafekeeperCluster[] = [];
-  const restart = () => void (found.length = 0);
-  for await (const each of listObjects<SafekeeperCluster>(client, CLUSTER_RESOURCE, { namespace }, signal, restart))
-    found.push(each);
+  const found = await listClusters({ client, namespace, signal });
   const [only, another] = found;
   if (only === undefined) throw badUsage(`namespace ${namespace} has no SafekeeperCluster`);
   if (another !== undefined)

@@ -20,6 +20,7 @@ import { findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
 import { whyNotRestartable } from './pods/restartable.ts';
 import { awaitsSuccessor } from './pods/steering.ts';
+import { hasStorageAccess } from './pods/storage-access.ts';
 import { rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
@@ -187,7 +188,9 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
       const backoff = backoffs.find(({ safekeeper }) => safekeeper === id);
       const failure = failureOf(pod, nextImageIn(observed));
       const stranding = knownStranding(observed, pod);
-      const outlook = { obstacle: whyNoRepair(observed, pod), stranding, backoff, failure };
+      const rehearsal = rehearsalOf(observed, pod);
+      const lacksStorageAccess = (rehearsal?.restore === 'Template' && !hasStorageAccess(rehearsal.next)) || undefined;
+      const outlook = { obstacle: whyNoRepair(observed, pod), stranding, backoff, failure, lacksStorageAccess };
       return id === undefined ? [] : [[id, outlook] as const];
     }),
   );

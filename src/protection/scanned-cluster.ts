@@ -13,6 +13,8 @@ export interface RepairOutlook {
   readonly obstacle: string | undefined;
   /** Why its next pod would not start. */
   readonly stranding?: string | undefined;
+  /** Set if its next pod gets `restore` from a template that gives it no access to remote storage. */
+  readonly lacksStorageAccess?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
   /** What its `restore` container has last failed at. */
   readonly failure?: RestoreFailure | undefined;

@@ -52,6 +52,8 @@ export interface RestoreContext {
   readonly transfers: TransferRegistry;
   readonly remoteStorage: RemoteStorage | undefined;
   readonly findRemoteTail?: FindRemoteTail | undefined;
+  /** Limits the probes of remote storage, each of which holds a segment in memory until it is planted. */
+  readonly probes: Semaphore;
   readonly clock: Clock;
   readonly log: Logger;
 }

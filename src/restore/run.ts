@@ -40,6 +40,8 @@ export interface RunOptions
 }
 
 const ALL_EMPTY = 'no safekeeper has a timeline, though the operator knows that there are some: look for their volumes';
+/** With two, segments and their garbage exceed the 128 MiB that a refill fits in. */
+const PROBES_AT_ONCE = 1;
 const RESCAN_FIRST_MS = 1_000;
 /** Also the time that a peer may need to notice that this disk is empty like its own. */
 export const RESCAN_MAX_MS = 2_000;
@@ -82,6 +84,7 @@ export class Run {
       readOwnership: async (id, signal) =>
         ownership === undefined ? 'NotConfigured' : await ownership.of(ownId, id, -Infinity, signal),
       claimDirectory: () => (claiming ??= options.own.claim(ownId)),
+      probes: new Semaphore(PROBES_AT_ONCE),
       permitsOf: (donor) => {
         const known = permits.get(donor) ?? new Semaphore(perDonorMax);
         permits.set(donor, known);

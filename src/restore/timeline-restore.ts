@@ -166,7 +166,8 @@ export class TimelineRestore implements AsyncDisposable {
     baseline: Baseline | undefined,
     signal: AbortSignal,
   ): Promise<TimelineOutcome> {
-    const { map, own, claimDirectory, findRemoteTail } = this.context;
+    const { map, own, claimDirectory, findRemoteTail, probes } = this.context;
+    using _permit = seed.isProbe === true ? await probes.acquire(signal) : undefined;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
     let tail: RemoteTail | undefined;
     try {

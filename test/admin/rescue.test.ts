@@ -1,6 +1,6 @@
 // @own-process
 import { expect, test } from 'vitest';
-import { annotations, TIMELINE_RESOURCE } from '../../src/api/names.ts';
+import { annotations, labels, TIMELINE_RESOURCE } from '../../src/api/names.ts';
 import type { SafekeeperTimeline } from '../../src/api/resources.ts';
 import { runKubectlPlugin } from '../../src/cli/program.ts';
 import { runHere } from '../support/cli/run-here.ts';
@@ -128,4 +128,84 @@ test('a rescue is cancelled, until its point of no return', async () => {
     code: 3,
     timelines: [{ problem: expect.stringContaining('no return') }],
   });
+});
+
+const phasesOf = (cluster: ExampleCluster) => objectsOf(cluster).map(({ status }) => status!.rescue!.phase);
+/** By uid, because the example cluster shows other names than it stores. */
+const edit = (cluster: ExampleCluster, uid: string | undefined, metadata: object) =>
+  cluster.change(({ kubernetes }) => {
+    const stored = kubernetes.list(TIMELINE_RESOURCE.plural).find((each) => each.metadata.uid === uid)!;
+    kubernetes.patch(TIMELINE_RESOURCE.plural, stored.metadata.name, { metadata });
+  });
+
+test.each(['a person', 'autoRescue'])('without an operator, --cancel withdraws what %s would begin', async (who) => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.loseDisks(1, 2, 3);
+  await cluster.pass(60);
+  await cluster.change(({ operator }) => operator.kill());
+  if (who === 'a person') await rescue(cluster, '--yes', '--timeout=2s');
+  else await cluster.change(({ resources }) => resources.edit({ pageservers: { autoRescue: true } }));
+  const cancelled = await rescue(cluster, '--cancel');
+  expect([cancelled.code, resultsOf(cancelled)]).toEqual([0, ['Cancelled', 'Cancelled', 'Cancelled']]);
+  await cluster.change(({ operator }) => operator.start());
+  await cluster.pass(90);
+  expect(phasesOf(cluster)).toEqual(['Planned', 'Planned', 'Planned']);
+  expect(resultsOf(await rescue(cluster, '--yes'))).toEqual(['Rescued', 'Rescued', 'Rescued']);
+});
+
+test('a mistyped cancel begins no rescue, and holds one that is under way', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.loseDisks(1, 2, 3);
+  await cluster.pass(60);
+  const { metadata, status } = objectsOf(cluster)[0]!;
+  const write = async (value: string | null) => {
+    await edit(cluster, metadata.uid, { annotations: { [annotations.rescue]: value } });
+    await cluster.pass(90);
+    return objectsOf(cluster)[0]!.status!;
+  };
+  const typo = `${status!.rescue!.id} --cancel`;
+  expect(await write(typo)).toMatchObject({
+    rescue: { phase: 'Planned' },
+    message: expect.stringContaining('ID cancel'),
+  });
+  await rescue(cluster, metadata.name, '--yes', '--timeout=2s');
+  const [phase] = phasesOf(cluster);
+  expect((await write(typo)).rescue).toMatchObject({
+    phase,
+    problem: expect.stringContaining('may be meant to end it'),
+  });
+  await write(null);
+  await cluster.until(() => phasesOf(cluster)[0] === 'Done');
+});
+
+test('no selector is ignored, and one that selects nothing is no all-clear', async () => {
+  await using hour = await beforeWorstHour();
+  const { cluster } = hour;
+  await cluster.loseDisks(1, 2, 3);
+  await cluster.pass(60);
+  const { metadata } = objectsOf(cluster)[0]!;
+  for (const flags of [[], ['--cancel'], ['--retire'], ['-l', `${labels.cluster}=main`]])
+    expect(await rescue(cluster, '--yes', '-l', `${labels.tenant}=typo`, ...flags)).toMatchObject({
+      code: 1,
+      errors: expect.stringContaining('with the labels'),
+    });
+  for (const words of [
+    ['rescue', '--yes', '-l', ' '],
+    ['rescue', '--yes', 'skt', ''],
+    ['--field-selector', `metadata.name=${metadata.name}`, 'rescue', '--yes'],
+    ['--limit=1', 'pause', '-l', `${labels.cluster}=main`],
+    ['-l', 'a=b', 'repair', '3', '--yes'],
+  ]) {
+    const { code } = await runHere([...words, '-n', 'neon'], { KUBECONFIG: cluster.kubeconfigPath }, runKubectlPlugin);
+    expect(code, words.join(' ')).toBe(2);
+  }
+  expect(decided(cluster)).toBe(0);
+  const { timelineId } = objectsOf(cluster)[0]!.spec;
+  // Like an object that a person has written.
+  await edit(cluster, metadata.uid, { labels: null });
+  const countOf = async (relation: string) =>
+    (await rescue(cluster, '--dry-run', '-l', `${labels.timeline}${relation}${timelineId}`)).timelines.length;
+  expect([await countOf('='), await countOf('!=')]).toEqual([1, 2]);
 });

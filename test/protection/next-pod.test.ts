@@ -244,3 +244,11 @@ test('a lone safekeeper is not restarted to show that it reaches peers', () => {
   expect(planned(threePods(restoring(RAN)), { settings }).restart?.cause).toBe('ProveRestore');
   expect(planned([pod(1, restoring(RAN))], { settings }).restart).toBeUndefined();
 });
+
+test.each([
+  ['Webhook', undefined],
+  ['Template', true],
+])('a container without a bucket from the %s keeps rescues from counting on the next one: %s', (restore, lacks) => {
+  const { outlooks } = planned(threePods(restoring(RAN)), { rehearsed: { restore, next: pod(1, restoring(RAN)) } });
+  expect(outlooks.get(1)!.lacksStorageAccess).toBe(lacks);
+});

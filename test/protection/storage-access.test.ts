@@ -1,7 +1,9 @@
+import jsonPatch from 'fast-json-patch';
 import { expect, test } from 'vitest';
+import { patchCommands } from '../../src/protection/check/patches.ts';
 import type { Container } from '../../src/protection/pods/pod.ts';
 import { injectionFor } from '../../src/protection/pods/restore-container.ts';
-import { storageAccessOf } from '../../src/protection/pods/storage-access.ts';
+import { hasStorageAccess, storageAccessOf } from '../../src/protection/pods/storage-access.ts';
 import { pod, viewOf } from '../support/protection/views.ts';
 
 const TABLE = "{bucket_name='wal', bucket_region='eu'}";
@@ -9,6 +11,7 @@ const secret = (key: string) => ({ secretKeyRef: { name: 's3', key } });
 const ENV = [
   { name: 'BUCKET', value: 'wal' },
   { name: 'STORAGE', value: TABLE },
+  { name: 'URL', valueFrom: secret('url') },
   { name: 'HIDDEN', valueFrom: secret('table') },
 ];
 
@@ -42,6 +45,45 @@ test.each([
   [['sh', '-c', `safekeeper --remote-storage="{bucket_name='$(cat /bucket)', bucket_region='eu'}"`]],
 ])('%j has none that restore could read', (command) => {
   expect(tableOf(...command)).toBeUndefined();
+});
+
+const call = (table: string) => `exec safekeeper -D /data --remote-storage="${table}"`;
+const [USED, OTHER] = [call(TABLE), call(TABLE.replace('wal', 'trial'))];
+
+test.each([
+  [`# ${OTHER}\n${USED}`, TABLE],
+  [`# don't\n${USED} # ${OTHER}`, TABLE],
+  [`ID=\${HOSTNAME##*-}; echo "a # b" $#; ${USED}`, TABLE],
+  [`# BUCKET=trial\n${call(TABLE.replace('wal', '$BUCKET'))}`, TABLE],
+  [`if true; then ${USED}; else ${call('$STORAGE')}; fi`, TABLE],
+  [`exec safekeeper -D /data # ${OTHER}`, undefined],
+  [`if false; then ${OTHER}; else ${USED}; fi`, undefined],
+  [`if false; then ${OTHER}; else ${call('`cat /table`')}; fi`, undefined],
+  [call(TABLE.replace('wal', '$OF_THE_IMAGE')), undefined],
+  [call(TABLE.replace('wal', '$(hostname)')), undefined],
+  [`safekeeper --remote-storage='{bucket_name="$BUCKET", bucket_region="eu"}'`, undefined],
+  [`export AWS_SECRET_ACCESS_KEY=$(cat /key); ${USED}`, undefined],
+])('restore gets the table that the script %j uses, or none', (script, table) => {
+  expect(tableOf('sh', '-c', script)).toBe(table);
+});
+
+test.each([
+  ['no bucket', 'exec safekeeper -D /data'],
+  ['an earlier bucket', OTHER],
+])("check's patch gives a template's container with %s what a new one gets", async (_, earlier) => {
+  const safekeeper = (script: string) => ({
+    command: ['sh', '-c', script],
+    env: [{ name: 'AWS_ACCESS_KEY_ID', valueFrom: secret('key') }],
+    envFrom: [{ secretRef: { name: 's3' } }],
+  });
+  const template = pod(1, { container: safekeeper(USED), spec: { initContainers: [injected(safekeeper(earlier))] } });
+  const set = { spec: { template } };
+  const patching = { client: { get: async () => set }, view: viewOf([template]), image: 'operator:1' };
+  expect(hasStorageAccess(template)).toBe(false);
+  const [command] = await patchCommands(patching as never);
+  jsonPatch.applyPatch(set, JSON.parse(/'(.*)'$/.exec(command!)![1]!.replaceAll("'\\''", "'")));
+  expect(template.spec.initContainers).toEqual([injected(safekeeper(USED))]);
+  expect([hasStorageAccess(template), await patchCommands(patching as never)]).toEqual([true, []]);
 });
 
 function injected(container: Partial<Container>) {

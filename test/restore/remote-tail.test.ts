@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseTypedTimeline } from '../../src/domain/ids.ts';
@@ -201,4 +201,24 @@ test("the safekeeper's credentials get their names back only when a rescue asks"
   expect(own()).toEqual([]);
   await find(ID, SEED, RECORD, new AbortController().signal);
   expect(own()).toEqual(['AWS_ACCESS_KEY_ID']);
+});
+
+test('only one probe at a time holds a segment in memory', async () => {
+  using data = temporaryData();
+  await using first = await startPeer(1, []);
+  await using second = await startPeer(2, []);
+  const ids = Array.from({ length: 8 }, (_, at) => parseTypedTimeline(TENANT, `${at + 1}`.repeat(32))!);
+  const positions = () => ({ baseline: RECORD, replicas: new Map() });
+  const told = { hasGeneration: true, isDeleted: false, acceptedLoss: 'x', positions, seed: SEED };
+  const timelines = new Map(ids.map((id) => [`${TENANT}/${id.timelineId}`, { ...told, id }]));
+  const isPlanted = ({ timelineId }) => existsSync(join(data.path, TENANT, timelineId, 'safekeeper.control'));
+  const held: number[] = [];
+  await run(data.path, [first, second], {
+    readTold: async () => ({ timelines, expectsTimelines: false }),
+    repair: ids,
+    onPartial: 'wait',
+    isManaged: true,
+    findRemoteTail: async () => void held.push(held.length + 1 - ids.filter(isPlanted).length),
+  } as never);
+  expect(held).toEqual(ids.map(() => 1));
 });

@@ -9,13 +9,21 @@ import { nameSafekeepers } from '../../status/model/words.ts';
 import { formatSeconds } from '../../terminal/quantities.ts';
 import { confirm, type Session } from '../session.ts';
 import { type Case, noteLines, planLines, progressLine, resultLines } from './lines.ts';
-import { type Choice, listTimelines, type Note, pauseAfterList, type Survey, survey } from './survey.ts';
+import {
+  type Choice,
+  hasOpenDecision,
+  listTimelines,
+  type Note,
+  pauseAfterList,
+  type Survey,
+  survey,
+} from './survey.ts';
 
 export interface RescueOptions extends Choice {
   /** Safekeepers that the person has given up. */
   readonly gone: readonly number[];
   readonly deleteOutdated: boolean;
-  /** `Cancel` ends rescues that are under way. `Retire` gives up timelines that cannot go on. */
+  /** `Cancel` ends rescues that are under way, or could begin without another word. `Retire` gives up timelines that cannot go on. */
   readonly order: 'Begin' | 'Cancel' | 'Retire';
   readonly dryRun: boolean;
   readonly yes: boolean;
@@ -47,9 +55,9 @@ export async function rescue(session: Session, options: RescueOptions): Promise<
   const say = (lines: readonly string[]) => {
     for (const line of lines) console[isJson ? 'warn' : 'print'](line);
   };
-  const { timelines, notes, restarting } = await survey(session, options, order !== 'Cancel');
+  const { timelines, notes, restarting, automatic } = await survey(session, options, order !== 'Cancel');
   let cases = timelines.flatMap((timeline) =>
-    order === 'Begin' ? caseOf(timeline, options, restarting) : (caseToEnd(timeline, order) ?? []),
+    order === 'Begin' ? caseOf(timeline, options, restarting) : (caseToEnd(timeline, order, automatic) ?? []),
   );
   say(
     cases.length + notes.length === 0
@@ -75,10 +83,17 @@ export async function rescue(session: Session, options: RescueOptions): Promise<
 }
 
 /** Undefined for a timeline that the order does not concern. */
-function caseToEnd(timeline: SafekeeperTimeline, order: 'Cancel' | 'Retire'): Case | undefined {
+function caseToEnd(
+  timeline: SafekeeperTimeline,
+  order: 'Cancel' | 'Retire',
+  automatic: Survey['automatic'],
+): Case | undefined {
   const { phase = 'Planned', refusal, isReplayed = false } = timeline.status?.rescue ?? {};
   if (order === 'Retire') return mayRetire(refusal) ? { timeline, result: 'Ready' } : undefined;
-  if (phase === 'Planned' || !isUnderWay({ phase })) return undefined;
+  if (phase === 'Planned' || !isUnderWay({ phase })) {
+    const mayBegin = hasOpenDecision(timeline) || automatic.has(timeline.spec.clusterRef.name);
+    return mayBegin ? { timeline, result: 'Ready' } : undefined;
+  }
   return mayCancel({ phase, isReplayed })
     ? { timeline, result: 'Ready' }
     : { timeline, result: 'Refused', note: { problem: 'It is past its point of no return.' } };
@@ -146,7 +161,8 @@ async function decide(
     if (!yes) await confirm(console, 'the word', order === 'Begin' ? 'rescue' : 'retire');
   }
   await mapBounded(ready, WRITES_AT_ONCE, async ({ timeline: { metadata, status } }) => {
-    const value = order === 'Begin' ? status?.rescue?.decision : `${status?.rescue?.id} ${order.toLowerCase()}`;
+    const value =
+      order === 'Begin' ? status?.rescue?.decision : `${status?.rescue?.id ?? ''} ${order.toLowerCase()}`.trim();
     const patch = { metadata: { uid: metadata.uid, annotations: { [annotations.rescue]: value } } };
     await client.mergePatch<SafekeeperTimeline>(TIMELINE_RESOURCE, metadata, patch, signal);
   });
@@ -171,7 +187,7 @@ async function follow(
     const cases = decided.map((before): Case => {
       if (before.result === 'Refused') return before;
       const now = progressOf(before.timeline, current.get(before.timeline.metadata.name));
-      if (order === 'Cancel' && now.result === 'Changed') return { ...now, result: 'Cancelled' };
+      if (order === 'Cancel' && isCancelled(before, now)) return { ...now, result: 'Cancelled' };
       if (now.note === undefined) problemsSinceMs.delete(before);
       else if (!problemsSinceMs.has(before)) problemsSinceMs.set(before, nowMs);
       const isLasting = nowMs - (problemsSinceMs.get(before) ?? nowMs) >= PROBLEM_MS_MAX;
@@ -183,6 +199,15 @@ async function follow(
     if (cases.every(({ result }) => result !== 'UnderWay') || nowMs - startedMs >= timeoutMs) return cases;
     await pauseAfterList(session, listedAtMs);
   }
+}
+
+/** A decision that was withdrawn in time needs no operator: none begins a rescue on an object that has changed since its read. */
+function isCancelled(before: Case, now: Case): boolean {
+  const [earlier, later] = [before, now].map(({ timeline }) => timeline.status?.rescue);
+  const { phase = 'Planned' } = later ?? {};
+  const isAtRest =
+    phase === 'Planned' || (phase === earlier?.phase && later?.id === earlier.id && !isUnderWay({ phase }));
+  return now.result === 'Changed' || (now.result !== 'Healed' && isAtRest);
 }
 
 function progressOf(decided: SafekeeperTimeline, timeline: SafekeeperTimeline | undefined): Case {

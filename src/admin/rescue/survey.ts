@@ -1,14 +1,13 @@
 import { findCondition } from '../../kube/reporting/conditions.ts';
-import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../api/names.ts';
+import { annotations } from '../../api/names.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
-import { badUsage } from '../../base/failure.ts';
+import { badUsage, Failure } from '../../base/failure.ts';
 import { countOf } from '../../base/text.ts';
-import type { Selection } from '../../kube/kube-client.ts';
-import type { KubeObject, ResourceType } from '../../kube/object.ts';
+import { parseDecision } from '../../domain/rescue/decision.ts';
 import { nameSafekeepers } from '../../status/model/words.ts';
-import { listObjects } from '../../status/objects/objects.ts';
+import { listTimelines as listSelected } from '../../status/objects/selector.ts';
 import type { Target } from '../../status/objects/targets.ts';
-import { findOne } from '../find.ts';
+import { findOne, listClusters } from '../find.ts';
 import { requireOperator } from '../require-operator.ts';
 import type { Session } from '../session.ts';
 
@@ -32,6 +31,8 @@ export interface Survey {
   readonly notes: readonly Note[];
   /** By cluster: the safekeeper whose pod the operator is restarting. */
   readonly restarting: ReadonlyMap<string, number | undefined>;
+  /** The clusters with `autoRescue`. */
+  readonly automatic: ReadonlySet<string>;
 }
 
 /** Without progress. Pods need this long to find that all disks are empty, and the operator to read them. */
@@ -41,17 +42,18 @@ const POLL_MS = { min: 1_000, max: 15_000 };
 const LISTING_SHARE_MAX = 1 / 6;
 const UNPROVEN_SHOWN_MAX = 10;
 
-/** Waits a while for plans that the operator is about to make. */
+/** Waits a while for plans that the operator is about to make. One that does not wait also finds decisions without a plan. */
 export async function survey(session: Session, { targets, selector }: Choice, waits: boolean): Promise<Survey> {
   const { clock, console } = session;
   const named = await Promise.all(targets.map((target) => findOne(session, target)));
   const isNamed = (kind: 'cluster' | 'timeline', name: string) =>
     named.some((each) => each.kind === kind && each.object.metadata.name === name);
   const isWhole = selector === undefined && named.every(({ kind }) => kind === 'cluster');
+  const isConcerned = (each: SafekeeperTimeline) => isInTrouble(each) || (!waits && hasOpenDecision(each));
   let fewest = { count: Infinity, atMs: clock.monotonicMs() };
   for (let isFirst = true; ; isFirst = false) {
     const listedAtMs = clock.monotonicMs();
-    const all = await listAll<SafekeeperCluster>(session, CLUSTER_RESOURCE, {});
+    const all = await listClusters(session);
     if (all.length === 0) throw badUsage(`namespace ${session.namespace} has no SafekeeperCluster`);
     const isChosen = ({ metadata, spec }: SafekeeperTimeline) =>
       named.length === 0 || isNamed('timeline', metadata.name) || isNamed('cluster', spec.clusterRef.name);
@@ -59,7 +61,7 @@ export async function survey(session: Session, { targets, selector }: Choice, wa
     const listed = await listTimelines(
       session,
       selector,
-      (each) => isChosen(each) && (isInTrouble(each) || isOutdated(each)),
+      (each) => isChosen(each) && (isConcerned(each) || isOutdated(each)),
     );
     const isOfNamed = (name: string) =>
       named.some(({ object }) => 'clusterRef' in object.spec && object.spec.clusterRef.name === name);
@@ -69,15 +71,21 @@ export async function survey(session: Session, { targets, selector }: Choice, wa
     const unlisted = isWhole ? clusters.reduce((sum, cluster) => sum + lostCountOf(cluster), 0) - listed.length : 0;
     const count = listed.filter((each) => !hasPlan(each) || isOutdated(each)).length + Math.max(0, unlisted);
     if (count > 0 && count < fewest.count) fewest = { count, atMs: clock.monotonicMs() };
-    const timelines = listed.filter(isInTrouble);
+    const timelines = listed.filter(isConcerned);
     // Having found nothing is no proof.
     const unproven =
       timelines.length > 0 ? [] : await findUnproven(session, clusters, isWhole ? undefined : { selector, isChosen });
     const isSettled = count + unproven.length === 0 && !clusters.some(isChanging);
     if (isSettled || !waits || clock.monotonicMs() >= fewest.atMs + SETTLE_MS_MAX) {
+      if (timelines.length === 0) await requireMatch(session, selector, all);
       const known = waits ? clusters.flatMap((cluster) => notesOn(session, cluster, isWhole)) : [];
       const restarting = new Map(clusters.map((cluster) => [cluster.metadata.name, restartedIn(cluster)]));
-      return { timelines, notes: known.length > 0 || !waits ? known : unproven, restarting };
+      return {
+        timelines,
+        notes: known.length > 0 || !waits ? known : unproven,
+        restarting,
+        automatic: automaticOf(clusters),
+      };
     }
     if (isFirst) console.warn('Waiting until the operator has read what is left…');
     await pauseAfterList(session, listedAtMs);
@@ -98,8 +106,6 @@ async function findUnproven(
     | { readonly selector: string | undefined; readonly isChosen: (timeline: SafekeeperTimeline) => boolean }
     | undefined,
 ): Promise<Note[]> {
-  const isProven = ({ status }: SafekeeperCluster | SafekeeperTimeline) =>
-    findCondition(status?.conditions, 'QuorumIntact')?.status === 'True';
   const isDoubted = (each: SafekeeperTimeline) =>
     part?.isChosen(each) === true && !isProven(each) && each.status?.rescue?.phase !== 'Retired';
   const doubted =
@@ -114,6 +120,33 @@ async function findUnproven(
   return notes.slice(0, UNPROVEN_SHOWN_MAX);
 }
 
+function isProven({ status }: SafekeeperCluster | SafekeeperTimeline): boolean {
+  return findCondition(status?.conditions, 'QuorumIntact')?.status === 'True';
+}
+
+/** Labels that select nothing may be mistyped. That is harmless only where nothing is lost: healthy timelines need no object. */
+async function requireMatch(session: Session, selector: string | undefined, clusters: readonly SafekeeperCluster[]) {
+  if (selector === undefined || (await listTimelines(session, selector, () => true)).length > 0) return;
+  const problem = `there is no timeline in namespace ${session.namespace} with the labels ${selector}`;
+  if (!clusters.every(isProven) || (await listTimelines(session, undefined, isInTrouble)).length > 0)
+    throw new Failure('NotFound', problem);
+  session.console.warn(`Warning: ${problem}.`);
+}
+
+/** Whether the annotation asks for something that the operator has yet to do, and that cannot be undone. */
+export function hasOpenDecision({ metadata, status }: SafekeeperTimeline): boolean {
+  const written = metadata.annotations?.[annotations.rescue];
+  if (written === undefined || written === status?.lastHandledRescue || status?.rescue?.phase === 'Retired')
+    return false;
+  return !['Cancel', 'SkipPartialSegments'].includes(parseDecision(written).order);
+}
+
+function automaticOf(clusters: readonly SafekeeperCluster[]): Set<string> {
+  return new Set(
+    clusters.flatMap(({ metadata, spec }) => (spec.pageservers?.autoRescue === true ? metadata.name : [])),
+  );
+}
+
 function restartedIn({ status }: SafekeeperCluster): number | undefined {
   const { repair } = status?.protection ?? {};
   return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true)
@@ -122,28 +155,14 @@ function restartedIn({ status }: SafekeeperCluster): number | undefined {
 }
 
 export async function listTimelines(
-  session: Session,
+  { client, namespace, signal }: Session,
   selector: string | undefined,
   fits: (timeline: SafekeeperTimeline) => boolean,
 ): Promise<SafekeeperTimeline[]> {
-  return await listAll(session, TIMELINE_RESOURCE, selector === undefined ? {} : { labelSelector: selector }, fits);
-}
-
-async function listAll<T extends KubeObject>(
-  { client, namespace, signal }: Session,
-  type: ResourceType<T>,
-  selection: Selection,
-  fits: (object: T) => boolean = () => true,
-): Promise<T[]> {
-  const found: T[] = [];
-  for await (const object of listObjects(
-    client,
-    type,
-    { ...selection, namespace },
-    signal,
-    () => void (found.length = 0),
-  ))
-    if (fits(object)) found.push(object);
+  const selection = selector === undefined ? { namespace } : { namespace, labelSelector: selector };
+  const found: SafekeeperTimeline[] = [];
+  for await (const each of listSelected(client, selection, signal, () => void (found.length = 0)))
+    if (fits(each)) found.push(each);
   return found;
 }
 

@@ -2,10 +2,14 @@ import type { Command, Option } from 'commander';
 
 // kubectl's ways to write flags, in the form that commander reads.
 
+const NARROWING = /^(-l|--(selector|field-selector|limit)(=|$))/;
+const READ_ONLY: ReadonlySet<string> = new Set(['status', 'check', 'inspect', 'report']);
+
 /**
  * The command line with its command first, so that every flag belongs to the command wherever it stands. `commands` are
  * the candidates; `root` knows the flags of a line without a command. Before a command that has no use for one of these,
- * it goes to `onIgnored`: a wrapper script may give them to every command.
+ * it goes to `onIgnored`: a wrapper script may give them to every command. One that narrows stays, so that a command which changes
+ * something refuses it.
  */
 export function commandFirst(
   argv: readonly string[],
@@ -22,7 +26,8 @@ export function commandFirst(
     if (word === 'help') return argv.slice(at);
     if (before.some((flag) => flag === '--version' || flag === '-V')) return ['--version'];
     const taken = singleFlags(before, [...command.options, ...root.options]).filter((flag) => {
-      const isIgnored = accepts(root, flag) && !accepts(command, flag);
+      const isBinding = NARROWING.test(flag[0] ?? '') && !READ_ONLY.has(word);
+      const isIgnored = !isBinding && accepts(root, flag) && !accepts(command, flag);
       if (isIgnored) onIgnored(flag.join(' '), word);
       return !isIgnored;
     });

@@ -21,6 +21,8 @@ export function addSeveral(command: Command, names: NameArgument): Command {
   return addNamespaceOptions(command.addArgument(names)).option(
     '-l, --selector <labels>',
     'timelines with these labels, instead of names',
+    // Each one narrows the choice.
+    (text: string, before?: string) => (before === undefined || before === '' ? text : `${before},${text}`),
   );
 }
 
@@ -43,6 +45,9 @@ export async function forEachChosen(
 }
 
 export function checkSelector(args: readonly string[], labelSelector: string): void {
+  // The API server would take blanks for everything.
+  if (/(^|,)\s*(,|$)/.test(labelSelector))
+    throw badUsage('--selector has an empty part: give labels such as key=value, separated by commas');
   const targets = parseTargets(args);
   checkScope({ namespace: '', labelSelector, targets });
   if (targets.kinds.includes('cluster')) throw badUsage('labels select timelines: write clusters by their names');

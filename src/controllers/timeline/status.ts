@@ -182,6 +182,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       state === 'Corrupt' && processStartedAt,
     ]),
     status.proposal?.id,
+    // Its author waits for a response, and no field has an annotation that is still open.
+    /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
     sorted(status.replacement),

@@ -22,6 +22,8 @@ const ORDERS: ReadonlyMap<string, RescueOrder> = new Map([
   ['skip-partial-segments', 'SkipPartialSegments'],
 ]);
 
+const TERM_OF_PLAN = /^(timeline=[0-9a-f]+|keep=[0-9a-f]+\/[0-9a-f]+|gone=\d+(,\d+)*|delete-outdated)$/;
+
 /** The value that carries the plan out. */
 export function decisionFor({ timelineId }: TenantTimelineId, { id, keepLsn, absent, deletes }: RescuePlan): string {
   return [
@@ -36,12 +38,26 @@ export function parseDecision(text: string): RescueDecision {
   const valuesOf = (name: string) => words.flatMap((word) => (word.startsWith(name) ? word.slice(name.length) : []));
   return {
     id,
-    order: [...ORDERS].find(([word]) => words.includes(word))?.[1] ?? 'Begin',
+    order: orderOf(id, [...new Set(words)]),
     timeline: valuesOf('timeline=')[0],
     keep: valuesOf('keep=')[0],
     gone: valuesOf('gone=').flatMap((ids) => ids.split(',')),
     deletesOutdated: words.includes('delete-outdated'),
   };
+}
+
+/** `cancel` counts in any company, because it gives nothing up. */
+function orderOf(id: string, words: readonly string[]): RescueOrder {
+  if ([id, ...words].includes('cancel')) return 'Cancel';
+  const [order, another] = words.filter((word) => !TERM_OF_PLAN.test(word));
+  const isRepeated = (name: string) => words.filter((word) => word.startsWith(name)).length > 1;
+  if (/[^0-9a-f]/.test(id) || another !== undefined || ['timeline=', 'keep='].some(isRepeated)) return 'Unclear';
+  return order === undefined ? 'Begin' : (ORDERS.get(order) ?? 'Unclear');
+}
+
+/** Whether its author may want the rescue to stop. */
+export function mayObject(decision: Pick<RescueDecision, 'order'> | undefined): boolean {
+  return decision?.order === 'Cancel' || decision?.order === 'Unclear';
 }
 
 /**
@@ -65,7 +81,7 @@ export function needsNobody(input: RescueInput, plan: RescuePlan): boolean {
   const { memory, observation, nowMs, replicas, policy, ancestry, decision } = input;
   return (
     policy.mode === 'Automatic' &&
-    decision?.order !== 'Cancel' &&
+    !mayObject(decision) &&
     plan.refusal === undefined &&
     plan.pageserverLsn !== undefined &&
     plan.foreignTerm === undefined &&

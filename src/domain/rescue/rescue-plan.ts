@@ -51,7 +51,8 @@ export interface RescueInput
   readonly decision?: { readonly id: string; readonly order: RescueOrder } | undefined;
 }
 
-export type RescueOrder = 'Begin' | 'Cancel' | 'Retire' | 'SkipPartialSegments';
+/** `Unclear`: the annotation has an unknown word, or words that contradict each other. */
+export type RescueOrder = 'Begin' | 'Cancel' | 'Retire' | 'SkipPartialSegments' | 'Unclear';
 
 export interface StorageReader {
   /** False while only the `restore` of its next pod would have access. */

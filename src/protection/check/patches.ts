@@ -1,10 +1,12 @@
 import { Failure } from '../../base/failure.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
 import { shellWord } from '../../base/text.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
-import { findRestore, hasPulled, mountsLedger, rosterVolume } from '../pods/layout.ts';
+import { findRestore, findSafekeeper, hasPulled, mountsLedger, readsRoster, rosterVolume } from '../pods/layout.ts';
 import { namePods, type Pod, workloadOf } from '../pods/pod.ts';
 import { injectionFor, injectionPatch, LEDGER_SOURCES, withoutInjection } from '../pods/restore-container.ts';
+import { storageAccessOf, storageReaderOf, withStorageAccess } from '../pods/storage-access.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isOutdated } from './earlier-releases.ts';
 
@@ -26,7 +28,7 @@ interface Source {
   readonly commandFor: (patch: readonly object[]) => string;
 }
 
-/** For each workload, the command that adds what the webhook would, or that replaces an outdated container's image. */
+/** For each workload, the command that adds what the webhook would, or that brings an outdated container up to date. */
 export async function patchCommands(patching: Patching): Promise<string[]> {
   const { view, image } = patching;
   const commands = new Set<string>();
@@ -53,10 +55,19 @@ export async function describeOutdated(patching: Patching): Promise<string[]> {
     const remedy = await remedyFor(patching, pod);
     podsByRemedy.set(remedy, [...(podsByRemedy.get(remedy) ?? []), pod]);
   }
-  return [...podsByRemedy].map(
+  const notes = [...podsByRemedy].map(
     ([remedy, pods]) =>
       `The restore container of ${namePods(pods)} is outdated (${pods.map(findRestore)[0]?.image}), and lacks the protections of later releases. ${remedy}`,
   );
+  const { pods, namespace } = patching.view;
+  const blind = pods.filter(
+    (pod) => readsRoster(pod) && !isOutdated(pod, patching.image) && storageReaderOf(pod)?.hasAccess === false,
+  );
+  if (blind.length > 0)
+    notes.push(
+      `The restore container of ${namePods(blind)} cannot read the safekeeper's remote storage, so a rescue would miss its partial segments. Apply what \`kubectl safekeepers check -n ${namespace} --patch\` prints.`,
+    );
+  return notes;
 }
 
 async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
@@ -76,8 +87,28 @@ async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
 }
 
 function updateCommand(pod: Pod, source: Source, image: string): string | undefined {
-  const patch = [...(isOutdated(pod, image) ? imagePatch(pod, source, image) : []), ...ledgerPatch(pod, source)];
+  const patch = [
+    ...(isOutdated(pod, image) ? imagePatch(pod, source, image) : []),
+    ...ledgerPatch(pod, source),
+    ...storagePatch(pod, source),
+  ];
   return patch.length === 0 ? undefined : source.commandFor(patch);
+}
+
+/** Gives the container the safekeeper's present remote storage, for rescues. */
+function storagePatch(pod: Pod, { spec, root }: Source): object[] {
+  const next = { ...pod, spec };
+  const [container, safekeeper] = [findRestore(next), findSafekeeper(next)];
+  const access = safekeeper !== undefined && readsRoster(next) ? storageAccessOf(safekeeper) : undefined;
+  if (container === undefined || access === undefined) return [];
+  const path = `${root}/spec/initContainers/${spec.initContainers?.indexOf(container)}`;
+  const wanted = withStorageAccess(container, access);
+  // The API server drops empty values.
+  const stored = (list: readonly object[] = []) => list.map((each) => ({ value: '', ...each }));
+  const changes = (['env', 'envFrom', 'volumeMounts'] as const)
+    .filter((field) => !semanticEqual(stored(container[field]), stored(wanted[field])))
+    .map((field) => ({ op: 'add', path: `${path}/${field}`, value: wanted[field] }));
+  return changes.length === 0 ? [] : [{ op: 'test', path: `${path}/name`, value: container.name }, ...changes];
 }
 
 /** Adds the ledger to the volume with the roster. */

@@ -22,8 +22,12 @@ export interface LayoutProblem {
 /** The program with a flag behind it. */
 const SAFEKEEPER_CALL = /(?:^|[\s/;])safekeeper[\s\\]+(?=-)/;
 
+/** A shell's comment, or in the group what can hide a `#`. */
+const COMMENT = /(\\.|'[^']*'|"(?:\\.|[^"\\])*")|(?<=^|[\s;&|(])#[^\n]*/gs;
+
+/** Without the comments of a script. */
 export function commandOf({ command = [], args = [] }: Container): string {
-  return [...command, ...args].join(' ');
+  return [...command, ...args].map((word) => (word.includes('#') ? word.replaceAll(COMMENT, '$1') : word)).join(' ');
 }
 
 /** Whether the spec shows the safekeeper's command line, which a script in the image would hide. */
@@ -63,7 +67,9 @@ export function flagValue(container: Container, flag: string): string | undefine
 
 /** Whether the container's script may give the variable another value. */
 export function mayAssign(container: Container, name: string): boolean {
-  return new RegExp(`${name}=|(^|[\\s;])(\\.|source|eval|read) `).test(commandOf(container));
+  return new RegExp(`${name}[:+]?=|(for|unset) ${name}\\b|(^|[\\s;])(\\.|source|eval|read) `).test(
+    commandOf(container),
+  );
 }
 
 export function declaredId(pod: Pod): number | undefined {

@@ -20,8 +20,11 @@ export interface PodStorageReader {
 type Variable = NonNullable<Container['env']>[number];
 
 const FLAG = '--remote-storage';
+const MENTION = /--remote-storage(?![\w-])/g;
 /** In a script: a table, or a variable that has one. */
-const IN_SCRIPT = /--remote-storage(?:=|[\s\\]+)["']?(\{(?:\$\{\w+\}|[^{}]){1,2000}\}|\$[({]?\w+[)}]?)/;
+const IN_SCRIPT = /^--remote-storage(?:=|[\s\\]+)(["']?)(\{(?:\$\{\w+\}|[^{}]){1,2000}\}|\$[({]?\w+[)}]?)/;
+/** What a script sets, no other container gets. */
+const OWN_CREDENTIALS = /\bAWS_\w*(ACCESS_KEY|PROFILE|ENDPOINT|ROLE|_FILE)\w*=/;
 const REFERENCE = /\$\((\w+)\)/g;
 const TABLE_LENGTH_MAX = 2_000;
 
@@ -38,6 +41,9 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
   // A bucket with neither is one of Google Cloud Storage.
   if (!/\bbucket_name\s*=/.test(table) || !/\b(bucket_region|endpoint)\s*=/.test(table)) return undefined;
   const variables = variablesFor(safekeeper, table);
+  const isUnset = ([, name]: RegExpExecArray) =>
+    (safekeeper.envFrom ?? []).length === 0 && variables.every((each) => each.name !== name);
+  if ([...table.matchAll(REFERENCE)].some(isUnset) || OWN_CREDENTIALS.test(commandOf(safekeeper))) return undefined;
   const files = variables.flatMap(({ name, value }) => (/^AWS_\w+_FILE$/.test(name) ? (value ?? []) : []));
   return {
     env: [...variables.map(inherit), own],
@@ -52,7 +58,7 @@ export function storageAccessOf(safekeeper: Container): StorageAccess | undefine
 /** Undefined unless the pod's `restore` container has that access, or the one that is injected today would. */
 export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   const [safekeeper, restore] = [findSafekeeper(pod), findRestore(pod)];
-  const hasAccess = restore?.env?.some(({ name }) => name === STORAGE_VARIABLE) === true;
+  const hasAccess = hasStorageAccess(pod);
   const isInjected = restore === undefined || readsRoster(pod);
   if (!hasAccess && (!isInjected || safekeeper === undefined || storageAccessOf(safekeeper) === undefined))
     return undefined;
@@ -60,13 +66,48 @@ export function storageReaderOf(pod: Pod): PodStorageReader | undefined {
   return { hasAccess, failure: failure?.reason === REMOTE_WAL_UNREADABLE ? failure : undefined };
 }
 
-/** With constants filled in, and other variables as `$(NAME)`. */
+/** Whether the pod's `restore` container is told the storage that its safekeeper uses. A template may have kept an earlier one. */
+export function hasStorageAccess(pod: Pod): boolean {
+  const tableIn = (env: readonly Variable[] = []) => env.findLast(({ name }) => name === STORAGE_VARIABLE);
+  const [safekeeper, told] = [findSafekeeper(pod), tableIn(findRestore(pod)?.env)];
+  if (safekeeper === undefined || told === undefined) return false;
+  const shown = tableIn(storageAccessOf(safekeeper)?.env);
+  // Where the spec shows no table, a person has set the variable. Among several, release 0.2.0 took the first.
+  return shown === undefined ? tablesOf(safekeeper).length <= 1 : shown.value === told.value;
+}
+
+/** The fields of a `restore` container with this access in place of an earlier one. */
+export function withStorageAccess({ env = [], envFrom = [], volumeMounts = [] }: Container, access: StorageAccess) {
+  const isOwn = (name = '') => name !== STORAGE_VARIABLE && !name.startsWith(INHERITED_PREFIX);
+  const isFree = ({ mountPath }: VolumeMount) => volumeMounts.every((each) => each.mountPath !== mountPath);
+  return {
+    env: [...env.filter(({ name }) => isOwn(name)), ...access.env],
+    envFrom: [...envFrom.filter(({ prefix }) => isOwn(prefix)), ...(access.envFrom ?? [])],
+    volumeMounts: [...volumeMounts, ...access.mounts.filter(isFree)],
+  };
+}
+
+/** Which branch of a script runs is unknown, so all have to agree. */
 function tableOf(container: Container): string | undefined {
+  const tables = tablesOf(container);
+  return tables.length === 1 ? tables[0] : undefined;
+}
+
+/** The different values of the flag. Undefined stands for those that the spec does not show. */
+function tablesOf(container: Container): Array<string | undefined> {
   const words = [...(container.command ?? []), ...(container.args ?? [])];
-  const given = words.includes(FLAG)
-    ? words[words.indexOf(FLAG) + 1]
-    : words.find((word) => word.startsWith(`${FLAG}=`))?.slice(FLAG.length + 1);
-  const written = given ?? tableInScript(container);
+  const written = words.flatMap((word, at) => {
+    if (word === FLAG) return [words[at + 1]];
+    if (word.startsWith(`${FLAG}=`)) return [word.slice(FLAG.length + 1)];
+    const script = commandOf({ name: container.name, command: [word] });
+    return [...script.matchAll(MENTION)].map(({ index }) => tableInScript(container, script.slice(index)));
+  });
+  if (container.env?.some(({ value = '' }) => value.search(MENTION) >= 0) === true) written.push(undefined);
+  return [...new Set(written.map((each) => withConstants(container, each)))];
+}
+
+/** Other variables stay as `$(NAME)`. */
+function withConstants(container: Container, written: string | undefined): string | undefined {
   if (written === undefined || written.length > TABLE_LENGTH_MAX) return undefined;
   const table = written.replaceAll(REFERENCE, (reference, name: string) => {
     const { value = reference } = container.env?.findLast((each) => each.name === name) ?? {};
@@ -75,14 +116,14 @@ function tableOf(container: Container): string | undefined {
   return table.length > TABLE_LENGTH_MAX ? undefined : table;
 }
 
-function tableInScript(container: Container): string | undefined {
-  const [, written] = IN_SCRIPT.exec(commandOf(container)) ?? [];
+function tableInScript(container: Container, fromFlag: string): string | undefined {
+  const [, quote, written] = IN_SCRIPT.exec(fromFlag) ?? [];
   const table = written
     ?.replaceAll(/\\?\n/g, ' ')
     .replaceAll('\\"', '"')
     .replaceAll(/\$(?:\{(\w+)\}|(\w+))/g, (reference, braced?: string, bare?: string) => {
       const name = braced ?? bare ?? '';
-      return mayAssign(container, name) ? reference : `$(${name})`;
+      return quote === "'" || mayAssign(container, name) ? reference : `$(${name})`;
     });
   // What a shell computes, or joins from differently quoted parts, is unknown.
   return table === undefined || /[$`]|"'|'"/.test(table.replaceAll(REFERENCE, '')) ? undefined : table;

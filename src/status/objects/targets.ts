@@ -25,6 +25,7 @@ const KINDS: ReadonlyArray<{ readonly kind: TargetKind; readonly names: Resource
  * singular, short name or kind, also with its group and version. Throws a Failure `BadUsage`.
  */
 export function parseTargets(args: readonly string[]): Targets {
+  if (args.includes('')) throw badUsage('a name must not be empty');
   const [first = '', ...rest] = args;
   const kinds = first.split(',').map(kindOf);
   if (!first.includes('/') && kinds.every((kind) => kind !== undefined)) {
@@ -59,10 +60,7 @@ export function parseOne(args: readonly string[]): Target {
 /** `NAME` or `TYPE/NAME`. Throws a Failure `BadUsage`. */
 function parseTarget(text: string): Target {
   const [type = '', name, ...more] = text.split('/');
-  if (name === undefined) {
-    if (text === '') throw badUsage('a name must not be empty');
-    return { kind: 'either', name: text };
-  }
+  if (name === undefined) return { kind: 'either', name: text };
   const kind = kindOf(type);
   if (kind === undefined) {
     throw badUsage(`"${type}" is no type that is known here: write skt/NAME for a timeline, skc/NAME for a cluster`);

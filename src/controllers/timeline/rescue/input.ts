@@ -120,6 +120,7 @@ function mayExclude({ observation }: Observed, managed: readonly SafekeeperId[])
 function findReaders({ cluster, timeline }: Observed, managed: readonly SafekeeperId[], hasLastingTombstones = false) {
   const readers = new Map<SafekeeperId, StorageReader>();
   for (const id of hasLastingTombstones ? [] : managed) {
+    if (cluster.repairOutlooks.of(id).lacksStorageAccess === true) continue;
     const { hasAccess, failure } = cluster.podOf(id)?.storageReader ?? {};
     const hasFailed = failure !== undefined && covers(failure, [formatTenantTimelineId(timeline)]);
     if (hasAccess !== undefined) readers.set(id, { hasAccess, problem: hasFailed ? failure.message : undefined });

@@ -15,7 +15,7 @@ import {
   type RescueStep,
 } from '../../../domain/rescue/rescue.ts';
 import type { Acted, Observed, Rescuing } from '../steps.ts';
-import { describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
+import { withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
 
 // How a rescue shows in a reconcile's result: planned, in progress, ended or retired.
 
@@ -62,9 +62,11 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
       ? describeLoss(observed, input, plan)
       : ordinary.message;
   const advised = { ...ordinary, message, remedy: isPast ? 'Rescue' : ordinary.remedy };
-  const note =
-    ignored === undefined ? '' : ` The annotation safekeeper.dev/rescue: "${ignored}" does not begin this plan.`;
-  return { ...acted, planned: { ...acted.planned, plan: { ...advised, message: advised.message + note } }, rescuing };
+  return {
+    ...acted,
+    planned: { ...acted.planned, plan: { ...advised, message: withIgnored(message, ignored) } },
+    rescuing,
+  };
 }
 
 /** `decided` is the entry of its plan. */

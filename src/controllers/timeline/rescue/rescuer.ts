@@ -3,7 +3,7 @@ import { earlierPlanOf, planEntry, type RescueEntry } from '../../../api/rescue.
 import { describeError, Failure } from '../../../base/failure.ts';
 import type { Logger } from '../../../base/log.ts';
 import type { Veto } from '../../../domain/recovery/actions.ts';
-import { decisionFor, judgeDecision, needsNobody, parseDecision } from '../../../domain/rescue/decision.ts';
+import { decisionFor, judgeDecision, mayObject, needsNobody, parseDecision } from '../../../domain/rescue/decision.ts';
 import {
   needsRescue,
   planRescue,
@@ -12,7 +12,7 @@ import {
   restartsOf,
 } from '../../../domain/rescue/rescue-plan.ts';
 import { isGivenUp, nextRescueStep, skipUpload } from '../../../domain/rescue/rescue-step.ts';
-import { beginRescue, isUnderWay, type Rescue, type RescueStep } from '../../../domain/rescue/rescue.ts';
+import { beginRescue, isUnderWay, mayCancel, type Rescue, type RescueStep } from '../../../domain/rescue/rescue.ts';
 import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import { type Acted, correlation, type Decision, type Observed } from '../steps.ts';
@@ -30,6 +30,7 @@ import { type Change, perform } from './perform.ts';
 import { inProgress, keepRetired, planned, retired, type Shown, withResult } from './progress.ts';
 import {
   describeMoveAway,
+  describeObjection,
   describeRefusal,
   describeReopen,
   describeStep,
@@ -97,7 +98,7 @@ export class Rescuer {
     isFresh: boolean,
     signal: AbortSignal,
   ): Promise<Acted> {
-    const { cluster, object } = observed;
+    const { object } = observed;
     const { plan, verdict, handled } = judgePlan(observed, input, isFresh);
     const entry = await entryOf(observed, input, plan, signal);
     const veto = this.options.veto(observed);
@@ -106,7 +107,7 @@ export class Rescuer {
     if (isDeleted || (mayAct && isGivenUp(input, plan.id, plan.refusal)))
       return retired(observed, acted.planned, { ...entry, refusal: plan.refusal });
     const isAutomatic = verdict !== 'Decided';
-    if (mayAct && (!isAutomatic || (cluster.spec.pageservers?.autoRescue === true && needsNobody(input, plan)))) {
+    if (mayAct && (!isAutomatic || (allowsAutoRescue(observed) && needsNobody(input, plan)))) {
       const rescue = skipUpload(input, beginRescue(input, plan));
       this.options.log.info({ ...correlation(observed), plan: planEntry(plan), isAutomatic }, 'Rescue started');
       const begun = inProgress(observed, acted.planned, input, { step: { kind: 'SaveState', rescue }, rescue }, entry);
@@ -130,7 +131,9 @@ export class Rescuer {
     signal: AbortSignal,
   ): Promise<Shown> {
     const veto = this.options.veto(observed);
-    const step = veto === undefined ? next : allowedUnder(veto, rescue, next);
+    const isDisputed = mayObject(input.decision) && isUnderWay(rescue) && mayCancel(rescue) && next.kind !== 'Reopen';
+    const step = veto === undefined && !isDisputed ? next : allowedUnder(veto, rescue, next);
+    if (isDisputed && step.kind === 'Wait') return { step, rescue, obstacle: describeObjection(observed, rescue) };
     switch (step.kind) {
       case 'SaveState':
         if (step.rescue.phase !== rescue.phase)
@@ -156,6 +159,12 @@ export class Rescuer {
         return await attempt(observed, input, rescue, step, signal);
     }
   }
+}
+
+/** An objection holds for as long as it is on the object, also one that Git has restored. */
+function allowsAutoRescue({ cluster, object }: Observed): boolean {
+  const written = parseDecision(annotationOf(object, annotations.rescue) ?? '');
+  return cluster.spec.pageservers?.autoRescue === true && !mayObject(written);
 }
 
 /** A void annotation is marked as handled, so that it fits no later plan. That gives this plan another id. */
@@ -190,7 +199,7 @@ async function entryOf(
 }
 
 /** What was changed for a moment is undone also during a pause, and a rescue can be cancelled then. */
-function allowedUnder(veto: Veto, rescue: Rescue, next: RescueStep): RescueStep {
+function allowedUnder(veto: Veto | undefined, rescue: Rescue, next: RescueStep): RescueStep {
   const held = { kind: 'Wait', on: 'Upload' } as const;
   if (veto === 'NotLeading') return held;
   if (next.kind === 'ResetGeneration') return next;

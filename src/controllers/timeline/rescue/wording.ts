@@ -1,3 +1,4 @@
+import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { nameAll } from '../../../base/text.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.ts';
@@ -127,6 +128,22 @@ export function describeUnreadStorage(
     problem: `Safekeeper ${step.id} cannot look for partial segments in remote storage. Correct that, or give up their commits with the command. ${why}`,
     command: `kubectl annotate --overwrite safekeepertimeline ${object?.metadata.name} -n ${cluster.namespace} safekeeper.dev/rescue='${rescue.id} skip-partial-segments'`,
   };
+}
+
+export function describeObjection({ cluster, object }: Observed, { id }: Rescue): Obstacle {
+  return {
+    problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to end it. Write "${id} cancel" for that, or remove the annotation to go on.`,
+    command: `kubectl safekeepers rescue skt/${object?.metadata.name} -n ${cluster.namespace} --cancel`,
+  };
+}
+
+/** Adds that the annotation does not begin the plan. A typing error comes first, because a long message is cut. */
+export function withIgnored(message: string, value: string | undefined): string {
+  if (value === undefined) return message;
+  const annotation = `The annotation safekeeper.dev/rescue: "${value}" does not begin this plan`;
+  return parseDecision(value).order === 'Unclear'
+    ? `${annotation}: it must be status.rescue.decision, "ID cancel" or "ID retire". ${message}`
+    : `${message} ${annotation}.`;
 }
 
 /** What the rescue does now, as the end of "The rescue …". */
