@@ -56,7 +56,7 @@ export interface StoredWal {
 
 const USUAL_SEGMENT_BYTES = 16 * 1024 * 1024;
 /** Objects that were copied together have about the same time, in any order. */
-const SAME_TIME_MS = 2_000;
+export const SAME_TIME_MS = 2_000;
 const CONTENT = /^[0-9A-F]{24}_([0-9]{1,20})_([0-9A-F]{16})_([0-9A-F]{16})$/;
 
 /** Reads names and sizes only. Failures are those of the remote storage. */

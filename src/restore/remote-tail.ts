@@ -10,6 +10,7 @@ import { LONG_PAGE_HEADER_BYTES, WAL_PAGE_BYTES } from '../safekeeper/wal/wal-pa
 import { partialSegmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
 import { UploadedObjects } from '../transfer/archive/remote-snapshot.ts';
 import type { SegmentFile } from '../transfer/timelines/create-timeline.ts';
+import { findReplacedLsn } from './replaced-segment.ts';
 
 /** The WAL in remote storage that continues a seed without a gap. */
 export interface RemoteTail {
@@ -45,12 +46,25 @@ export async function findRemoteTail(
     return verifyWal(objects, stretch, buffers, { breakCountMax: 1, oddityCountMax: 0 }, signal);
   };
   const fromLsn = startOf(seed.lsn);
-  const toLsn = ranges.find((range) => range.fromLsn <= seed.lsn && seed.lsn < range.toLsn)?.toLsn ?? fromLsn;
+  const logs = withoutStale(partials.filter((partial) => mayContinue(partial, seed, baseline)));
+  let toLsn = ranges.find((range) => range.fromLsn <= seed.lsn && seed.lsn < range.toLsn)?.toLsn ?? fromLsn;
+  for (const partial of logs) {
+    const segmentLsn = startOf(partial.flushLsn);
+    const replacedLsn = segmentLsn < toLsn ? await findReplacedLsn(storage, id, partial, seed.lsn, signal) : undefined;
+    const objects = new UploadedObjects(
+      storage,
+      id,
+      { fromLsn, toLsn: segmentLsn, walSegmentSize: SEGMENT_BYTES, partial },
+      signal,
+    );
+    if (replacedLsn === undefined || (await isFromBefore(objects, segmentLsn, baseline))) continue;
+    // A damaged upload differs too.
+    if ((await verify(objects, seed.lsn, partial.flushLsn)).endLsn > replacedLsn) toLsn = segmentLsn;
+  }
   const stored = { fromLsn, toLsn, walSegmentSize: SEGMENT_BYTES, partial: undefined };
   const whole = await verify(new UploadedObjects(storage, id, stored, signal), seed.lsn);
   // Earlier than their end if one of them is damaged, or of another history.
   const lastLsn = minLsn(toLsn, startOf(whole.breaks[0]?.lsn ?? toLsn));
-  const logs = withoutStale(partials.filter((partial) => mayContinue(partial, seed, baseline)));
   let best: { readonly endLsn: Lsn; readonly objects?: UploadedObjects } = { endLsn: whole.endLsn };
   for (const partial of logs.filter(({ flushLsn }) => startOf(flushLsn) === lastLsn)) {
     const limitLsn = soundEndOf(partial, logs, seed, baseline);

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { parseTypedTimeline } from '../../src/domain/ids.ts';
@@ -110,6 +110,34 @@ test('a whole segment of another history does not hide the partial one', async (
   uploadWhole(Buffer.alloc(SEGMENT_BYTES, 7));
   upload(1, 5, 20);
   expect(await taken()).toBe(20);
+});
+
+/** The first segment of a history that has records of this size behind the seed. */
+function forkedSegment(sizeBytes: number): Buffer {
+  const bytes = Buffer.alloc(2 * SEGMENT_BYTES);
+  const forked = [...records.slice(0, 6), ...Array.from({ length: 4 }, () => ({ kind: 'Data', sizeBytes }) as const)];
+  const options = { startLsn: START, segmentSize: SEGMENT_BYTES, pgVersion: 170_000, onRecord: () => undefined };
+  for (const piece of generateWal({ ...options, records: forked })) bytes.set(piece.bytes, Number(piece.lsn - ONE));
+  return bytes.subarray(0, SEGMENT_BYTES);
+}
+
+test.each([
+  ['a record that is cut off', 200_000],
+  ['sound records', 30_000],
+])('an old whole segment with %s behind the seed gives way to a partial one', async (_, sizeBytes) => {
+  uploadWhole(forkedSegment(sizeBytes));
+  upload(1, 5, 15);
+  expect(await taken()).toBe(15);
+});
+
+test('a whole segment does not give way to a partial one that is damaged, or older', async () => {
+  uploadWhole();
+  upload(1, 5, 20, 20, 15);
+  expect(await taken()).toBe(32);
+  uploadWhole(forkedSegment(200_000));
+  const later = new Date(Date.now() + 60_000);
+  utimesSync(join(objects(), nameOf(ONE)), later, later);
+  expect(await taken()).toBeUndefined();
 });
 
 test('of an earlier term only what it had committed is taken', async () => {

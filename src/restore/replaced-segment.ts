@@ -1,0 +1,39 @@
+import type { TenantTimelineId } from '../domain/ids.ts';
+import { type Lsn, lsn, maxLsn, minLsn } from '../domain/lsn.ts';
+import { SEGMENT_BYTES } from '../domain/rescue/seed.ts';
+import { type PartialUpload, SAME_TIME_MS } from '../inspect/remote-wal.ts';
+import type { RemoteStorage } from '../remote-storage/remote-storage.ts';
+import { remoteObjectKey } from '../safekeeper/control-file/uploaded-segment.ts';
+import { segmentFileName, segmentNumber, segmentStart } from '../safekeeper/wal/wal-segment.ts';
+
+// A timeline that went on in the middle of a segment leaves the whole segment of its old history in remote storage, until it has
+// filled its own. The records in there are sound, and its name has no term.
+
+const PIECE_BYTES = 1024 * 1024;
+
+/**
+ * The first position from `fromLsn` on at which the committed WAL of a partial segment differs from the whole segment of the same
+ * number. Undefined without one, and when the whole segment is the later upload.
+ */
+export async function findReplacedLsn(
+  storage: RemoteStorage,
+  id: TenantTimelineId,
+  { name, flushLsn, commitLsn, modifiedMs = Infinity }: PartialUpload,
+  fromLsn: Lsn,
+  signal: AbortSignal,
+): Promise<Lsn | undefined> {
+  const segment = segmentNumber(flushLsn, SEGMENT_BYTES);
+  const [startLsn, wholeName] = [segmentStart(segment, SEGMENT_BYTES), segmentFileName(segment, SEGMENT_BYTES)];
+  const end = Number(minLsn(commitLsn, flushLsn) - startLsn);
+  for (let position = Number(maxLsn(fromLsn, startLsn) - startLsn); position < end; position += PIECE_BYTES) {
+    const read = (object: string) =>
+      storage.read(remoteObjectKey(id, object), position, Math.min(PIECE_BYTES, end - position), signal);
+    const [whole, partial] = [await read(wholeName), await read(name)];
+    const at = partial.findIndex((byte, index) => byte !== whole[index]);
+    if (at < 0) continue;
+    for await (const object of storage.list(remoteObjectKey(id, ''), signal))
+      if (object.name === wholeName && (object.modifiedMs ?? 0) > modifiedMs + SAME_TIME_MS) return undefined;
+    return lsn(startLsn + BigInt(position + at));
+  }
+  return undefined;
+}
