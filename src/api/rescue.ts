@@ -260,7 +260,6 @@ export function rescueOf(entry: RescueEntry | undefined, notes: RescueNotes = {}
     deletes: entry.deletes.map(toSafekeeperId),
     isReplayed: entry.isReplayed ?? false,
     term: parseTerm(entry.term ?? '') ?? INITIAL_TERM,
-    foreignTerm: parseTerm(entry.foreignTerm ?? ''),
   };
 }
 
@@ -276,6 +275,7 @@ function boundPartsOf({
   committedLsn,
   pageserverLsn = '',
   lostBranches = [],
+  foreignTerm = '',
 }: RescueEntry): EarlierPlan {
   return {
     id,
@@ -283,6 +283,7 @@ function boundPartsOf({
     committedLsn: parseLsn(committedLsn) ?? INVALID_LSN,
     pageserverLsn: parseLsn(pageserverLsn),
     lostBranches: lostBranches as TimelineId[],
+    foreignTerm: parseTerm(foreignTerm),
   };
 }
 

@@ -1,8 +1,8 @@
 import { fenceTerm } from '../recovery/fence.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import type { RescueInput } from './rescue-plan.ts';
-import { presentOf, type Rescue, type RescueStep, save } from './rescue.ts';
-import { finish } from './take-over.ts';
+import { isSilent, presentOf, type Rescue, type RescueStep, save } from './rescue.ts';
+import { finish, requireQuorum, seededOf } from './take-over.ts';
 
 /**
  * Postgres starts only where the pageserver knows the previous record, and a crash makes it forget that. So the rescue is elected
@@ -13,10 +13,12 @@ export function append(input: RescueInput, rescue: Rescue): RescueStep {
   const { lsn, ownTerm } = rescue;
   if (pageserver.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
   if (pageserver.isStartable && pageserver.lowestLsn > lsn) return finish(input, rescue, rescue.compute);
-  const present = presentOf(input, rescue);
-  const silent = present.find(({ status }) => status?.timelineStartLsn !== lsn);
+  const silent = presentOf(input, rescue).find(isSilent);
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
-  const statuses = present.flatMap(({ status }) => status ?? []);
+  const withoutQuorum = requireQuorum(input, rescue);
+  if (withoutQuorum !== undefined) return withoutQuorum;
+  const seeded = seededOf(input, rescue);
+  const statuses = seeded.map(({ status }) => status);
   const written = statuses.filter(({ flushLsn }) => flushLsn > lsn);
   const highest = highestTerm(replicas);
   // Whoever was elected later has taken the record over, or has written others.
@@ -24,7 +26,7 @@ export function append(input: RescueInput, rescue: Rescue): RescueStep {
   if (isDeposed && written.length === 0) return save(rescue, { ownTerm: fenceTerm(highest, wallTimeMs) });
   const isOurs = written.every(({ lastLogTerm }) => lastLogTerm === ownTerm);
   if (isDeposed || !isOurs || statuses.every(({ commitLsn }) => commitLsn > lsn)) return { kind: 'Wait', on: 'Ingest' };
-  const ids = present.map(({ id }) => id);
+  const ids = seeded.map(({ id }) => id);
   return statuses.some(({ term }) => term < ownTerm)
     ? { kind: 'Fence', ids, term: ownTerm }
     : { kind: 'AppendRecord', ids, term: ownTerm, lsn, pgVersion: pageserver.pgVersion };

@@ -13,7 +13,7 @@ import { beginsEarlier, hasWal, relate, soundEnd } from '../replicas/history.ts'
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
-import { awaitsPageserver, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import { awaitsPageserver, hasFed, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
 import { isBeyond, isRelay, isSeed, SEGMENT_BYTES } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
@@ -34,6 +34,8 @@ export interface RescueInput
   readonly positionUnmovedMs: number;
   /** End of the whole segments in remote storage behind every replica; 0 without any. Undefined when no replica could look. */
   readonly remoteLsn: Lsn | undefined;
+  /** Whether the record at the pageserver's position ends behind the relay's WAL, by the length in its header. */
+  readonly isNextRecordCut?: boolean | undefined;
   /** The configuration that a new replica needs; undefined when there is one, and it is not known. */
   readonly membership: Membership | undefined;
   /** Members whose pod the operator can restart behind `restore`, which moves replicas to quarantine. */
@@ -110,7 +112,10 @@ export interface RescuePlan {
 }
 
 /** The plan or the abandoned rescue that the status has. */
-export type EarlierPlan = Pick<RescuePlan, 'id' | 'keepLsn' | 'committedLsn' | 'pageserverLsn' | 'lostBranches'>;
+export type EarlierPlan = Pick<
+  RescuePlan,
+  'id' | 'keepLsn' | 'committedLsn' | 'pageserverLsn' | 'lostBranches' | 'foreignTerm'
+>;
 
 /** A compute that has more WAL sends some within this time. */
 export const REFILL_STALL_MS = 5_000;
@@ -138,7 +143,7 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
 export function planRescue(input: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
   const { replicas, pageserver, remoteLsn, managed, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
-  const foreignTerm = foreignTermOf(input);
+  const foreignTerm = foreignTermOf(input) ?? earlierForeignTerm(input, earlier);
   const committedLsn = furthestCommit(input, foreignTerm, earlier);
   const { survivor, source, lsn, tailBytes } = chooseSource(input, foreignTerm, committedLsn);
   const plan = {
@@ -158,7 +163,10 @@ export function planRescue(input: RescueInput, salt = '', earlier?: EarlierPlan)
       survivor === undefined && status !== undefined && hasWal(status) && !managed.includes(id) ? id : [],
     ),
   };
-  return { ...plan, ...identify(input, plan, salt, earlier), refusal: refusalOf(input, plan) };
+  const refusal = refusalOf(input, plan);
+  // WAL behind a gap grows while its compute writes. The only decision, to retire the timeline, deletes none of it.
+  const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
+  return { ...plan, ...identify(input, bound, salt, earlier), refusal };
 }
 
 type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;
@@ -167,14 +175,18 @@ type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;
 function identify({ timeline, members, decision }: RescueInput, plan: Draft, salt: string, earlier?: EarlierPlan) {
   const { survivor, absent, deletes, pageserverLsn, lostBranches } = plan;
   const given = [members.sets.join('|'), members.membership.generation, absent.join('+'), deletes.join('+')];
-  const bound = [salt, survivor, ...given, lostBytesOf(plan), pageserverLsn === undefined];
+  const boundAt = (lsn: Lsn) => [salt, survivor, ...given, lostBytesOf({ ...plan, lsn }), pageserverLsn === undefined];
   const hash = (parts: readonly unknown[]) =>
     createHash('sha256').update(parts.join(' ')).digest('hex').slice(0, ID_HEX_DIGITS);
-  const idOf = (keepLsn: Lsn) => hash([...bound, formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
+  const idOf = (keepLsn: Lsn, lsn = plan.lsn) =>
+    hash([...boundAt(lsn), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
   if (earlier === undefined || earlier.keepLsn > plan.lsn) return { id: idOf(plan.lsn), keepLsn: plan.lsn };
   // Release 0.1.1 bound less. A decision that was given for the plan that it has stored still counts.
-  const isOfRelease = decision?.id === earlier.id && earlier.id === hash(bound) && lostBranches.length === 0;
-  return isOfRelease || earlier.id === idOf(earlier.keepLsn)
+  const isOfRelease =
+    decision?.id === earlier.id && earlier.id === hash(boundAt(plan.lsn)) && lostBranches.length === 0;
+  // The gain is either new commits, or a part of the loss.
+  const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) => earlier.id === idOf(earlier.keepLsn, lsn));
+  return isOfRelease || hasOnlyGained
     ? { id: earlier.id, keepLsn: earlier.keepLsn }
     : { id: idOf(plan.lsn), keepLsn: plan.lsn };
 }
@@ -282,6 +294,12 @@ export function foreignTermOf(input: RescueInput): Term | undefined {
     soundEnd(baseline, log) < log.flushLsn &&
     !beginsEarlier(log, baseline);
   return logs.find((log) => contradicts(log) || endsBeforePageserver(input, log))?.lastLogTerm;
+}
+
+/** A compute that writes again no longer ends before the pageserver. It stays foreign unless the pageserver takes its WAL. */
+function earlierForeignTerm({ replicas, ingested }: RescueInput, earlier: EarlierPlan | undefined): Term | undefined {
+  const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier?.foreignTerm);
+  return logs.some((log) => hasFed(log, ingested)) ? undefined : logs[0]?.lastLogTerm;
 }
 
 function endsBeforePageserver(

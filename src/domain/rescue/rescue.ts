@@ -16,11 +16,11 @@ import type { Seed } from './seed.ts';
 /** The phases, and those that may follow each. docs/internals/safety.md has the diagram. */
 export const TRANSITIONS = {
   Uploading: ['Feeding', 'Copying', 'Probing', 'Replaying', 'Seeding', 'Abandoned', 'Retired'],
-  Feeding: ['Uploading', 'Abandoned', 'Retired'],
+  Feeding: ['Uploading', 'Feeding', 'Abandoned', 'Retired'],
   Copying: ['Done', 'Abandoned', 'Retired'],
-  Probing: ['Uploading', 'Replaying', 'Seeding', 'Resuming', 'Abandoned', 'Retired'],
-  Replaying: ['Uploading', 'Seeding', 'Resuming', 'Abandoned', 'Retired'],
-  Seeding: ['Uploading', 'Resuming', 'Abandoned', 'Retired'],
+  Probing: ['Uploading', 'Feeding', 'Replaying', 'Seeding', 'Resuming', 'Abandoned', 'Retired'],
+  Replaying: ['Uploading', 'Feeding', 'Seeding', 'Resuming', 'Abandoned', 'Retired'],
+  Seeding: ['Uploading', 'Feeding', 'Resuming', 'Abandoned', 'Retired'],
   Resuming: ['Seeding', 'Resuming', 'Appending', 'Done', 'Abandoned', 'Retired'],
   Appending: ['Done', 'Abandoned', 'Retired'],
   Done: ['Resuming'],
@@ -210,6 +210,10 @@ export function presentOf({ members, observation }: RescueInput, { absent }: Res
       const isExcluded = answer?.kind === 'NotFound' && answer.isExcluded === true;
       return { id, answer, isExcluded, status: answer?.kind === 'Status' ? answer.status : undefined };
     });
+}
+
+export function isSilent({ answer }: Present): boolean {
+  return answer?.kind !== 'Status' && answer?.kind !== 'NotFound';
 }
 
 /** Whether the member has had its replica, unchanged, for that long. */

@@ -1,14 +1,16 @@
 import type { SafekeeperId } from '../ids.ts';
+import { mostAdvanced } from '../log-position.ts';
 import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { hasWal, soundEnd } from '../replicas/history.ts';
-import { hasFed, type PageserverPosition } from './pageserver.ts';
+import { hasWal, relate, soundEnd } from '../replicas/history.ts';
+import { hasFed, type PageserverPosition, reachesPageserver } from './pageserver.ts';
 import { REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
 import {
   COMPUTE_RECONNECT_MS,
   enter,
   hasWaited,
+  isSilent,
   msInPhase,
   type Present,
   presentOf,
@@ -41,7 +43,7 @@ interface Holder {
 export const FLUSH_MS_MAX = 25_000;
 /** Dropping records takes all timelines of the tenant back, so each first gets time to store that it agrees. */
 const DROP_AFTER_MS = FLUSH_MS_MAX + 5_000;
-const REPLAY_STALL_MS = 10_000;
+export const REPLAY_STALL_MS = 10_000;
 /** The last record in remote storage is cut off. A pageserver that stops further from the end may only be slow. */
 const LONG_RECORD_BYTES = 128n * 1024n;
 const REPLAY_UNMOVED_MS = 60_000;
@@ -58,6 +60,8 @@ export const upload = phase((scene) => {
     const relay = present.find(({ status }) => status !== undefined && isRelay(status));
     return plant(scene, rescue.isReplayed ? relay : undefined) ?? forceUpload(scene);
   }
+  if (!rescue.isReplayed && isRemoteWalForeign(scene))
+    return save(rescue, { isReplayed: true, remoteLsn: INVALID_LSN });
   const hasRemoteWal = !rescue.readsPartialSegments && (rescue.remoteLsn ?? INVALID_LSN) > position.lowestLsn;
   const next = rescue.isReplayed ? 'Seeding' : hasRemoteWal ? 'Replaying' : 'Probing';
   return awaitRefill(scene) ?? enter(input, rescue, next, { lsn: position.lowestLsn });
@@ -129,14 +133,14 @@ function phase(step: (scene: Scene) => RescueStep) {
     if (position.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
     if (membership === undefined) return { kind: 'Refuse', refusal: 'ConfigurationUnknown' };
     const present = presentOf(input, rescue);
-    const silent = present.find(({ answer }) => answer?.kind !== 'Status' && answer?.kind !== 'NotFound');
+    const silent = present.find(isSilent);
     if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
     const replicas = answersOf(observation).filter(({ id }) => present.some((each) => each.id === id));
     const { lsn, term, foreignTerm, absent: gone } = rescue;
     const relayUntilLsn = rescue.phase === 'Replaying' ? rescue.remoteLsn : undefined;
     const planted = { lsn, relayUntilLsn, term, foreignTerm, membership, pgVersion: position.pgVersion, gone };
     const scene = { input, rescue, position, present, replicas, seed: planted };
-    return followCompute(scene) ?? abandonIfOutdated(scene) ?? step(scene);
+    return followCompute(scene) ?? followNewWal(scene) ?? step(scene);
   };
 }
 
@@ -149,7 +153,9 @@ function phaseWithSeed(step: (scene: Scene, first: Present) => RescueStep) {
     const candidates = present.filter(({ status }) => status === undefined || !isBeyond(status, seed, input.baseline));
     const readers = candidates.filter(({ id }) => isProbedByRestore(rescue) && input.readers?.has(id) === true);
     const able = readers.length > 0 ? readers : candidates;
-    const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? able[0];
+    // A source would make a majority with another member's seed.
+    const source = able.find(({ id }) => id === rescue.source);
+    const first = able.find(({ status }) => status?.timelineStartLsn === seed.lsn) ?? source ?? able[0];
     return first === undefined ? enter(input, rescue, 'Abandoned') : step(scene, first);
   });
 }
@@ -158,19 +164,41 @@ function phaseWithSeed(step: (scene: Scene, first: Present) => RescueStep) {
 function followCompute(scene: Scene): RescueStep | undefined {
   const { input, rescue, present, replicas } = scene;
   const hasSeeds = rescue.phase !== 'Uploading' && rescue.phase !== 'Feeding';
-  if (!hasSeeds || !replicas.some(({ status }) => hasGoneOn(status, rescue))) return undefined;
+  if (!hasSeeds || !replicas.some(({ status }) => hasGoneOn(status, rescue) && !isFromBeforeLoss(scene, status)))
+    return undefined;
   const excluded = present.find(({ isExcluded }) => isExcluded);
   return plant(scene, excluded) ?? enter(input, rescue, 'Resuming');
 }
 
-/** A disk has come back, or a compute has refilled a replica: there is a better plan. */
-function abandonIfOutdated({ input, rescue, position, replicas }: Scene): RescueStep | undefined {
+/** If the pageserver has uploaded nothing, the seeds begin where the old replicas do. Only terms and the record tell them apart. */
+function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: ReplicaStatus): boolean {
+  if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
+  return hasWal(status) && status.lastLogTerm <= rescue.term && relate(baseline, status).kind !== 'Other';
+}
+
+/**
+ * A replica has more than the plan knew. A snapshot that `restore` has put back from quarantine becomes the source: that gives up
+ * nothing more. If a complete disk has come back, or a compute has refilled a replica, there is a better plan.
+ */
+function followNewWal(scene: Scene): RescueStep | undefined {
+  const { input, rescue, position, replicas } = scene;
   const { isReplayed, remoteLsn = INVALID_LSN, keepLsn, foreignTerm } = rescue;
   const lsn = maxLsn(maxLsn(position.highestLsn, keepLsn), isReplayed ? INVALID_LSN : remoteLsn);
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
     (status.lastLogTerm === foreignTerm && hasFed(status, input.ingested));
-  return replicas.some(isBetter) ? enter(input, rescue, 'Abandoned') : undefined;
+  const better = replicas.filter(isBetter);
+  const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
+  if (best === undefined) return undefined;
+  const canFeed = ({ id, status }: Holder) =>
+    input.managed.includes(id) &&
+    isFromBeforeLoss(scene, status) &&
+    status.lastLogTerm !== foreignTerm &&
+    status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
+    reachesPageserver(status, position);
+  return better.every(canFeed)
+    ? enter(input, rescue, 'Feeding', { source: best.id, keepLsn: soundEnd(input.baseline, best) })
+    : enter(input, rescue, 'Abandoned');
 }
 
 function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {
@@ -236,6 +264,14 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
   return replicas.find(({ id, status }) => id === rescue.source && soundEnd(input.baseline, status) >= rescue.keepLsn);
 }
 
+/** Whole segments name no term. Another history that has filled the pageserver's segment has also overwritten its upload. */
+function isRemoteWalForeign({ rescue, position, replicas }: Scene): boolean {
+  const size = BigInt(SEGMENT_BYTES);
+  return replicas.some(
+    ({ status }) => status.lastLogTerm === rescue.foreignTerm && status.commitLsn / size > position.lowestLsn / size,
+  );
+}
+
 function isSaved({ position, rescue }: Scene): boolean {
   return position.isUploaded || (rescue.keepsEmptyRecords && position.lowestLsn === rescue.lsn);
 }
@@ -264,7 +300,7 @@ function hasReplayEnded({ input, rescue, position: { lowestLsn } }: Scene, relay
     (relay.status?.isRead === true || (isShort && lowestLsn > rescue.lsn)) &&
     input.positionUnmovedMs >= (isShort ? REPLAY_STALL_MS : REPLAY_UNMOVED_MS) &&
     hasWaited(input, relay.id, lowestLsn > rescue.lsn ? 0 : REPLAY_UNMOVED_MS);
-  return leftBytes <= 0n || hasStopped;
+  return leftBytes <= 0n || input.isNextRecordCut === true || hasStopped;
 }
 
 /** Undefined when the member has the seed, or there is none. */

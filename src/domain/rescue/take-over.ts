@@ -7,12 +7,14 @@ import { highestTerm } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { branchesBeyond } from './branches.ts';
+import { reachesPageserver } from './pageserver.ts';
 import { foreignTermOf, type RescueInput, showsCompute } from './rescue-plan.ts';
 import {
   COMPUTE_RECONNECT_MS,
   type ComputeState,
   enter,
   hasWaited,
+  isSilent,
   msInPhase,
   type Present,
   presentOf,
@@ -100,7 +102,35 @@ function endWith(input: RescueInput, rescue: Rescue, compute: ComputeState | und
 export function finish(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
   const beyond = new Set(branchesBeyond(input.pageserver, rescue.lsn).map(({ timelineId }) => timelineId));
   const isLost = (id: TimelineId) => rescue.replacedBytes > 0n || (compute !== 'Resumed' && beyond.has(id));
-  return enter(input, rescue, 'Done', { compute, lostBranches: rescue.lostBranches.filter(isLost) });
+  return (
+    requireQuorum(input, rescue) ??
+    enter(input, rescue, 'Done', { compute, lostBranches: rescue.lostBranches.filter(isLost) })
+  );
+}
+
+/**
+ * Undefined if a compute can be elected: a majority has the seeds, and one of them reaches the pageserver. Lost seeds may have had
+ * commits, so that loss needs a new decision.
+ */
+export function requireQuorum(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+  const { members, ingested } = input;
+  const seeded = seededOf(input, rescue);
+  const isReached = seeded.some(({ status }) => ingested === undefined || reachesPageserver(status, ingested));
+  if (
+    isReached &&
+    areMajority(
+      seeded.map(({ id }) => id),
+      members.sets,
+    )
+  )
+    return undefined;
+  const silent = presentOf(input, rescue).find(isSilent);
+  return silent === undefined ? enter(input, rescue, 'Abandoned') : { kind: 'Wait', on: 'Member', id: silent.id };
+}
+
+/** The members with a seed, or with a replica that continues one. */
+export function seededOf({ observation, members }: RescueInput, { lsn }: Rescue) {
+  return answersOf(observation).filter(({ id, status }) => members.all.includes(id) && status.timelineStartLsn >= lsn);
 }
 
 /** What the replicas say of the compute that has written last. It is stored before they are replaced. */

@@ -4,7 +4,7 @@ import { answersOf, type Observation } from '../observation.ts';
 import { type Baseline, findContradiction } from '../replicas/baseline.ts';
 import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../replicas/history.ts';
 import type { Positions } from '../replicas/timeline-facts.ts';
-import type { Seed } from '../rescue/seed.ts';
+import { hasGoneOn, type Seed } from '../rescue/seed.ts';
 
 // What the operator's record says of the replicas of a stopped safekeeper ("One history" in docs/internals/safety.md).
 
@@ -30,6 +30,9 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
 export function hasMoreThanIsLeft(own: Log, baseline: Baseline, seed: Seed | undefined, peers: Observation): boolean {
   if (!hasWal(own) || soundEnd(baseline, own) < own.flushLsn || own.lastLogTerm === seed?.foreignTerm) return false;
   if (own.flushLsn <= maxLsn(seed?.lsn ?? INVALID_LSN, seed?.relayUntilLsn ?? INVALID_LSN)) return false;
+  // A compute that was elected on the seeds begins another history, even if it has written nothing yet.
+  if (seed !== undefined && answersOf(peers).some(({ status }) => !hasWal(status) && hasGoneOn(status, seed)))
+    return false;
   const whole = historyOf({ ...own, commitLsn: own.flushLsn });
   const logs = answersOf(peers).flatMap(({ status }) => (hasWal(status) ? status : []));
   return (seed !== undefined || logs.length > 0) && logs.every((log) => relate(whole, log).kind === 'Prefix');

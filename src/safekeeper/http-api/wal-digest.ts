@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { formatLsn, type Lsn } from '../../domain/lsn.ts';
 import type { HttpResponse } from '../../http/client.ts';
 import { parseErrorMessage } from './api.ts';
@@ -47,4 +48,11 @@ export function parseWalDigest(response: HttpResponse): WalDigest | undefined {
   if (response.status === 404 && message === undefined) return { kind: 'NotOffered' };
   if (response.status !== 500 || !UNREADABLE.test(message ?? '')) return undefined;
   return STORAGE_FAILS.test(message ?? '') ? { kind: 'Unreadable', isStorageFailing: true } : { kind: 'Unreadable' };
+}
+
+/** The content of a range of one byte. The HTTP API has no other way to read WAL that is only in remote storage. */
+export function byteOfDigest(digest: WalDigest): number | undefined {
+  if (digest.kind !== 'Read') return undefined;
+  const values = Array.from({ length: 256 }, (_, value) => value);
+  return values.find((value) => createHash('sha256').update(Uint8Array.of(value)).digest('hex') === digest.sha256);
 }

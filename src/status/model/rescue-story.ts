@@ -116,6 +116,9 @@ function whatIsUnknown(entry: RescueEntry) {
     mayLack &&
       (survivor !== undefined || readsPartialSegments !== true) &&
       'what partial segments in remote storage have: inspect --remote-storage shows that',
+    walLostBytes > 0 &&
+      (entry.restarts ?? []).length > 0 &&
+      'how much of that WAL sealed replicas in quarantine/ have: it is taken when their pods restart',
     absent.length > 0 && `what ${nameSafekeepers(absent)} may have`,
     pageserverLsn === undefined && 'whether the pageserver is ahead, so that no compute starts: set spec.pageservers',
   ];

@@ -205,6 +205,24 @@ test('a decision fits one timeline and the least that it keeps, and lasts while 
   expect(verdicts).toEqual(['Decided', 'Void', 'Void', 'Void']);
 });
 
+test('a decision lasts while its loss shrinks, and not when it grows', () => {
+  const { input, plan } = situation(ALL_LOST, { committedLsn: 5_000n });
+  const idWith = (committedLsn: bigint) =>
+    planRescue({ ...input, committedLsn, pageserver: position(2_000n) } as never, '', plan).id;
+  expect([idWith(5_000n) === plan.id, idWith(9_000n) === plan.id]).toEqual([true, false]);
+});
+
+test('a foreign compute that writes again leaves the plan as it is, until the pageserver takes its WAL', () => {
+  const planAt = (end: number, taken: bigint, earlier?: ReturnType<typeof planRescue>) => {
+    const each = at(end, { compute: 'Streaming' });
+    const pageserver = position(taken, { shortfall: { lsn: 1_000n, absent: [] } });
+    return planRescue(situation({ 1: each, 2: each, 3: LOST }, { pageserver }).input, '', earlier);
+  };
+  const idle = planAt(800, 1_000n);
+  expect(planAt(5_000, 1_000n, idle)).toMatchObject({ id: idle.id, foreignTerm: 3n, refusal: undefined });
+  expect(planAt(5_000, 4_000n, idle).foreignTerm).toBeUndefined();
+});
+
 test('a decision for a plan that release 0.1.1 has stored still counts, and only there', () => {
   const { input, plan } = situation(ALL_LOST);
   const [stored, decision] = [{ ...plan, id: '272ae12853b9' }, parseDecision('272ae12853b9')];

@@ -32,6 +32,28 @@ test('remote WAL is given up only if the pageserver is connected, and takes no m
   expect(step({ isRead: true })).toMatchObject({ kind: 'SaveState', rescue: { phase: 'Seeding' } });
 });
 
+test('more than a segment of remote WAL is given up only if it is one record that is cut off', () => {
+  const answers = { 1: changed(written(3 * SEGMENT, [0, 1_000]), { isRead: true }), 2: SEALED, 3: SEALED };
+  const step = (isNextRecordCut: boolean) =>
+    stepAt(answers, { ...REPLAYING, remoteLsn: BigInt(3 * SEGMENT) }, { isNextRecordCut });
+  expect(step(false)).toEqual({ kind: 'Wait', on: 'Replay' });
+  expect(step(true)).toMatchObject({ rescue: { phase: 'Seeding', lsn: 1_000n } });
+});
+
+test('a rescue ends only with a majority that reaches the pageserver', () => {
+  const seed = written(1_000, [3, 1_000]);
+  const step = (second: Answer, pageserver = position(1_000n), phase = 'Resuming') =>
+    stepAt({ 1: seed, 2: second, 3: SEALED }, { phase, term: 3n }, { pageserver });
+  const abandoned = { rescue: { phase: 'Abandoned' } };
+  expect(step(seed)).toMatchObject({ rescue: { phase: 'Done' } });
+  expect(step(SILENT)).toEqual({ kind: 'Wait', on: 'Member', id: 2n });
+  expect(step(SEALED)).toMatchObject(abandoned);
+  expect(step(seed, position(2_000n))).toMatchObject(abandoned);
+  const unstartable = position(1_000n, { isStartable: false });
+  expect(step(SEALED, unstartable, 'Appending')).toMatchObject(abandoned);
+  expect(step(seed, unstartable, 'Appending')!.rescue.ownTerm).toBeGreaterThan(3n);
+});
+
 test('a rescue is not abandoned while its tombstones would pass for a deletion', () => {
   const found = written(2_000, [3, 100]);
   const stored = { phase: 'Seeding', term: 3n };

@@ -30,6 +30,7 @@ test.each([
   ['more than the survivor', upTo(550), undefined, upTo(530), true],
   ['less than the survivor', upTo(550), undefined, upTo(560), false],
   ['more than a survivor that has gone on', upTo(550), undefined, written(540, [3, 100], [4, 500], [9, 530]), false],
+  ['more than a seed that has elected a compute', upTo(550), { lsn: 520n }, written(520, [4, 520], [5, 520]), false],
   ['nothing to compare with', upTo(550), undefined, LOST, false],
   ['another history', written(5_000, [3, 100], [5, 400]), { lsn: 300n }, LOST, false],
 ])('a sealed replica comes back from quarantine or not: %s', (_name, own, seed, peer, isPutBack) => {

@@ -8,7 +8,10 @@ import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
 import { hasWal } from '../../../domain/replicas/history.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
-import { borrowedBy } from '../../../domain/rescue/seed.ts';
+import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';
+import { byteOfDigest } from '../../../safekeeper/http-api/wal-digest.ts';
+import { REPLAY_STALL_MS } from '../../../domain/rescue/reseed.ts';
+import { borrowedBy, isRelay } from '../../../domain/rescue/seed.ts';
 import type { Observed } from '../steps.ts';
 
 // What a rescue asks safekeepers and the storage controller, beyond the replicas' statuses.
@@ -101,6 +104,27 @@ export async function findRemoteWal(
   } catch {
     signal.throwIfAborted();
     return undefined;
+  }
+}
+
+/** See `RescueInput.isNextRecordCut`. False while the pageserver advances, and when the relay does not say. */
+export async function findCutRecord(
+  { observation, cluster, timeline, rescue }: Observed,
+  pageserver: PageserverAnswer,
+  unmovedMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (rescue?.phase !== 'Replaying' || unmovedMs < REPLAY_STALL_MS) return false;
+  const relay = answersOf(observation).find(({ status }) => isRelay(status));
+  const client = relay === undefined ? undefined : cluster.safekeepers.get(relay.id)?.client;
+  if (pageserver.kind !== 'Position' || relay === undefined || client === undefined) return false;
+  const readByte = async (from: Lsn) =>
+    byteOfDigest(await client.walDigest(timeline, { from, until: lsn(from + 1n) }, limits.probeTimeoutMs, signal));
+  try {
+    return await isRecordCut(readByte, pageserver.lowestLsn, relay.status.flushLsn, relay.status.walSegmentSize);
+  } catch {
+    signal.throwIfAborted();
+    return false;
   }
 }
 

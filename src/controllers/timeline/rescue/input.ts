@@ -11,7 +11,7 @@ import type { PageserverReading } from '../../access/pageservers/positions.ts';
 import { annotationOf } from '../decisions.ts';
 import type { Decision, Observed } from '../steps.ts';
 import { ancestryOf } from './ancestry.ts';
-import { findLastingTombstones, findMembership, findRemoteWal } from './evidence.ts';
+import { findCutRecord, findLastingTombstones, findMembership, findRemoteWal } from './evidence.ts';
 
 // Gathers what the rules of domain/rescue ask for.
 
@@ -40,13 +40,14 @@ export async function gatherInput(
   const managed = cluster.spec.protection?.injectRestore === true ? members.all : [];
   const mayPlant = pageserver.kind === 'Position' && rescue?.survivor === undefined;
   const isFlushed = rescue !== undefined && msInPhase(input, rescue) >= FLUSH_MS_MAX;
-  const [remoteLsn, membership, hasLastingTombstones, emptyRecords] = await Promise.all([
+  const [remoteLsn, membership, hasLastingTombstones, emptyRecords, isNextRecordCut] = await Promise.all([
     mayPlant && (rescue?.phase ?? 'Probing') === 'Probing' ? findRemoteWal(observed, pageserver, signal) : undefined,
     mayPlant ? findMembership(observed, members, signal) : undefined,
     mayPlant && mayExclude(observed, managed) ? findLastingTombstones(observed, members, signal) : undefined,
     isFlushed && pageserver.kind === 'Position' && !pageserver.isUploaded
       ? cluster.pageservers?.uploads.judgeEmptyRecords(timeline, signal).catch(() => undefined)
       : undefined,
+    findCutRecord(observed, pageserver, unmovedMs, signal),
   ]);
   const given = pendingAnnotation(observed);
   return {
@@ -64,6 +65,7 @@ export async function gatherInput(
     readers: findReaders(observed, managed, hasLastingTombstones),
     hasLastingTombstones,
     emptyRecords,
+    isNextRecordCut,
     ancestry: ancestryOf(observed),
     decision: given === undefined ? undefined : parseDecision(given),
   };

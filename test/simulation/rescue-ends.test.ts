@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest';
+import { annotations } from '../../src/api/names.ts';
+import { type Hour, hour, TYPICAL } from './hour.ts';
+import { snapshotOf } from './neon/safekeeper.ts';
+
+// One decision is enough, and a rescue ends only where a compute can start.
+
+const ONE = { ...TYPICAL, timelines: 1 } as const;
+const ALL = [1, 2, 3];
+
+const entryOf = (it: Hour) => it.entryOf(it.timelines[0]!);
+
+async function untilPhase(it: Hour, ...phases: string[]): Promise<void> {
+  for (let tries = 0; tries < 3_000 && !phases.includes(entryOf(it)?.phase ?? ''); tries++) await it.world.pass(0.2);
+  expect(phases, it.describe()).toContain(entryOf(it)?.phase);
+}
+
+test.each([
+  { order: [3, 2, 1], hasUploaded: false },
+  { order: [1, 2, 3], hasUploaded: false },
+  { order: [2], hasUploaded: false },
+  { order: [1, 3, 2], hasUploaded: true },
+])('a rescue keeps the newest of the snapshots under the seals: %j', ({ order, hasUploaded }) =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    pageserver.hasRemoteStorage = false;
+    timeline.remoteEnd = 0;
+    if (hasUploaded) pageserver.upload();
+    for (const safekeeper of world.inService) world.backups.set(safekeeper, new Map());
+    let newest = 0;
+    for (const safekeeper of order.map((id) => world.neon.safekeeper(id))) {
+      await world.pass(5);
+      const snapshot = snapshotOf(safekeeper.disk);
+      // The control file lags behind the WAL.
+      snapshot.get(timeline)!.commit -= 2;
+      world.backups.set(safekeeper, snapshot);
+      newest = snapshot.get(timeline)!.log.end;
+    }
+    await world.pass(150);
+    await it.stopComputes();
+    it.strike(ALL, 'Snapshot', () => pageserver.crash());
+    await it.untilPlanned();
+    expect(world.neon.holdersOf(timeline)).toEqual([]);
+    it.decide();
+    await untilPhase(it, 'Done');
+    expect(world.neon.holdersOf(timeline)).toEqual(ALL);
+    await it.untilSafe();
+    await it.expectToGoOn(new Map([[timeline, newest]]));
+  }),
+);
+
+test('a rescue whose seeds are lost does not end, and asks again', () =>
+  hour(ONE, async (it) => {
+    const { world } = it;
+    await it.stopComputes();
+    it.strike(ALL);
+    const left = it.whatIsLeft();
+    await it.untilPlanned();
+    it.decide();
+    await untilPhase(it, 'Resuming');
+    for (const safekeeper of world.inService.slice(1)) {
+      safekeeper.lose(it.timelines[0]!);
+      world.restartContainer(safekeeper);
+    }
+    await untilPhase(it, 'Done', 'Planned');
+    expect(entryOf(it)?.phase).toBe('Planned');
+    await it.decideUntilSafe();
+    await it.expectToGoOn(left);
+  }));
+
+/** Its WAL gets past the pageserver's segment. Returns a plan that is a minute old. */
+async function writeAnotherHistory(it: Hour, how: 'Empty' | 'Snapshot') {
+  await it.stopComputes();
+  it.strike(ALL, how);
+  await it.untilPlanned();
+  await it.restartComputes(120);
+  const plan = entryOf(it)!;
+  await it.world.pass(70);
+  expect(entryOf(it), it.describe()).toMatchObject({ id: plan.id, phase: 'Planned' });
+  return plan;
+}
+
+test('a decision takes effect under a compute that writes another history, whose segments are not replayed', () =>
+  hour({ ...ONE, isProtected: false }, async (it) => {
+    const { decision, lsn } = await writeAnotherHistory(it, 'Empty');
+    it.world.resources.annotate(it.timelines[0]!, annotations.rescue, decision!);
+    await untilPhase(it, 'Done');
+    expect(entryOf(it)?.lsn).toBe(lsn);
+  }));
+
+test('a refused plan keeps its id while a compute writes WAL that the pageserver does not take', () =>
+  hour({ ...ONE, isProtected: false }, async (it) => {
+    expect((await writeAnotherHistory(it, 'Snapshot')).refusal).toBe('WalBehindGap');
+  }));
