@@ -7,6 +7,7 @@ import { CONTROLLER_URL, IDS, SPARE_ID, urlOf } from './neon.ts';
 import { ONE_NODE_HISTORIES } from './one-node.ts';
 import { REMOTE_WAL_HISTORIES } from './remote-wal.ts';
 import { RESCUE_HISTORIES } from './rescues.ts';
+import { ROLLBACK_HISTORIES } from './rollbacks.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
 
 export interface History extends SiteOptions {
@@ -332,4 +333,5 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   ...RESCUE_HISTORIES,
   ...REMOTE_WAL_HISTORIES,
   ...ONE_NODE_HISTORIES,
+  ...ROLLBACK_HISTORIES,
 };

@@ -53,8 +53,12 @@ export class Kubernetes {
     await until(`node ${name}`, () => this.call(`/api/v1/nodes/${name}`, 'PATCH', { spec: { taints: null } }));
   }
 
+  killOperator(): Promise<void> {
+    return kill(this.operator);
+  }
+
   async restartOperator(): Promise<void> {
-    await kill(this.operator);
+    await this.killOperator();
     const flags = ['--kubeconfig=operator-kubeconfig', '--no-leader-elect', `--webhook=${SYSTEM}-webhook`];
     this.operator = start('operator', [process.execPath, PROGRAM, 'operator', ...flags], { HOSTNAME: 'operator' });
   }

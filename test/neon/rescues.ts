@@ -264,6 +264,8 @@ const RESCUES: Readonly<Record<string, History>> = {
       await main.sql("select pg_logical_emit_message(false, 'empty', 'x', true)");
       await main.untilIngested();
       await main.kill();
+      // autoRescue needs a read of the timeline at rest.
+      await sleep(65);
       await strike(site, IDS);
       await untilLost(site);
       await site.untilWhole();

@@ -1,5 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { podMarks } from '../../src/api/protection.ts';
@@ -20,6 +20,24 @@ interface InitContainer {
   readonly env: ReadonlyArray<{ readonly name: string; readonly value?: string }>;
 }
 
+/** Brings a pod's projected volume up to date: its roster, and the keys of those of its ConfigMaps that exist. */
+async function project(kubernetes: Kubernetes, { metadata, spec }, directory: string): Promise<void> {
+  const sources = spec.volumes.flatMap(({ projected }) => projected?.sources ?? []);
+  const { items } = await until('the ConfigMaps', () => kubernetes.call('/api/v1/namespaces/default/configmaps'));
+  const files = new Map<string, Buffer>(
+    items
+      .filter((each) => sources.some(({ configMap }) => configMap?.name === each.metadata.name))
+      .flatMap(({ binaryData = {} }) => Object.entries(binaryData))
+      .map(([key, value]) => [key, Buffer.from(value, 'base64')]),
+  ).set('roster', Buffer.from(metadata.annotations?.[podMarks.roster] ?? ''));
+  mkdirSync(directory, { recursive: true });
+  for (const [name, bytes] of files) {
+    writeFileSync(`${directory}.new`, bytes);
+    renameSync(`${directory}.new`, join(directory, name));
+  }
+  for (const name of readdirSync(directory)) if (!files.has(name)) rmSync(join(directory, name));
+}
+
 /** A real safekeeper, and what StatefulSet and kubelet do for its pod. Without Kubernetes it is only the process. */
 export class Safekeeper {
   readonly id: number;
@@ -35,6 +53,7 @@ export class Safekeeper {
   private readonly connections = new Set<Socket>();
   /** Kept, so that they stay open. */
   private readonly stalled = new Set<Socket>();
+  private process: ChildProcess | undefined;
   private isCut = false;
   private isWanted = false;
   private running: Promise<void> | undefined;
@@ -84,9 +103,11 @@ export class Safekeeper {
     say(`safekeeper ${this.id} has ${snapshot === undefined ? 'lost its disk' : 'a volume from a snapshot'}`);
   }
 
-  /** Of a stopped safekeeper. */
+  /** Of one moment, as a volume snapshot is. */
   snapshot(): string {
+    this.process?.kill('SIGSTOP');
     cpSync(this.disk, `${this.disk}-snapshot`, { recursive: true });
+    this.process?.kill('SIGCONT');
     return `${this.disk}-snapshot`;
   }
 
@@ -123,11 +144,12 @@ export class Safekeeper {
     const { kubernetes, name } = this;
     const path = `${PODS}/${name}`;
     const setStatus = (status: object) => kubernetes?.call(`${path}/status`, 'PATCH', { status });
-    const roster = join(DIRECTORY, `roster-${this.id}`);
+    const volume = join(DIRECTORY, `projected-${this.id}`);
+    const roster = join(volume, 'roster');
+    let isInitialized = false;
     const readPod = async () => {
       const pod = await kubernetes?.call(path);
-      writeFileSync(`${roster}.new`, pod?.metadata.annotations?.[podMarks.roster] ?? '');
-      renameSync(`${roster}.new`, roster);
+      if (pod !== undefined && !isInitialized) await project(kubernetes!, pod, volume);
       return this.isWanted && (kubernetes === undefined || pod !== undefined);
     };
     /** False when the pod has ended first. */
@@ -150,6 +172,7 @@ export class Safekeeper {
     await readPod();
     const message = join(DIRECTORY, `termination-log-${this.id}`);
     if (init === undefined || (await follow(this.startContainer(init, roster, message)))) {
+      isInitialized = true;
       const terminated = init && {
         exitCode: 0,
         message: readFileSync(message, 'utf8'),
@@ -157,7 +180,8 @@ export class Safekeeper {
       };
       await setStatus({ phase: 'Running', ...initStatus({ terminated }) });
       let isReady = false;
-      await follow(start(name, this.command()), async () => {
+      this.process = start(name, this.command());
+      await follow(this.process, async () => {
         isReady ||=
           (await ask(`${urlOf(this.id)}/v1/status`)) &&
           (await setStatus({ conditions: [{ type: 'Ready', status: 'True' }] }));

@@ -1,0 +1,64 @@
+import { parseLsn } from '../../src/domain/lsn.ts';
+import type { History } from './histories.ts';
+import { say, sleep, until, within } from './machine.ts';
+import { IDS } from './neon.ts';
+import { untilPlanned } from './one-node.ts';
+import type { Site } from './site.ts';
+
+// All volumes go back to snapshots. Compute and pageserver die too, so only the operator's record shows that commits are missing.
+
+const ROLLBACK_S = 150;
+const WATCHED_S = 10;
+
+/** Each is newer than the one before. `rows` and `lsn` are the least that the last one has. */
+async function takeSnapshots(site: Site) {
+  const { main } = site;
+  const taken = { paths: [] as string[], rows: [] as number[], lsn: 0n };
+  for (const id of IDS) {
+    await main.commits();
+    taken.rows = [...main.rows];
+    taken.lsn = parseLsn(await main.sql('select pg_current_wal_flush_lsn()'))!;
+    await until('the WAL', async () => parseLsn((await main.replica(id)).flush_lsn)! >= taken.lsn);
+    taken.paths.push(site.safekeeper(id).snapshot());
+  }
+  return taken;
+}
+
+async function rollBack(site: Site, operator: 'Runs' | 'Restarts'): Promise<void> {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  const { paths, rows, lsn } = await takeSnapshots(site);
+  await sleep(ROLLBACK_S);
+  await Promise.all([main.kill(), neon.killPageserver(), operator === 'Restarts' && kubernetes.killOperator()]);
+  await Promise.all(IDS.map((id) => site.safekeeper(id).stop()));
+  for (const [at, id] of IDS.entries()) await site.safekeeper(id).replaceDisk(paths[at]);
+  site.measure('rows rolled back', main.rows.size - rows.length);
+  main.keepOnly(rows);
+  await Promise.all([neon.startPageserver(), operator === 'Restarts' && kubernetes.restartOperator()]);
+  await until('the webhook', () => site.safekeeper(1).wouldBeInjected());
+  await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
+  for (const id of IDS) site.check(!(await main.replica(id)), `the old disk of safekeeper ${id} can vote`);
+
+  const plan = await untilPlanned(site, main);
+  site.check(plan.walLostBytes > 0 && parseLsn(plan.committedLsn)! > lsn, `the plan is ${JSON.stringify(plan)}`);
+  const saysSafe = async () => (await kubernetes.clusterStatus()).message.startsWith('Safe');
+  site.check(!(await within(WATCHED_S, saysSafe)), 'the status says Safe before the rescue');
+  await kubernetes.command('rescue', '--yes');
+
+  const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
+  say(JSON.stringify(rescue));
+  site.check(rescue.walLostBytes > 0, 'the result states no loss');
+  for (const id of IDS) site.check(await main.replica(id), `the rescue has ended without safekeeper ${id}`);
+  await neon.killPageserver();
+  await neon.startPageserver();
+}
+
+const COMMON = { isRescue: true, isQuick: true, needsOperator: true };
+
+export const ROLLBACK_HISTORIES: Readonly<Record<string, History>> = {
+  'rescue: all volumes go back 150 s while the operator runs': { ...COMMON, play: (site) => rollBack(site, 'Runs') },
+  'rescue: all volumes go back 150 s while the operator restarts': {
+    ...COMMON,
+    play: (site) => rollBack(site, 'Restarts'),
+  },
+};
