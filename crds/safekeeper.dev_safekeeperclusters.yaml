@@ -290,7 +290,7 @@ spec:
                     autoRescue:
                       default: false
                       description: Whether a timeline whose quorum is lost goes on without a person, if that gives up nothing that is known to
-                        exist. A volume that is found later cannot join.
+                        exist, and it was seen at rest. A volume that is found later cannot join.
                       type: boolean
                     pods:
                       description: Their pods, in this namespace. When it and urls are absent, the storage controller names them.

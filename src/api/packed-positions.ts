@@ -4,7 +4,7 @@ import { generation } from '../domain/membership.ts';
 import type { Baseline } from '../domain/replicas/baseline.ts';
 import { TERMS_MAX } from '../domain/replicas/history.ts';
 import { type KnownPosition, migrateBaseline, type Positions } from '../domain/replicas/timeline-facts.ts';
-import { term } from '../domain/term.ts';
+import { term, type TermLsn } from '../domain/term.ts';
 
 // Positions as one line: in memory, in the ledger, in a status and in a roster. As objects they would take five times the space.
 
@@ -19,15 +19,17 @@ export function packPositions({ baseline, replicas }: Positions): string {
     if ('term' in at) parts.push(pack(id, at.commitLsn ?? 0, at.flushLsn, at.term, at.lastLogTerm, at.generation));
     else if (at.commitLsn !== undefined) parts.push(pack(id, at.commitLsn));
   }
+  // Earlier releases skip parts that have a name.
+  const { conflict, decidedLsn } = baseline ?? {};
+  if (decidedLsn !== undefined) parts.push(`d=${pack(decidedLsn)}`);
+  if (conflict !== undefined) parts.push(`f=${pack(...conflict.flatMap((side) => [side.term, side.lsn]))}`);
   return parts.join(' ');
 }
 
 /** Leaves out what is malformed. */
 export function unpackPositions(line: string): Positions {
-  const [first = [], ...rest] = line.split(' ').map((part) => {
-    const numbers = part.split(':');
-    return numbers.every((digits) => NUMBERS.test(digits)) ? numbers.map((digits) => BigInt(`0x${digits}`)) : [];
-  });
+  const parts = line.split(' ');
+  const [first = [], ...rest] = parts.map(numbersOf);
   const replicas = new Map<SafekeeperId, KnownPosition>();
   for (const [id, commit, flush = 0n, voted = 0n, logTerm = 0n, configured] of rest) {
     if (id === undefined || commit === undefined) continue;
@@ -42,7 +44,26 @@ export function unpackPositions(line: string): Positions {
           };
     replicas.set(id as SafekeeperId, { commitLsn: lsn(commit), ...log });
   }
-  return { baseline: unpackBaseline(first, replicas), replicas };
+  const baseline = unpackBaseline(first, replicas);
+  return { baseline: baseline && Object.assign(baseline, unpackNamed(parts)), replicas };
+}
+
+function unpackNamed(parts: readonly string[]): Partial<Baseline> {
+  const named = (name: string) => numbersOf(parts.find((part) => part.startsWith(name))?.slice(name.length) ?? '');
+  const [[decided], sides] = [named('d='), named('f=')];
+  return {
+    decidedLsn: decided === undefined ? undefined : lsn(decided),
+    conflict: sides.length === 4 ? termsOf(sides) : undefined,
+  };
+}
+
+function numbersOf(part: string): bigint[] {
+  const numbers = part.split(':');
+  return numbers.every((digits) => NUMBERS.test(digits)) ? numbers.map((digits) => BigInt(`0x${digits}`)) : [];
+}
+
+function termsOf(pairs: readonly bigint[]): TermLsn[] {
+  return pairs.flatMap((number, at) => (at % 2 === 0 ? [] : { term: term(pairs[at - 1] ?? 0n), lsn: lsn(number) }));
 }
 
 /** Whether two lines differ in more than the time of the last read, which also changes for a timeline at rest. */
@@ -75,9 +96,7 @@ function unpackBaseline(numbers: readonly bigint[], replicas: Positions['replica
   if (start === undefined || committed === undefined || common > U32_MAX) return undefined;
   const ofAll = { startLsn: lsn(start), commitLsn: lsn(committed), generation: generation(Number(common)) };
   if (end === undefined) return migrateBaseline(ofAll, replicas.values());
-  const terms = pairs
-    .slice(0, 2 * TERMS_MAX)
-    .flatMap((number, at) => (at % 2 === 0 ? [] : { term: term(pairs[at - 1] ?? 0n), lsn: lsn(number) }));
+  const terms = termsOf(pairs.slice(0, 2 * TERMS_MAX));
   return {
     ...ofAll,
     endLsn: lsn(end),

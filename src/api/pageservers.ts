@@ -21,7 +21,7 @@ export const pageserversSchema = withRule(
     autoRescue: flag()
       .describe(
         'Whether a timeline whose quorum is lost goes on without a person, if that gives up nothing that is known to ' +
-          'exist. A volume that is found later cannot join.',
+          'exist, and it was seen at rest. A volume that is found later cannot join.',
       )
       .prefault(false),
   }),

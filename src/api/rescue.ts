@@ -111,6 +111,11 @@ export const rescueSchema = z
       })
       .describe('What the positions of the plan mean in time, as far as that is known.')
       .optional(),
+    wasAtRest: flag()
+      .describe(
+        'Set in a plan if the operator has read a quorum shortly before the loss, and a pageserver that has run since has no later WAL.',
+      )
+      .optional(),
     restarts: ids().describe('Members whose pod the plan restarts.').optional(),
     lostBranches: atomicList(patterned(HEX_ID_FORM), LOST_BRANCHES_MAX)
       .describe(

@@ -98,6 +98,16 @@ const baselineSchema = z.object({
     .max(bounds.proposalIdLengthMax)
     .describe('Id of the last rescue, which has chosen this history.')
     .optional(),
+  conflict: atomicList(
+    z.object({
+      term: decimal().describe('Its first term.'),
+      lsn: lsn().describe('The end of its commits, when it was found.'),
+    }),
+    2,
+  )
+    .describe('Set while nobody has chosen between two committed histories that follow highestCommitLsn.')
+    .optional(),
+  decidedLsn: lsn().describe('Where a rescue or force-donor has last chosen the history.').optional(),
   replacedBytes: count()
     .describe(
       'Set while nobody has accepted that Neon went on in this history by itself: the known commits that it replaced.',

@@ -227,6 +227,32 @@ spec:
                       maxLength: 17
                       pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                       type: string
+                    conflict:
+                      description: Set while nobody has chosen between two committed histories that follow highestCommitLsn.
+                      items:
+                        properties:
+                          lsn:
+                            description: The end of its commits, when it was found.
+                            maxLength: 17
+                            pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                            type: string
+                          term:
+                            description: Its first term.
+                            maxLength: 20
+                            pattern: ^[0-9]+$
+                            type: string
+                        required:
+                          - term
+                          - lsn
+                        type: object
+                      maxItems: 2
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    decidedLsn:
+                      description: Where a rescue or force-donor has last chosen the history.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
                     generation:
                       description: Generation of their membership configuration, if they had one.
                       maxLength: 20
@@ -1015,6 +1041,10 @@ spec:
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
+                    wasAtRest:
+                      description: Set in a plan if the operator has read a quorum shortly before the loss, and a pageserver that has run
+                        since has no later WAL.
+                      type: boolean
                   required:
                     - id
                     - phase

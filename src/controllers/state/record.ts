@@ -9,6 +9,7 @@ import {
   type Positions,
   type MemberFacts,
 } from '../../domain/replicas/timeline-facts.ts';
+import type { QuorumRead } from '../../domain/rescue/last-commits.ts';
 import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import type { LedgerEntry } from '../../api/ledger.ts';
@@ -49,6 +50,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   private currentPacked = '-';
   private lastVerdict: TimelineVerdict | undefined;
   private lastReadAtMs = Number.NEGATIVE_INFINITY;
+  private quorumReadAtMs: number | undefined;
   private voidedAtMs: number | undefined;
 
   constructor(name: TimelineName, isInherited: boolean, observer: RecordObserver) {
@@ -84,6 +86,12 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   /** Monotonic time in ms at which the reads for the verdict began. */
   get readAtMs(): number {
     return this.lastReadAtMs;
+  }
+
+  /** Undefined once fewer replicas have shown a later commit. */
+  get quorumRead(): QuorumRead | undefined {
+    const [atMs, endLsn] = [this.quorumReadAtMs, this.positions.baseline?.endLsn];
+    return atMs === undefined || endLsn === undefined ? undefined : { atMs, endLsn };
   }
 
   /** Whether there is no verdict, or something has happened since that it does not know of. */
@@ -133,6 +141,11 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   /** A rescue has chosen where the timeline goes on. No replica is judged by its own past any more. */
   beginAnew(baseline: Baseline): void {
     this.learn({ memberFacts: { ...this.memberFacts, hollow: [] }, positions: { baseline, replicas: new Map() } });
+  }
+
+  /** `atMs` is wall time. */
+  noteQuorumRead(atMs: number | undefined): void {
+    this.quorumReadAtMs = atMs;
   }
 
   judge(verdict: TimelineVerdict, readAtMs: number): void {

@@ -10,7 +10,7 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { formatLsn, parseLsn } from '../../domain/lsn.ts';
 import { type Generation, generation } from '../../domain/membership.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
-import { parseTerm } from '../../domain/term.ts';
+import { parseTerm, type TermLsn } from '../../domain/term.ts';
 import { type KnownPosition, type MemberFacts, migrateBaseline } from '../../domain/replicas/timeline-facts.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { lossEntry, parseLosses } from './losses.ts';
@@ -69,14 +69,17 @@ export function factEntries(
 }
 
 function baselineEntry(baseline: Baseline): BaselineEntry {
-  const { terms, readAtMs, rescue, replacedBytes } = baseline;
+  const { terms, readAtMs, rescue, replacedBytes, conflict, decidedLsn } = baseline;
+  const termEntry = ({ term, lsn }: TermLsn) => ({ term: String(term), lsn: formatLsn(lsn) });
   return {
     startLsn: formatLsn(baseline.startLsn),
     commitLsn: formatLsn(baseline.commitLsn),
     generation: baseline.generation === 0 ? undefined : String(baseline.generation),
     highestCommitLsn: formatLsn(baseline.endLsn),
     highestCommitTerm: String(baseline.term),
-    terms: terms.length === 0 ? undefined : terms.map(({ term, lsn }) => ({ term: String(term), lsn: formatLsn(lsn) })),
+    terms: terms.length === 0 ? undefined : terms.map(termEntry),
+    conflict: conflict?.map(termEntry),
+    decidedLsn: decidedLsn === undefined ? undefined : formatLsn(decidedLsn),
     readAt: readAtMs === 0 ? undefined : formatTimestamp(readAtMs),
     rescue,
     replacedBytes: replacedBytes === undefined ? undefined : toCount(replacedBytes),
@@ -112,12 +115,18 @@ export function parseBaseline(entry: Partial<BaselineEntry>, replicas: Iterable<
   const ofAll = { startLsn, commitLsn, generation: parseGeneration(entry.generation) };
   const [endLsn, term] = [parseLsn(entry.highestCommitLsn ?? ''), parseTerm(entry.highestCommitTerm ?? '')];
   if (endLsn === undefined || term === undefined) return migrateBaseline(ofAll, replicas);
-  const { terms = [], readAt = '', rescue, replacedBytes } = entry;
+  const { terms = [], readAt = '', rescue, replacedBytes, conflict, decidedLsn = '' } = entry;
+  const parseTermLsn = (each: (typeof terms)[number]) => ({
+    term: parseTerm(each.term) ?? term,
+    lsn: parseLsn(each.lsn) ?? endLsn,
+  });
   return {
     ...ofAll,
     endLsn,
     term,
-    terms: terms.map((each) => ({ term: parseTerm(each.term) ?? term, lsn: parseLsn(each.lsn) ?? endLsn })),
+    terms: terms.map(parseTermLsn),
+    conflict: conflict?.map(parseTermLsn),
+    decidedLsn: parseLsn(decidedLsn),
     readAtMs: Date.parse(readAt) || 0,
     rescue,
     replacedBytes: replacedBytes === undefined ? undefined : BigInt(replacedBytes),

@@ -55,11 +55,11 @@ function lineOf({ baseline, replicas }: Positions, kept: string | undefined): st
 }
 
 function hasOnlyGrownLately(earlier: Baseline, baseline: Baseline): boolean {
-  const { startLsn, commitLsn, endLsn, generation, rescue, replacedBytes, readAtMs } = earlier;
+  const { startLsn, commitLsn, endLsn, generation, rescue, replacedBytes, conflict, decidedLsn, readAtMs } = earlier;
   const isRecent = endLsn === baseline.endLsn || Math.abs(baseline.readAtMs - readAtMs) < POSITIONS_AGE_MS_MAX;
   return (
     isRecent &&
-    isDeepStrictEqual({ ...baseline, startLsn, generation, rescue, replacedBytes }, baseline) &&
+    isDeepStrictEqual({ ...baseline, startLsn, generation, rescue, replacedBytes, conflict, decidedLsn }, baseline) &&
     commitLsn <= baseline.commitLsn &&
     endLsn <= baseline.endLsn
   );

@@ -6,7 +6,7 @@ import { outdatedMembers } from '../../domain/members/membership-change.ts';
 import { areMajority, USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { answersOf, hasAnswered, type Reading } from '../../domain/observation.ts';
 import type { Condition } from '../../domain/conditions/reasons.ts';
-import { highestTerm, witnessesOf } from '../../domain/recovery/recovery-intent.ts';
+import { hasWitnessBound, highestTerm, witnessesOf } from '../../domain/recovery/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { findBad, repairTarget } from '../../domain/replicas/repair.ts';
 import { mayServe, type Replica } from '../../domain/replicas/replica-state.ts';
@@ -40,6 +40,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
   const memberFacts = { ...learned, holders, ...replacement };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
+  followQuorum(observed, planned);
   record.learn({ memberFacts, losses, positions: learnPositions(record.positions, planned, clock.wallTimeMs()) });
   if (rescuing?.baseline !== undefined) record.beginAnew(rescuing.baseline);
 
@@ -57,6 +58,12 @@ export function judge(observed: Observed, acted: Acted): Judged {
   };
   record.judge(verdict, observed.readAtMs);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
+}
+
+function followQuorum({ record, clock }: Observed, { members, replicas, baseline }: Planned): void {
+  if (members !== undefined && hasWitnessBound(members, witnessesOf(replicas)))
+    record.noteQuorumRead(clock.wallTimeMs());
+  else if (baseline?.endLsn !== record.quorumRead?.endLsn) record.noteQuorumRead(undefined);
 }
 
 /** Of a timeline that is older than this operator, each member may have had a replica. The next operator has to know that. */

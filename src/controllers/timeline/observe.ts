@@ -67,7 +67,8 @@ function lastIngested({ cluster, timeline, status: { rescue } }: ReconcileContex
   const lsn = parseLsn(rescue?.pageserverLsn ?? '');
   const isOpen = rescue?.phase === 'Planned' || (rescue?.phase === 'Uploading' && rescue.isReplayed !== true);
   if (cluster.pageservers === undefined || !isOpen || lsn === undefined) return read;
-  const ingested = read ?? { lowestLsn: lsn, highestLsn: lsn };
+  const leftLsn = rescue.walLostBytes > 0 ? parseLsn(rescue.lsn) : undefined;
+  const ingested = { ...(read ?? { lowestLsn: lsn, highestLsn: lsn }), leftLsn };
   if (rescue.survivor !== undefined) return ingested;
   return { ...ingested, shortfall: { lsn, absent: rescue.absent.map(toSafekeeperId) } };
 }

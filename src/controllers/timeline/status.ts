@@ -173,6 +173,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     [status.members, status.holders, status.deletedOn, status.isDeletedAtController, status.remedy],
     // Absent in statuses of earlier versions, and 0/0 until a compute has written.
     [status.baseline?.startLsn, status.baseline?.generation, status.baseline?.rescue, status.baseline?.replacedBytes],
+    status.baseline?.conflict?.length,
     status.replicas?.map(({ safekeeperId, state, generation, lostSince, processStartedAt }) => [
       safekeeperId,
       state,

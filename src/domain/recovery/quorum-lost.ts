@@ -13,6 +13,9 @@ import { judgeReplicas, type Replica } from '../replicas/replica-state.ts';
 export const RESCUE_ADVICE =
   'Keep computes and pageservers running. Bring a lost disk back, or run "kubectl safekeepers rescue".';
 
+export const CONFLICT_ADVICE =
+  'Keep pageservers running, and run "kubectl safekeepers rescue". It keeps the history that the pageserver has.';
+
 /** What a decision risks while the pageserver's position is unknown. */
 export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): string {
   return ingested === undefined
@@ -40,7 +43,7 @@ export function planWithoutDonor(
     if (baseline !== undefined && older.every(({ status }) => isReplaced || isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
-        `All replicas were lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. ${RESCUE_ADVICE} If you delete this object instead, the current replicas are accepted as they are.`,
+        `A compute has gone on with replicas that were rolled back, or lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. ${RESCUE_ADVICE} If you delete this object instead, the current replicas are accepted as they are.`,
       );
     }
     return lost(

@@ -3,11 +3,13 @@ import {
   extendBaseline,
   extendByCompute,
   followPageserver,
+  followRepeatedTerm,
   judgeByBaseline,
   withoutOldHorizons,
 } from '../replicas/baseline.ts';
+import { describeConflict, findConflict, followConflict } from '../replicas/conflict.ts';
 import { soundEnd } from '../replicas/history.ts';
-import { answersOf } from '../observation.ts';
+import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { commitsWait } from './commits-wait.ts';
 import { planDeletion } from '../members/deletion.ts';
 import type { SafekeeperId } from '../ids.ts';
@@ -25,6 +27,7 @@ import { askController, controllerObjection } from '../members/ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
 import { describeInterruption, makeProposal, survivorDecision } from './proposal.ts';
 import {
+  CONFLICT_ADVICE,
   describeUnchecked,
   describeUnreachable,
   describeUploaded,
@@ -77,7 +80,7 @@ export interface Planned {
  */
 export function planRecovery(given: PlanInput): Planned {
   const statuses = answersOf(given.observation).map(({ status }) => status);
-  const input = { ...given, baseline: followPageserver(given.baseline, statuses, given.ingested) };
+  const input = { ...given, baseline: followNeon(given, statuses) };
   const resolution = resolveMembers(input.observation, input.sources);
   if (resolution.kind === 'MembersUnknown' || resolution.kind === 'GenerationConflict') {
     const replicas = judgeAll(input);
@@ -86,7 +89,16 @@ export function planRecovery(given: PlanInput): Planned {
     return { plan, members: undefined, replicas, baseline: input.baseline, donor: undefined };
   }
   const { members } = resolution;
-  const judged = extendBaseline(input.baseline, judgeMembers(input, members), input.wallTimeMs);
+  const byRecord = judgeMembers(input, members);
+  const logs = byRecord.flatMap(({ status }) => status ?? []);
+  const conflict = findConflict(
+    input.baseline,
+    logs,
+    hasWitnessBound(members, witnessesOf(byRecord)),
+    input.wallTimeMs,
+  );
+  if (conflict !== undefined) return planRecovery({ ...input, baseline: conflict });
+  const judged = extendBaseline(input.baseline, byRecord, input.wallTimeMs);
   const replicas = nameNotArrived(members, judged.replicas);
   const baseline = extendByCompute(judged.baseline, statuses, input.ingested);
   // A proposal names one donor, which must not change while a person decides.
@@ -102,6 +114,15 @@ export function planRecovery(given: PlanInput): Planned {
   const donor = isAnyLost ? chooseDonor(witnessesOf(replicas), donorTurn)?.id : undefined;
   const missed = dueDelivery(input, members, replicas);
   return { plan, members, replicas, baseline, donor, missed, commitsWait: isUrgent(input, members, replicas) };
+}
+
+/** The record after what Neon has done by itself, which cannot be undone. */
+function followNeon({ baseline, observation, recorded, ingested }: PlanInput, statuses: readonly ReplicaStatus[]) {
+  const followed =
+    baseline?.conflict === undefined
+      ? followRepeatedTerm(baseline, observation, recorded, ingested?.leftLsn)
+      : followConflict(baseline, statuses, ingested);
+  return followPageserver(followed, statuses, ingested);
 }
 
 function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Replica[]): boolean {
@@ -143,6 +164,8 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   }
   const deleted = planDeletion(input, members, replicas);
   if (deleted !== undefined) return deleted;
+  const conflict = describeConflict(input.baseline);
+  if (conflict !== undefined) return blocked('QuorumLost', `${conflict} ${CONFLICT_ADVICE}`, 'Rescue');
   const unfenced = planWithoutFence(input, members, replicas);
   if (unfenced !== undefined) return unfenced;
   // A rescue has given up the members that are away.

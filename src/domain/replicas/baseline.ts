@@ -1,8 +1,20 @@
 import { formatLsn, INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { type Generation, generation, INVALID_GENERATION, witnessBound } from '../membership.ts';
-import type { Observation, ReplicaStatus } from '../observation.ts';
+import { answersOf, type Observation, type RecordedReplica, type ReplicaStatus } from '../observation.ts';
 import { hasFed, type Ingested } from '../rescue/pageserver.ts';
-import { beginsEarlier, beginsLater, hasWal, type History, historyOf, latestOf, type Log, relate } from './history.ts';
+import type { TermLsn } from '../term.ts';
+import {
+  beginsEarlier,
+  beginsLater,
+  hasWal,
+  type History,
+  historyOf,
+  latestOf,
+  type Log,
+  PAGE_HEADER_BYTES_MAX,
+  relate,
+  writerAt,
+} from './history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 // Replicas that all went back in time, or that a compute has created again, agree with each other. Only what was read before
@@ -20,6 +32,10 @@ export interface Baseline extends History {
   readonly rescue?: string | undefined;
   /** Set from when Neon has gone on in this history by itself until that is accepted: the known commits that it has replaced. */
   readonly replacedBytes?: bigint | undefined;
+  /** Set while two committed histories follow `endLsn`: the first term of each, and the end of its commits. */
+  readonly conflict?: readonly TermLsn[] | undefined;
+  /** Where a person has last chosen the history. What has left it up to here is given up. */
+  readonly decidedLsn?: Lsn | undefined;
 }
 
 /** The record of a log that nothing is known of but what it says itself. */
@@ -42,8 +58,34 @@ export function followPageserver(
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
   const next = latestOf(related.filter((log) => beginsLater(log, known) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
-  const replacedBytes = (known.replacedBytes ?? 0n) + known.endLsn - next.sharedLsn;
+  const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
+  const replacedBytes = (known.replacedBytes ?? contested) + known.endLsn - next.sharedLsn;
   return { ...baselineFrom(next, known.readAtMs), generation: known.generation, rescue: known.rescue, replacedBytes };
+}
+
+/**
+ * Disks that went back to before the last term have lost its votes too, so a new compute gets that very term at that very position.
+ * When a compute fills them again and nothing of the term was left, nothing shows that it is the old one. So its commits count as replaced.
+ */
+export function followRepeatedTerm(
+  known: Baseline | undefined,
+  observation: Observation,
+  recorded: ReadonlyMap<Replica['id'], RecordedReplica>,
+  leftLsn: Lsn | undefined,
+): Baseline | undefined {
+  if (known === undefined || leftLsn === undefined || known.replacedBytes !== undefined) return known;
+  const lost = known.terms.find(({ lsn }) => lsn + PAGE_HEADER_BYTES_MAX >= leftLsn);
+  const having = answersOf(observation).filter(
+    ({ status }) => relate(known, status).sharedLsn > (lost?.lsn ?? known.endLsn),
+  );
+  const isFilled = having.every(
+    ({ id, status }) =>
+      recorded.get(id)?.isHollow === true && status.compute === 'Streaming' && status.term <= known.term,
+  );
+  const next = latestOf(having.map(({ status }) => status));
+  if (lost === undefined || next === undefined || !isFilled || next.flushLsn <= leftLsn) return known;
+  const { generation, rescue, readAtMs, endLsn } = known;
+  return { ...baselineFrom(next, readAtMs), generation, rescue, replacedBytes: endLsn - lost.lsn };
 }
 
 /** Why a replica with this log must not vote, if the record shows that. */
@@ -68,7 +110,10 @@ export function judgeByBaseline(
     baseline.replacedBytes === undefined
       ? undefined
       : 'a compute has begun another history on it, without the last commits of the one before';
-  const single = doubt(replicas, ({ status }) => findContradiction(baseline, status) ?? replaced);
+  const single = doubt(
+    replicas,
+    ({ status }) => findContradiction(baseline, status) ?? replaced ?? describeSide(baseline, status),
+  );
   // While one has it all, another may begin later, because a compute has refilled it, or get its configuration again.
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
@@ -121,6 +166,7 @@ export function extendByCompute(
   statuses: readonly ReplicaStatus[],
   ingested: Ingested | undefined,
 ): Baseline | undefined {
+  if (known?.conflict !== undefined) return known;
   if (ingested === undefined || ingested.lowestLsn <= (known?.endLsn ?? INVALID_LSN)) return known;
   const furthest = statuses.reduce((far, { flushLsn }) => maxLsn(far, flushLsn), INVALID_LSN);
   const told = statuses.find(({ termHistory }) => (termHistory?.at(-1)?.lsn ?? INVALID_LSN) > furthest);
@@ -147,7 +193,7 @@ export function withAllMembers(baseline: Baseline, witnesses: readonly Witness[]
 
 /** The record after a person has accepted that the timeline goes on from this log. */
 export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: number): Baseline {
-  const next = baselineFrom(log, wallTimeMs);
+  const next = { ...baselineFrom(log, wallTimeMs), decidedLsn: log.flushLsn };
   if (known === undefined) return next;
   const { generation, rescue } = known;
   return { ...next, commitLsn: minLsn(known.commitLsn, next.endLsn), generation, rescue };
@@ -185,6 +231,12 @@ function doubt(replicas: readonly Replica[], whyHollow: (witness: Witness) => st
 /** Whether a compute has created the timeline anew, with WAL that begins where a pageserver ended. */
 export function isCreatedAgain({ timelineStartLsn }: Log, { startLsn }: Baseline): boolean {
   return startLsn !== INVALID_LSN && timelineStartLsn > startLsn;
+}
+
+function describeSide({ conflict, endLsn }: Baseline, { termHistory = [], flushLsn }: Log): string | undefined {
+  if (conflict === undefined) return undefined;
+  const writer = flushLsn > endLsn ? writerAt(termHistory, endLsn) : undefined;
+  return `of the two histories after ${formatLsn(endLsn)} it has ${writer === undefined ? 'neither' : `that of term ${writer.term}`}`;
 }
 
 function describeLaterStart({ timelineStartLsn }: Log, { startLsn }: Baseline): string {

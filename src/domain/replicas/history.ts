@@ -54,6 +54,31 @@ export function relate(history: History, log: Log): Relation {
   return { kind: sharedLsn === history.endLsn ? 'Extension' : 'Prefix', sharedLsn };
 }
 
+/** Where two committed logs part. Each side has the term that wrote its next record, and the end of its commits. */
+export interface Fork {
+  readonly lsn: Lsn;
+  readonly own: TermLsn;
+  readonly other: TermLsn;
+}
+
+/** Undefined unless the log has committed other WAL than the history, after a common beginning. */
+export function forkFrom(history: History, log: Log): Fork | undefined {
+  if (beginsLater(log, history) || beginsEarlier(log, history)) return undefined;
+  const [terms, endLsn] = [termsOf(log, history), minLsn(log.commitLsn, log.flushLsn)];
+  const lsn = findFork(history.terms, terms, minLsn(endLsn, history.endLsn));
+  if (lsn === undefined) return undefined;
+  const [own, other] = [writerAt(history.terms, lsn), writerAt(terms, lsn)];
+  if (own === undefined || other === undefined || own.term === other.term) return undefined;
+  return { lsn, own: { term: own.term, lsn: history.endLsn }, other: { term: other.term, lsn: endLsn } };
+}
+
+/** The same for two logs, by all their terms. Either may be made from remote storage, so both have to show it. */
+export function forkBetween(own: Log, other: Log): Fork | undefined {
+  const [last, otherLast] = [own.termHistory?.at(-1), other.termHistory?.at(-1)];
+  if (last?.term === otherLast?.term && last?.lsn === otherLast?.lsn) return undefined;
+  return forkFrom(historyOf(other, Infinity), own) && forkFrom(historyOf(own, Infinity), other);
+}
+
 /** How far the log can be trusted: to its end, unless it has left the history before. */
 export function soundEnd(history: History | undefined, log: Log): Lsn {
   const relation = history === undefined ? undefined : relate(history, log);
@@ -61,13 +86,13 @@ export function soundEnd(history: History | undefined, log: Log): Lsn {
 }
 
 /** The part of a log that it knows to be committed. */
-export function historyOf(log: Log): History {
+export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const { timelineStartLsn, termHistory = [], lastLogTerm } = log;
   const endLsn = minLsn(log.commitLsn, log.flushLsn);
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
   // A replica that lags may have learned the commit from a leader whose term begins behind its end.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
-  return { startLsn: timelineStartLsn, endLsn, term, terms: writers.slice(-TERMS_MAX) };
+  return { startLsn: timelineStartLsn, endLsn, term, terms: writers.slice(-termCount) };
 }
 
 /** Of logs that contradict each other the pageserver follows the one that began last. Then Raft's order counts. */
@@ -125,6 +150,6 @@ function findFork(terms: TermHistory, own: TermHistory, endLsn: Lsn): Lsn | unde
   return forks.length === 0 ? undefined : forks.reduce(minLsn);
 }
 
-function writerAt(terms: TermHistory, position: Lsn): TermLsn | undefined {
+export function writerAt(terms: TermHistory, position: Lsn): TermLsn | undefined {
   return terms.findLast(({ lsn }) => lsn <= position);
 }

@@ -148,6 +148,7 @@ export function laterOf(one: Positions, other: Positions): Positions {
   const ageOf = ({ baseline, replicas }: Positions) => [
     baseline?.readAtMs ?? -1,
     baseline?.replacedBytes ?? -1n,
+    baseline?.conflict?.length ?? 0,
     baseline?.endLsn ??
       [...replicas.values()].reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), INVALID_LSN),
   ];

@@ -1,5 +1,7 @@
+import { compareLogEnds } from '../log-position.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
+import { relate } from '../replicas/history.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import { isUnheard, REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
 import { enter, type Rescue, type RescueStep } from './rescue.ts';
@@ -21,7 +23,7 @@ export function uploadBeforeCopy(input: RescueInput, rescue: Rescue): RescueStep
 }
 
 export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
-  const { replicas, members, managed, memory, nowMs } = input;
+  const { replicas, members, memory, nowMs } = input;
   const survivor = survivorOf(input, rescue);
   const present = replicas.filter(({ id }) => !rescue.absent.includes(id));
   if (present.every(isWitness)) return enter(input, rescue, 'Done');
@@ -29,11 +31,23 @@ export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
   if (survivor === undefined || !(isWitness(survivor) || isUnheard(survivor))) return enter(input, rescue, 'Abandoned');
   const silent = [survivor, ...present].find(isUnheard);
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
+  const rival = present.find((replica) => outranks(input, replica, survivor));
+  if (rival !== undefined) return remove(input, rival);
   const [bad] = present.filter((replica) => !isWitness(replica));
   if (bad === undefined || present.some(({ state }) => state === 'Lost')) return { kind: 'Copy' };
   if (unmovedForMs(memory, bad.id, nowMs) < REFILL_STALL_MS && bad.status !== undefined)
     return { kind: 'Wait', on: 'Refill', id: bad.id };
-  return managed.includes(bad.id) ? { kind: 'Restart', id: bad.id, seed: undefined } : { kind: 'MoveAway', id: bad.id };
+  return remove(input, bad);
+}
+
+/** Another history that would win an election against the survivor's copies has to go before the first of them. */
+function outranks({ baseline }: RescueInput, { status }: Replica, { status: survivor }: Replica): boolean {
+  if (baseline === undefined || status === undefined || survivor === undefined) return false;
+  return relate(baseline, status).kind === 'Other' && compareLogEnds(status, survivor) > 0;
+}
+
+function remove({ managed }: RescueInput, { id }: Replica): RescueStep {
+  return managed.includes(id) ? { kind: 'Restart', id, seed: undefined } : { kind: 'MoveAway', id };
 }
 
 function survivorOf({ replicas }: RescueInput, { survivor }: Rescue): Replica | undefined {

@@ -2,6 +2,7 @@ import type { TenantTimelineId } from '../ids.ts';
 import { formatLsn } from '../lsn.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf } from '../recovery/recovery-rules.ts';
+import { hasLastWriter } from './last-commits.ts';
 import { lostBytesOf, type RescueInput, type RescueOrder, type RescuePlan } from './rescue-plan.ts';
 
 // What a person says about a rescue, and when nobody has to.
@@ -76,12 +77,13 @@ export function judgeDecision(
   return plan.deletes.length === 0 || deletesOutdated ? 'Decided' : 'Open';
 }
 
-/** Whether going on gives up nothing that is known to exist, and the disks have had the grace period to return. */
-export function needsNobody(input: RescueInput, plan: RescuePlan): boolean {
+/** Whether going on gives up nothing that is known or likely to exist, and the disks have had the grace period to return. */
+export function needsNobody(input: RescueInput, plan: RescuePlan, wasAtRest = false): boolean {
   const { memory, observation, nowMs, replicas, policy, ancestry, decision } = input;
   return (
     policy.mode === 'Automatic' &&
     !mayObject(decision) &&
+    (wasAtRest || hasLastWriter(input)) &&
     plan.refusal === undefined &&
     plan.pageserverLsn !== undefined &&
     plan.foreignTerm === undefined &&

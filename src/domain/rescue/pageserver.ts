@@ -13,6 +13,8 @@ export interface Ingested {
   readonly highestLsn: Lsn;
   /** Set from when no replica reached the pageserver, as long as the plan for that is stored. */
   readonly shortfall?: Shortfall | undefined;
+  /** Set while a stored plan states a loss: the most that replicas and pageserver had left then. */
+  readonly leftLsn?: Lsn | undefined;
 }
 
 export interface Shortfall {

@@ -82,7 +82,9 @@ function interrupt(input: RescueInput, rescue: Rescue): RescueStep | undefined {
   const { pageserver, decision, ancestry } = input;
   if (!isUnderWay(rescue)) return undefined;
   const isCancelled = decision?.order === 'Cancel' && decision.id === rescue.id && mayCancel(rescue);
-  if (isCancelled || pageserver.kind === 'NoTimeline') return enter(input, rescue, 'Abandoned');
+  // The decision knew nothing of a second history.
+  const isOverruled = input.baseline?.conflict !== undefined;
+  if (isCancelled || isOverruled || pageserver.kind === 'NoTimeline') return enter(input, rescue, 'Abandoned');
   if (ancestry?.lostWith !== undefined) return enter(input, rescue, 'Retired', { refusal: 'BranchPointLost' });
   return ancestry !== undefined && rescue.phase === 'Uploading' ? { kind: 'Wait', on: 'Ancestor' } : undefined;
 }

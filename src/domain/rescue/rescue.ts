@@ -172,7 +172,17 @@ export function baselineAfter(
   const { id, lsn, term } = rescue;
   const [seeded] = answersOf(observation).filter((each) => each.status.timelineStartLsn === lsn);
   const { generation } = seeded?.status.membership ?? membership ?? NO_MEMBERSHIP;
-  return { startLsn: lsn, commitLsn: lsn, endLsn: lsn, term, terms: [], generation, readAtMs: wallTimeMs, rescue: id };
+  return {
+    startLsn: lsn,
+    commitLsn: lsn,
+    endLsn: lsn,
+    term,
+    terms: [],
+    generation,
+    readAtMs: wallTimeMs,
+    rescue: id,
+    decidedLsn: lsn,
+  };
 }
 
 /** The only way into another phase. */

@@ -2,6 +2,7 @@ import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
 import { answersOf, type Observation } from '../observation.ts';
 import { type Baseline, findContradiction } from '../replicas/baseline.ts';
+import { hasOverruledCommits } from '../replicas/conflict.ts';
 import { beginsLater, hasWal, historyOf, type Log, relate, soundEnd } from '../replicas/history.ts';
 import type { Positions } from '../replicas/timeline-facts.ts';
 import { hasGoneOn, type Seed } from '../rescue/seed.ts';
@@ -13,8 +14,13 @@ export function whyOutdated(own: Log, id: SafekeeperId, { baseline, replicas }: 
   // A roster may be older than a rescue, or than a compute that has begun the timeline again. The pageserver follows these.
   if (baseline === undefined || beginsLater(own, baseline)) return undefined;
   const { commitLsn = INVALID_LSN } = replicas.get(id) ?? {};
+  // In its place the operator sees the conflict. It votes like a replica that lags.
+  if (own.flushLsn >= commitLsn && hasOverruledCommits(baseline, own)) return undefined;
   // What a member had of a history that was replaced says nothing about the new one.
-  const hasLost = baseline.replacedBytes === undefined && own.flushLsn < commitLsn && own.flushLsn < baseline.endLsn;
+  const hasLost =
+    baseline.replacedBytes === undefined &&
+    own.flushLsn < commitLsn &&
+    (own.flushLsn < baseline.endLsn || baseline.conflict !== undefined);
   return (
     findContradiction(baseline, own) ??
     (hasLost

@@ -11,7 +11,7 @@ const DEFAULT_PORT = 9898;
 
 /** The price of the setting, which `check` prints as off. */
 export const AUTO_RESCUE_NOTE =
-  'With pageservers.autoRescue a timeline whose quorum is lost goes on without you where nothing known is given up, but a volume that is found later cannot join.';
+  'With pageservers.autoRescue a timeline whose quorum is lost goes on without you if it was at rest and nothing known is given up, but a volume that is found later cannot join.';
 
 function isPageserver({ name, command = [], ports = [] }: Container): boolean {
   return (

@@ -103,11 +103,12 @@ function whatIsLost(entry: RescueEntry, nowMs: number) {
 }
 
 function whatIsUnknown(entry: RescueEntry) {
-  const { survivor, pageserverLsn, remoteLsn, absent, hasCompute, times, walLostBytes, readsPartialSegments } = entry;
-  const mayLack = hasForgotten(entry) || walLostBytes > 0;
-  const isUnwatched = !hasCompute && (hasForgotten(entry) || times?.pageserverStarted === undefined);
+  const { survivor, pageserverLsn, remoteLsn, absent, wasAtRest, walLostBytes, readsPartialSegments } = entry;
+  const mayLack = wasAtRest !== true || walLostBytes > 0;
   return [
-    isUnwatched && 'whether the lost disks had later commits',
+    wasAtRest === true
+      ? 'whether there were commits in the last moments: the timeline was at rest, and the pageserver saw none'
+      : 'whether the lost disks had later commits, which are lost unless a compute still has them',
     mayLack &&
       survivor !== undefined &&
       pageserverLsn !== undefined &&
@@ -141,10 +142,10 @@ function untilWhen({ phase, survivor, isReplayed = false }: RescueEntry): string
   return isOpen && `with rescue --cancel, until the ${survivor === undefined ? 'seeding' : 'copying'} begins`;
 }
 
-/** Whether the pageserver has started since anybody last knew how far the timeline went. */
-function hasForgotten({ times, hasCompute, walLostBytes }: RescueEntry): boolean {
-  const { pageserverStarted = '', lastKept = '', lastSeen = '' } = times ?? {};
-  return !hasCompute && pageserverStarted > lastKept && (walLostBytes > 0 || pageserverStarted > lastSeen);
+/** Whether the pageserver has started since its last commit, and may have had later ones. A survivor's position does not rule that out. */
+function hasForgotten({ times, wasAtRest, walLostBytes }: RescueEntry): boolean {
+  const { pageserverStarted = '', lastKept = '' } = times ?? {};
+  return pageserverStarted > lastKept && (walLostBytes > 0 || wasAtRest !== true);
 }
 
 function clockOf(timestamp: string, nowMs: number): string {

@@ -98,13 +98,15 @@ test.each([
   ],
   [
     'a later term within the commits is',
-    [LEVEL, LEVEL, written(5_000, [3, 1], [4, 800], [5, 900])],
+    [LEVEL, LEVEL, changed(written(5_000, [3, 1], [4, 800], [5, 900]), { commitLsn: 900n })],
     'Present,Present,Hollow',
   ],
+  ['no majority overrules commits', [LEVEL, LEVEL, written(5_000, [3, 1], [4, 800], [5, 900])], 'Hollow,Hollow,Hollow'],
+  ['nor does a higher term', [LEVEL, LEVEL, written(850, [3, 1])], 'Hollow,Hollow,Hollow'],
   [
     'two leaders behind its end cannot both be right',
     [written(2_000, [3, 1], [4, 800]), LOST, written(1_500, [3, 1], [4, 800], [5, 1_200])],
-    'Hollow,Lost,Present',
+    'Hollow,Lost,Hollow',
   ],
 ])('the furthest commit: %s', (_name, [first, second, third], states) => {
   expect(statesOf({ 1: first!, 2: second!, 3: third! }, RECORD)).toBe(states);
@@ -155,4 +157,11 @@ test('the horizon of a disk from before a rescue makes no seed hollow', () => {
     'Present,Present,Present',
   );
   expect(statesOf({ 1: seed, 2: seed, 3: seed }, record)).toBe('Hollow,Hollow,Hollow');
+});
+
+test.each([
+  [800n, 'Present,Present,Hollow'],
+  [700n, 'Hollow,Hollow,Hollow'],
+])('a decision at %i gives up only what had left the history by then', (decidedLsn, states) => {
+  expect(statesOf({ 1: LEVEL, 2: LEVEL, 3: written(850, [3, 1]) }, { ...RECORD, decidedLsn })).toBe(states);
 });

@@ -22,12 +22,13 @@ const PLAN: RescueEntry = {
 const told = (more: Partial<RescueEntry>) =>
   Object.fromEntries(storyOf({ ...PLAN, ...more }, NOW_MS).map(({ label, texts }) => [label, texts.join('; ')]));
 
-test('a pageserver that has run throughout leaves nothing unknown', () => {
+test('no plan rules out later commits, whatever a survivor says of its compute', () => {
   expect(told({})).toMatchObject({ Lost: 'no commit that the operator or the pageserver has seen' });
-  expect(told({})).not.toHaveProperty('Unknown');
+  expect(told({ hasCompute: true, survivor: 1 })['Unknown']).toContain('later commits');
+  expect(told({ wasAtRest: true })['Unknown']).toMatch(/^[^;]*commits in the last moments[^;]*$/);
 });
 
-test('one that has restarted since the last read may have forgotten commits', () => {
+test('a pageserver that has restarted since the last read may have forgotten commits', () => {
   expect(told({ times: RESTARTED })).toMatchObject({
     Lost: expect.stringMatching(/^perhaps .* restarted at 02:23:00 UTC$/),
     Unknown: expect.stringMatching(/later commits.*partial segments/),

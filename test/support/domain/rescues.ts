@@ -34,7 +34,7 @@ export function situation(answers: Answers, { pageserver = position(1_000n), ...
   };
   const rescueInput = { ...usual, ...input, members, replicas, baseline, pageserver } as RescueInput;
   const plan = planRescue(rescueInput);
-  return { input: rescueInput, planned, plan, needsNobody: needsNobody(rescueInput, plan) };
+  return { input: rescueInput, planned, plan, needsNobody: needsNobody(rescueInput, plan, true) };
 }
 
 /** Its WAL begins where the first of these terms does. */

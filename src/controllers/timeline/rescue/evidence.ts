@@ -5,7 +5,7 @@ import type { Members } from '../../../domain/members/members.ts';
 import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { answersOf, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
-import { hasWal } from '../../../domain/replicas/history.ts';
+import { hasWal, relate } from '../../../domain/replicas/history.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';
@@ -62,12 +62,16 @@ export async function findLastingTombstones(
  * the bucket. A replica with a file of the segment in question cannot look behind it.
  */
 export async function findRemoteWal(
-  { observation, cluster, timeline }: Observed,
+  { observation, cluster, timeline, record }: Observed,
   pageserver: PageserverAnswer,
   signal: AbortSignal,
 ): Promise<Lsn | undefined> {
   if (pageserver.kind !== 'Position') return undefined;
-  const replicas = answersOf(observation);
+  const { baseline } = record.positions;
+  // The end of another history says nothing about this one.
+  const replicas = answersOf(observation).filter(
+    ({ status }) => baseline === undefined || !hasWal(status) || relate(baseline, status).kind !== 'Other',
+  );
   const end = replicas
     .map(({ status }) => (hasWal(status) ? status.flushLsn : INVALID_LSN))
     .reduce(maxLsn, pageserver.lowestLsn);

@@ -1,9 +1,11 @@
 import { annotations } from '../../../api/names.ts';
-import { formatLsn, minLsn } from '../../../domain/lsn.ts';
+import { formatLsn, minLsn, parseLsn } from '../../../domain/lsn.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.ts';
 import type { Members } from '../../../domain/members/members.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { RescueInput, RescuePlan, StorageReader } from '../../../domain/rescue/rescue-plan.ts';
+import { proposeHistory } from '../../../domain/replicas/conflict.ts';
+import { showsNothingAfter, wasAtRest } from '../../../domain/rescue/last-commits.ts';
 import { covers } from '../../../domain/start/restore-failure.ts';
 import { isUnderWay, msInPhase } from '../../../domain/rescue/rescue.ts';
 import { FLUSH_MS_MAX } from '../../../domain/rescue/reseed.ts';
@@ -50,12 +52,17 @@ export async function gatherInput(
     findCutRecord(observed, pageserver, unmovedMs, signal),
   ]);
   const given = pendingAnnotation(observed);
+  const logs = planned.replicas.flatMap(({ status }) => status ?? []);
   return {
     ...input,
     timeline,
     members,
     replicas: planned.replicas,
-    baseline: planned.baseline,
+    baseline: proposeHistory(
+      planned.baseline,
+      logs,
+      pageserver.kind === 'Position' && rescue === undefined ? pageserver : undefined,
+    ),
     pageserver,
     positionUnmovedMs: unmovedMs,
     remoteLsn,
@@ -110,6 +117,23 @@ export async function findTimes(
     lastSeen: stored?.lastSeen ?? format(baseline?.readAtMs),
     pageserverStarted: format(startedMs),
   };
+}
+
+/** It is judged when the loss shows, and holds as long as no later WAL does. */
+export function judgeRest(
+  { status, record, cluster, clock }: Observed,
+  plan: RescuePlan,
+  pageserverStarted = '',
+): boolean {
+  const { rescue } = status;
+  const restedAt = rescue?.wasAtRest === true ? parseLsn(rescue.committedLsn) : undefined;
+  if (restedAt !== undefined) return showsNothingAfter(plan, restedAt);
+  return wasAtRest(plan, {
+    lastRead: record.quorumRead,
+    roundMs: cluster.schedule.intervalMs,
+    pageserverStartedMs: Date.parse(pageserverStarted),
+    wallTimeMs: clock.wallTimeMs(),
+  });
 }
 
 /** Protected members are excluded only where they have neither a replica nor a seal. */

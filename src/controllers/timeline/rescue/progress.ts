@@ -58,7 +58,8 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
   // It offers one command, also where force-donor could copy the survivor.
   const message =
-    isPast || (ordinary.proposal !== undefined && obstacle === undefined)
+    (isPast && acted.planned.baseline?.conflict === undefined) ||
+    (ordinary.proposal !== undefined && obstacle === undefined)
       ? describeLoss(observed, input, plan)
       : ordinary.message;
   const advised = { ...ordinary, message, remedy: isPast ? 'Rescue' : ordinary.remedy };
@@ -81,6 +82,9 @@ export function inProgress(
   const { times, restarts } = decided ?? {};
   const entry = { ...rescueEntry(rescue), times, restarts };
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
+  // The decision ends a conflict. One that shows later needs another decision.
+  const chosen =
+    ordinary.baseline?.conflict !== undefined && !isUnderWay(before) && isUnderWay(rescue) ? input.baseline : undefined;
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
   const late = isLate && step.kind !== 'SaveState' ? { problem: `${doing}, ${whyLate(observed, step)}.` } : undefined;
@@ -102,7 +106,7 @@ export function inProgress(
       stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
       restarting: problem === undefined ? awaitedRestart(observed, step) : undefined,
       seed: step.kind === 'Restart' ? step.seed : undefined,
-      baseline: rescue.phase === before?.phase ? undefined : baselineAfter(input, rescue),
+      baseline: (rescue.phase === before?.phase ? undefined : baselineAfter(input, rescue)) ?? chosen,
     },
   };
 }

@@ -21,6 +21,7 @@ import {
   findTimes,
   gatherInput,
   isDeletedAtPageserver,
+  judgeRest,
   NOT_ASKED,
   pendingAnnotation,
   READING_AGE_MAX_MS,
@@ -107,7 +108,7 @@ export class Rescuer {
     if (isDeleted || (mayAct && isGivenUp(input, plan.id, plan.refusal)))
       return retired(observed, acted.planned, { ...entry, refusal: plan.refusal });
     const isAutomatic = verdict !== 'Decided';
-    if (mayAct && (!isAutomatic || (allowsAutoRescue(observed) && needsNobody(input, plan)))) {
+    if (mayAct && (!isAutomatic || (allowsAutoRescue(observed) && needsNobody(input, plan, entry.wasAtRest)))) {
       const rescue = skipUpload(input, beginRescue(input, plan));
       this.options.log.info({ ...correlation(observed), plan: planEntry(plan), isAutomatic }, 'Rescue started');
       const begun = inProgress(observed, acted.planned, input, { step: { kind: 'SaveState', rescue }, rescue }, entry);
@@ -187,10 +188,12 @@ async function entryOf(
   signal: AbortSignal,
 ): Promise<RescueEntry> {
   const { pageserver, ancestry } = input;
+  const times = await findTimes(observed, input, plan, signal);
   return {
     ...planEntry(plan),
     phase: 'Planned',
-    times: await findTimes(observed, input, plan, signal),
+    times,
+    wasAtRest: judgeRest(observed, plan, times.pageserverStarted) || undefined,
     restarts: restartsOf(input, plan).map(Number),
     waitsFor: ancestry?.ancestor,
     lacksPreviousRecord:

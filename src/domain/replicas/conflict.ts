@@ -1,0 +1,136 @@
+import { formatLsn, INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
+import type { ReplicaStatus } from '../observation.ts';
+import { hasFed, type Ingested } from '../rescue/pageserver.ts';
+import { maxTerm, termAbove } from '../term.ts';
+import { type Baseline, baselineFrom } from './baseline.ts';
+import { type Fork, forkBetween, forkFrom, hasWal, type Log, relate, writerAt } from './history.ts';
+
+// "Two histories" in docs/internals/safety.md. Logs that have committed different WAL at one position prove a loss. Neither a
+// higher term nor a majority says which of them the pageserver has, so the record ends where they part.
+
+/**
+ * The record cut back to a conflict that these logs show, if nobody has decided it. A later history that the record exposes by
+ * itself is only hollow: its electors leave no quorum. Should there be one all the same, `mayRepair` makes that a conflict too.
+ */
+export function findConflict(
+  known: Baseline | undefined,
+  all: readonly Log[],
+  mayRepair: boolean,
+  wallTimeMs: number,
+): Baseline | undefined {
+  if (known?.conflict !== undefined || known?.replacedBytes !== undefined) return undefined;
+  const logs = all.filter(hasWal);
+  const fitting = logs.filter((log) => known === undefined || relate(known, log).kind !== 'Other');
+  for (const log of logs) {
+    const isExposed = !fitting.includes(log);
+    const fork =
+      fitting.flatMap((each) => forkBetween(each, log) ?? [])[0] ?? (isExposed ? exactFork(known, log) : undefined);
+    if (fork === undefined || isDecided(known, fork, isExposed)) continue;
+    if (isExposed && fork.other.term > fork.own.term && !mayRepair) continue;
+    return cutBack({ ...(known ?? baselineFrom(log, 0)), readAtMs: wallTimeMs }, fork, [log, ...logs]);
+  }
+  return undefined;
+}
+
+/** Before its first term, a record does not know where a log has left it. */
+function exactFork(known: Baseline | undefined, log: Log): Fork | undefined {
+  const fork = known === undefined ? undefined : forkFrom(known, log);
+  return fork?.lsn === known?.terms[0]?.lsn ? undefined : fork;
+}
+
+/** At the very position of a decision, two computes may also have been elected since. */
+function isDecided(known: Baseline | undefined, fork: Fork, isExposed: boolean): boolean {
+  if (known?.decidedLsn === undefined) return false;
+  const isOlder = isExposed || fork.own.term <= known.term || fork.other.term <= known.term;
+  return fork.lsn < known.decidedLsn || (fork.lsn === known.decidedLsn && isOlder);
+}
+
+function cutBack(known: Baseline, { lsn: endLsn, own, other }: Fork, logs: readonly [Log, ...Log[]]): Baseline {
+  return {
+    ...known,
+    endLsn,
+    commitLsn: minLsn(known.commitLsn, endLsn),
+    term: logs.map(({ lastLogTerm }) => lastLogTerm).reduce(maxTerm, known.term),
+    terms: baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms,
+    conflict: own.term < other.term ? [own, other] : [other, own],
+  };
+}
+
+/** Whether the log has commits in whose place the record has those of a later term, and nobody has given them up. */
+export function hasOverruledCommits(known: Baseline, log: Log): boolean {
+  const fork = forkFrom(known, log);
+  if (fork === undefined || isDecided(known, fork, true)) return false;
+  return fork.other.term < fork.own.term && known.commitLsn <= fork.lsn;
+}
+
+/** The record once the pageserver is seen to take new WAL that only one side has. Neon has chosen then, and a person has to accept it. */
+export function followConflict(
+  known: Baseline | undefined,
+  logs: readonly ReplicaStatus[],
+  ingested: Ingested | undefined,
+): Baseline | undefined {
+  if (known?.conflict === undefined || ingested === undefined) return known;
+  const sides = sidesOf(known, logs);
+  const [side, other] = sides.filter(
+    ({ endLsn, log }) => maxLsn(endLsn, log?.flushLsn ?? endLsn) >= ingested.lowestLsn,
+  );
+  return side?.log !== undefined && other === undefined && hasFed(side.log, ingested)
+    ? keep(known, side.log, sides)
+    : known;
+}
+
+/**
+ * The record that a rescue would go on with. A pageserver takes all that it can, so it has the history at whose end it stands.
+ * Anywhere else it may have either, so no replica is trusted, and the timeline goes on from the pageserver.
+ */
+export function proposeHistory(
+  known: Baseline | undefined,
+  logs: readonly ReplicaStatus[],
+  pageserver: Ingested | undefined,
+): Baseline | undefined {
+  if (known?.conflict === undefined || pageserver === undefined) return known;
+  const { highestLsn } = pageserver;
+  const forkLsn = known.endLsn;
+  const sides = sidesOf(known, logs);
+  const [side, other] = sides.filter(({ endLsn, log }) =>
+    log === undefined ? endLsn === highestLsn : log.commitLsn <= highestLsn && highestLsn <= log.flushLsn,
+  );
+  if (side?.log !== undefined && other === undefined) return { ...keep(known, side.log, sides), decidedLsn: forkLsn };
+  const lengths = sides.map(({ endLsn }) => endLsn - forkLsn);
+  const endLsn = maxLsn(highestLsn, lsn(forkLsn + 1n));
+  const unkept = lengths.reduce((sum, length) => sum + length) - (endLsn - forkLsn);
+  const replacedBytes = lengths.reduce((most, length) => (length > most ? length : most), unkept);
+  // A term that wrote neither side makes both of them other histories.
+  const term = termAbove(known.term, 1n);
+  const terms = [{ term, lsn: forkLsn }];
+  return { ...known, endLsn, term, terms, replacedBytes, conflict: undefined, decidedLsn: forkLsn };
+}
+
+interface Side {
+  /** Of its known commits. That of a running compute stays as it was first read, or no plan would keep its id. */
+  readonly endLsn: Lsn;
+  /** Its most advanced replica. */
+  readonly log: ReplicaStatus | undefined;
+}
+
+function sidesOf({ conflict = [], endLsn: forkLsn }: Baseline, logs: readonly ReplicaStatus[]): Side[] {
+  return conflict.map(({ term, lsn: firstLsn }) => {
+    const own = logs.filter(
+      (each) => each.commitLsn > forkLsn && writerAt(each.termHistory ?? [], forkLsn)?.term === term,
+    );
+    const [log] = own.sort((a, b) => Number(b.commitLsn - a.commitLsn));
+    return { log, endLsn: maxLsn(firstLsn, log?.compute === 'None' ? log.commitLsn : INVALID_LSN) };
+  });
+}
+
+function keep({ endLsn, readAtMs, generation, rescue }: Baseline, log: Log, sides: readonly Side[]): Baseline {
+  const replacedBytes = sides.reduce((sum, side) => (side.log === log ? sum : sum + side.endLsn - endLsn), 0n);
+  return { ...baselineFrom(log, readAtMs), generation, rescue, replacedBytes };
+}
+
+/** Undefined without a conflict. */
+export function describeConflict(known: Baseline | undefined): string | undefined {
+  if (known?.conflict === undefined) return undefined;
+  const sides = known.conflict.map(({ term, lsn: endLsn }) => `one from term ${term} up to ${formatLsn(endLsn)}`);
+  return `Two histories were committed after ${formatLsn(known.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`;
+}

@@ -1,0 +1,58 @@
+import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import { beginsLater } from '../replicas/history.ts';
+import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.ts';
+
+// "The last commits" in docs/internals/safety.md. The record is always older than the loss, so a plan that keeps all of it may
+// still give commits up.
+
+/** The last read of enough witnesses to show every commit. */
+export interface QuorumRead {
+  /** Wall time. */
+  readonly atMs: number;
+  readonly endLsn: Lsn;
+}
+
+export interface Watch {
+  /** By this process: a stored time does not show that anybody has watched since. */
+  readonly lastRead: QuorumRead | undefined;
+  /** Time in ms in which every timeline is read once. */
+  readonly roundMs: number;
+  readonly pageserverStartedMs: number;
+  readonly wallTimeMs: number;
+}
+
+/** Time for pods to come back and show their loss. */
+const UNSEEN_MS_MAX = 3 * 60_000;
+
+/** Whether the timeline was read shortly before its loss showed, and a pageserver that has run since has seen no later WAL. */
+export function wasAtRest(plan: RescuePlan, { lastRead, roundMs, pageserverStartedMs, wallTimeMs }: Watch): boolean {
+  return (
+    lastRead !== undefined &&
+    Math.abs(wallTimeMs - lastRead.atMs) <= roundMs + UNSEEN_MS_MAX &&
+    pageserverStartedMs < lastRead.atMs &&
+    showsNothingAfter(plan, lastRead.endLsn)
+  );
+}
+
+export function showsNothingAfter(plan: RescuePlan, endLsn: Lsn): boolean {
+  const { lsn, committedLsn, pageserverLsn, remoteLsn = INVALID_LSN, absent } = plan;
+  return (
+    pageserverLsn !== undefined &&
+    absent.length === 0 &&
+    [lsn, committedLsn, pageserverLsn, remoteLsn].reduce(maxLsn) <= endLsn
+  );
+}
+
+/** Whether the compute that wrote last has connected since the loss. A survivor proves nothing: it lists a dead compute for minutes. */
+export function hasLastWriter({ replicas, baseline }: RescueInput): boolean {
+  if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
+  return replicas.some(
+    ({ status }) =>
+      status !== undefined &&
+      status.flushLsn < baseline.commitLsn &&
+      status.computes > 0 &&
+      showsCompute(status) &&
+      status.term === baseline.term &&
+      !beginsLater(status, baseline),
+  );
+}

@@ -1,0 +1,125 @@
+import { expect, test } from 'vitest';
+import { storyOf } from '../../src/status/model/rescue-story.ts';
+import { Hour, hour, TYPICAL } from './hour.ts';
+
+/** One protected timeline with a compute. autoRescue is on, and must not decide any of this. */
+async function play(script: (it: Hour) => Promise<void>): Promise<void> {
+  const it = new Hour({ ...TYPICAL, timelines: 1 }, 1);
+  const { world } = it;
+  it.timelines[0]!.remoteEnd = 0;
+  it.pageserver.hasRemoteStorage = false;
+  world.resources.edit({ protection: { restartPods: true }, pageservers: { autoRescue: true } });
+  await world.time.run(async () => {
+    try {
+      world.operator.start();
+      await it.restartComputes(10);
+      expect(await world.within(400, () => world.resources.condition('Protected') === 'True')).toBe(true);
+      await script(it);
+    } finally {
+      world.shutDown();
+    }
+  });
+  expect(world.bugs).toEqual([]);
+}
+
+test.each([
+  ['the first', 'before', 'stopped'],
+  ['the first', 'after', 'stopped'],
+  ['the second', 'before', 'stopped'],
+  ['the second', 'after', 'writing'],
+  ['half of the first', 'before', 'stopped'],
+] as const)(
+  'two committed histories wait for a person: the pageserver has %s, whose replica returns %s the operator; the compute is %s',
+  (has, when, compute) =>
+    play(async (it) => {
+      const { world, pageserver } = it;
+      const { neon, operator, resources } = world;
+      const timeline = it.timelines[0]!;
+      operator.kill();
+      pageserver.upload();
+      await world.pass(10);
+      world.backUp();
+      await world.pass(30);
+      pageserver.takesNoWal = has === 'half of the first';
+      await world.pass(30);
+      await it.stopComputes();
+      for (const each of world.inService) world.deletePod(each);
+      if (has === 'the second') pageserver.crash();
+      for (const id of [1, 2]) world.rollBack(neon.safekeeper(id));
+      await it.restartComputes(120);
+      if (compute === 'stopped') await it.stopComputes();
+      if (when === 'before') world.restart(neon.safekeeper(3));
+      operator.start();
+      await world.pass(60);
+      const replicas = world.inService.map((each) => each.replica(timeline));
+      if (when === 'after') world.restart(neon.safekeeper(3));
+      await it.untilPlanned();
+
+      // Neither a new operator nor restore chooses.
+      operator.start();
+      for (const each of world.inService) {
+        world.deletePod(each);
+        await world.pass(5);
+        world.restart(each);
+        await world.pass(40);
+      }
+      expect(world.inService.map((each, at) => each.replica(timeline) === replicas[at])).toEqual([true, true, true]);
+      const plan = it.entryOf(timeline)!;
+      expect([resources.saysSafe, plan.phase, plan.walLostBytes > 0], it.describe()).toEqual([false, 'Planned', true]);
+
+      const before = pageserver.of(timeline).memory;
+      await it.decideUntilSafe();
+      expect(pageserver.of(timeline).memory).toBeGreaterThanOrEqual(before);
+      pageserver.takesNoWal = false;
+      const kept = pageserver.of(timeline).memory;
+      await it.restartComputes(70);
+      expect(world.inService.filter((each) => pageserver.contradicts(timeline, each.replica(timeline)!)).length).toBe(
+        0,
+      );
+      expect([resources.saysSafe, pageserver.of(timeline).memory > kept], it.describe()).toEqual([true, true]);
+    }),
+);
+
+test.each(['nothing else', 'the operator', 'operator and pageserver'])(
+  'commits that only two lost disks had are unknown, and left to a person, when %s died',
+  (dead) =>
+    play(async (it) => {
+      const { world, pageserver } = it;
+      const timeline = it.timelines[0]!;
+      pageserver.upload();
+      await world.pass(70);
+      pageserver.takesNoWal = true;
+      timeline.compute!.delayedTo = [1];
+      if (dead !== 'nothing else') world.operator.kill();
+      await world.pass(2);
+      world.neon.killComputeSilently(timeline);
+      for (const each of world.inService.slice(1)) world.deletePod(each);
+      await world.pass(30);
+      if (dead === 'operator and pageserver') pageserver.crash();
+      pageserver.takesNoWal = false;
+      if (!world.operator.isRunning) world.operator.start();
+      await world.pass(20);
+      for (const each of world.inService.slice(1)) world.wipe(each);
+      await it.untilPlanned();
+      await world.pass(120);
+      const plan = it.entryOf(timeline)!;
+      expect(world.neon.safekeeper(1).replica(timeline)!.log.end).toBeLessThan(timeline.acknowledged.end);
+      expect(plan).toMatchObject({ phase: 'Planned', walLostBytes: 0 });
+      expect(
+        storyOf(plan, world.time.wallMs)
+          .flatMap(({ texts }) => texts)
+          .join(),
+      ).toContain('had later commits');
+    }),
+);
+
+test('a new compute that gets the term of the lost one does not pass for it', () =>
+  hour({ ...TYPICAL, timelines: 1, isProtected: false }, async (it) => {
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot', () => it.pageserver.crash());
+    await it.untilPlanned();
+    await it.restartComputes(240);
+    expect(it.entryOf(it.timelines[0]!)?.walReplacedBytes, it.describe()).toBeGreaterThan(0);
+    expect(it.world.resources.saysSafe).toBe(false);
+    await it.decideUntilSafe();
+  }));
