@@ -1,7 +1,7 @@
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { stringify } from 'yaml';
+import { parseAllDocuments, stringify } from 'yaml';
 import { customResourceDefinitions } from '../api/crd.ts';
 import { badUsage, describeError, Failure } from '../base/failure.ts';
 import { withExamples } from './process/help.ts';
@@ -31,13 +31,28 @@ function kustomization(files: readonly CrdFile[]): CrdFile {
   return { fileName: 'kustomization.yaml', text: `---\n${stringify(content)}` };
 }
 
+/** A CRD of any release is known by its name. A kustomization that differs has something of its owner's. */
+function isReplaceable({ fileName, text }: CrdFile, present: string): boolean {
+  if (present === '' || present === text) return true;
+  const [, group, plural] = /^(.+)_(.+)\.yaml$/.exec(fileName) ?? [];
+  const [only, another] = parseAllDocuments(present);
+  const isWhole = only?.hasIn(['spec', 'names']) === true && another === undefined;
+  return isWhole && only.getIn(['metadata', 'name']) === `${plural}.${group}`;
+}
+
 async function writeFiles(directory: string, files: readonly CrdFile[]): Promise<void> {
   await mkdir(directory, { recursive: true });
-  for (const { fileName, text } of [...files, kustomization(files)]) {
-    const path = join(directory, fileName);
-    await writeFile(path, text).catch((cause: unknown) => {
+  for (const file of [...files, kustomization(files)]) {
+    const path = join(directory, file.fileName);
+    const fail = (cause: unknown) => {
       throw new Failure('NotWritten', `${path} cannot be written`, { cause });
-    });
+    };
+    const isFile = (await stat(path).catch(() => undefined))?.isFile() === true;
+    const present = isFile ? await readFile(path, 'utf8').catch(fail) : '';
+    if (isReplaceable(file, present)) await writeFile(path, file.text).catch(fail);
+    else if (files.includes(file))
+      throw new Failure('NotWritten', `${path} has other content than this CRD: move it away`);
+    else print(process.stderr, `Warning: ${path} is yours, and stays as it is. Make sure that it lists the CRDs.\n`);
   }
 }
 

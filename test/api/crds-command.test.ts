@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
@@ -32,4 +32,19 @@ test('--output-dir writes one file per kind and a kustomization', async () => {
   } finally {
     await rm(directory, { recursive: true });
   }
+});
+
+test("an earlier CRD is replaced, but no file of the user's", async ({ onTestFinished }) => {
+  const directory = await mkdtemp(join(tmpdir(), 'crds-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const run = () => crdsCommand().parseAsync(['-o', directory], { from: 'user' });
+  const { fileName, text } = crdFiles()[0]!;
+  const [crd, list, own] = [join(directory, fileName), join(directory, 'kustomization.yaml'), 'resources: [a.yaml]\n'];
+  await writeFile(list, own);
+  await writeFile(crd, text.replace('served: true', 'served: false'));
+  await run();
+  expect([await readFile(list, 'utf8'), await readFile(crd, 'utf8')]).toEqual([own, text]);
+  await writeFile(crd, own);
+  await expect(run()).rejects.toMatchObject({ reason: 'NotWritten' });
+  expect(await readFile(crd, 'utf8')).toBe(own);
 });
