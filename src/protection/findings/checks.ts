@@ -13,6 +13,7 @@ import type { Evidence } from './evidence.ts';
 import { applyManifests, finding, findingFor, isAccepted, restartOne, setting } from './finding.ts';
 import { checkNextPods } from './next-pods.ts';
 import { checkLedger } from './ledger.ts';
+import { checkOrderedStart } from './ordered-start.ts';
 
 /** Leaves time to act before safekeepers refuse a copy. */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
@@ -26,6 +27,7 @@ export function runChecks(all: Evidence): Finding[] {
     checkAbsence,
     checkVolumes,
     checkLedger,
+    checkOrderedStart,
     checkPeerTokens,
     checkWalLength,
     checkRollouts,

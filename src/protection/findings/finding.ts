@@ -23,6 +23,7 @@ export const FINDING_REASONS = [
   'PeersUnreachable',
   'PostgresVersionUnknown',
   'NoRestore',
+  'RestoreOutdated',
   'RecordsIncomplete',
   'TooFewSafekeepers',
   'NoPeerToken',
