@@ -70,7 +70,7 @@ rules:
     verbs: [list, watch]
 ---
 # Dry runs show whether the next pod would be admitted. A role of its own, so that it is never bound without the policy that
-# refuses real pods. That policy knows the role's holders by the second verb, which allows nothing.
+# refuses real pods. That policy knows the role's holders by the second rule, which allows nothing: no object can have that name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -80,7 +80,11 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    verbs: [create, only-dry-run]
+    verbs: [create]
+  - apiGroups: [safekeeper.dev]
+    resources: [safekeeperclusters]
+    resourceNames: [ONLY-DRY-RUN]
+    verbs: [update]
 ---
 # The webhook's certificate, and the operator's own pod, whose image it injects.
 apiVersion: rbac.authorization.k8s.io/v1

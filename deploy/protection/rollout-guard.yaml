@@ -58,8 +58,8 @@ spec:
       expression: >-
         request.userInfo.username in ['system:serviceaccount:safekeeper-operator:safekeeper-operator'] ||
         request.userInfo.username.startsWith('system:serviceaccount:') &&
-        authorizer.requestResource.check('only-dry-run').allowed() &&
-        !authorizer.requestResource.check('any-verb').allowed()
+        authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace).name('ONLY-DRY-RUN').check('update').allowed() &&
+        !authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace).check('update').allowed()
   validations:
     - expression: request.dryRun
       message: safekeeper-operator creates pods only in dry runs

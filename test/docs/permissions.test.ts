@@ -38,6 +38,16 @@ test('the install page names every verb and resource that `check` grants, and no
       return verbs.flatMap((verb) => resources.map((each) => `${role} ${verb} ${each}`));
     }),
   );
-  // That verb allows nothing: a policy knows the role's holders by it.
-  expect(shown.toSorted()).toEqual(granted.filter((each) => !each.includes('only-dry-run')).toSorted());
+  // That rule allows nothing: a policy knows the role's holders by it.
+  expect(shown.toSorted()).toEqual(
+    granted.filter((each) => each !== `${name}-dry-runs update safekeeperclusters`).toSorted(),
+  );
+});
+
+test('roles have only ordinary verbs, because a deployer can grant only what it holds', () => {
+  const verbs = ['protection', 'rbac', 'people']
+    .flatMap((file) => parseAllDocuments(read(`deploy/operator/${file}.yaml`)))
+    .flatMap((each) => (each.toJS() as Role).rules ?? [])
+    .flatMap((rule) => rule.verbs);
+  expect(new Set(verbs)).toEqual(new Set(['get', 'list', 'watch', 'create', 'update', 'patch', 'delete']));
 });

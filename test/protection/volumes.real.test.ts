@@ -91,6 +91,7 @@ describe.skipIf(!hasKubectl)('the volume of a node that is gone', () => {
     for (const id of [1, 2, 3]) await kubectl('create -f -', volumeOn(`disk-${id}`, `node-${id}`));
     const { output, errors } = await check();
     expect(errors).toContain('remove replaceVolumesAfter');
+    expect(errors).toMatch(/delete\s+PersistentVolumeClaims/);
     await kubectl('apply -f -', output.toString());
     expect(await kubectl('get skc neon -o jsonpath={.spec.protection.replaceVolumesAfter}')).toBe('10m');
     await poll(() => mayDelete('neon')).toBe('yes');
@@ -101,6 +102,8 @@ describe.skipIf(!hasKubectl)('the volume of a node that is gone', () => {
     '{"spec":{"persistentVolumeReclaimPolicy":"Recycle"}}',
     '{"spec":{"persistentVolumeReclaimPolicy":"Retain","claimRef":{"name":"other"}}}',
     '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"finalizers":null}}',
+    '{"spec":{"persistentVolumeReclaimPolicy":"Retain"},"metadata":{"generateName":"other"}}',
+    '{"spec":{"persistentVolumeReclaimPolicy":"Retain","mountOptions":["ro"]}}',
   ])('the operator may not patch a volume with %s', async (patch) => {
     await poll(() => kubectl(`patch pv disk-1 --dry-run=server --type=merge -p ${patch} ${AS_OPERATOR}`)).toContain(
       'only retains volumes',

@@ -49,7 +49,11 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [pods]
-    verbs: [create, only-dry-run]
+    verbs: [create]
+  - apiGroups: [safekeeper.dev]
+    resources: [safekeeperclusters]
+    resourceNames: [ONLY-DRY-RUN]
+    verbs: [update]
 {{- if dig "webhook" true (.Values.protection | default dict) }}
 ---
 apiVersion: v1
@@ -191,8 +195,8 @@ spec:
       expression: >-
         request.userInfo.username in ['system:serviceaccount:{{ $.Release.Namespace }}:{{ include "safekeeper-operator.accountName" $ }}'] ||
         request.userInfo.username.startsWith('system:serviceaccount:') &&
-        authorizer.requestResource.check('only-dry-run').allowed() &&
-        !authorizer.requestResource.check('any-verb').allowed()
+        authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace).name('ONLY-DRY-RUN').check('update').allowed() &&
+        !authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace).check('update').allowed()
   validations:
     - expression: request.dryRun
       message: safekeeper-operator creates pods only in dry runs

@@ -26,7 +26,7 @@ import { examine } from './examine.ts';
 import { AUTO_RESCUE_NOTE, describePinned, describeUnnamed, proposePageservers } from './find-pageservers.ts';
 import { groupSafekeepers, proposeSpec, selectorFor, TOKEN_TO_CREATE, walPortOf } from './find-safekeepers.ts';
 import { type Installation, permissionsFor } from './installation.ts';
-import { notesOnVolumes, permissionsForVolumes } from './local-volumes.ts';
+import { hasOtherVolumePolicy, notesOnVolumes, permissionsForVolumes } from './local-volumes.ts';
 import { describePassed } from './passed.ts';
 import { tailor } from './tailor.ts';
 
@@ -100,6 +100,9 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
   const needsPermissions = ({ reason, fix }: Finding) =>
     NEEDS_MANIFESTS.has(reason) ||
     (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) && fix.includes(applyManifests(view)));
+  const forVolumes = permissionsForVolumes(installation, namespace, view.spec.protection);
+  const needsForVolumes =
+    forVolumes.length > 0 && (findings.length > 0 || (await hasOtherVolumePolicy(client, installation, signal)));
   const { nextRestart, accepted = [] } = reported ?? {};
   return {
     title,
@@ -118,7 +121,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     ],
     manifests: [
       ...(findings.some(needsPermissions) ? permissionsFor(installation, namespace) : []),
-      ...(findings.length > 0 ? permissionsForVolumes(installation, namespace, view.spec.protection) : []),
+      ...(needsForVolumes ? forVolumes : []),
       ...(findings.some(({ reason }) => reason === 'NetworkPolicyMissing')
         ? await networkPoliciesFor(scope, view)
         : []),
@@ -201,7 +204,11 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     findings.push(finding('Undetermined', 'Cannot determine which Secret has a token for the operator.', fix));
   }
   const policies = await networkPoliciesFor(scope, view);
-  const apply = `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into \`kubectl apply -f -\`. The operator then restarts the pods, one at a time.`;
+  const deletions =
+    'replaceVolumesAfter' in protection
+      ? ` This also allows it to delete PersistentVolumeClaims in namespace ${namespace}.`
+      : '';
+  const apply = `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into \`kubectl apply -f -\`. The operator then restarts the pods, one at a time.${deletions}`;
   const pageservers = proposePageservers(scope.pods);
   const cluster = {
     apiVersion: API_VERSION,

@@ -1,10 +1,12 @@
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
+import { getIfPossible } from '../api-calls.ts';
 import { setting } from '../findings/finding.ts';
 import { claimNameOf, readDisk } from '../nodes/facts.ts';
-import { volumePermissions } from '../nodes/permissions.ts';
+import { ONLY_RETAINS, volumePermissions } from '../nodes/permissions.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { nodeOfVolume } from '../pods/nodes.ts';
+import { POLICIES } from '../proofs/asker.ts';
 import type { Installation } from './installation.ts';
 
 /** Longer than a reboot of most machines. */
@@ -53,4 +55,10 @@ export function permissionsForVolumes(
   return protection?.replaceVolumesAfter === undefined || guard === 'Unsupported'
     ? []
     : volumePermissions(name, account, namespace);
+}
+
+/** The policy of release 0.2.0 allows more. False where it cannot be read. */
+export async function hasOtherVolumePolicy(client: KubeClient, { name }: Installation, signal: AbortSignal) {
+  const policy = await getIfPossible(client, POLICIES, { name: `${name}-volumes` }, signal);
+  return typeof policy === 'object' && !JSON.stringify(policy).includes(ONLY_RETAINS);
 }

@@ -62,14 +62,15 @@ export function guardPolicy(name: string, account: Required<ObjectName>): Manife
 
 /**
  * RBAC cannot limit the permission to create pods to dry runs, which is all that the operator needs. The policy confines the
- * account, and any other that has the role's verb `only-dry-run` without having all verbs.
+ * account, and any other that holds the role. The role's mark is a permission for an impossible name, which every deployer can
+ * grant. The API server's cost limit allows two such checks in an expression, and refuses the pod at a third.
  */
 export function dryRunPolicy(name: string, account: Required<ObjectName>): Manifest[] {
+  const clusters = "authorizer.group('safekeeper.dev').resource('safekeeperclusters').namespace(request.namespace)";
   const expression =
     `request.userInfo.username in ['system:serviceaccount:${account.namespace}:${account.name}'] || ` +
     "request.userInfo.username.startsWith('system:serviceaccount:') && " +
-    "authorizer.requestResource.check('only-dry-run').allowed() && " +
-    "!authorizer.requestResource.check('any-verb').allowed()";
+    `${clusters}.name('ONLY-DRY-RUN').check('update').allowed() && !${clusters}.check('update').allowed()`;
   return denying(
     { name },
     {

@@ -3,6 +3,12 @@ import { denying, type Manifest } from '../disruptions/guard-policy.ts';
 
 const RBAC = 'rbac.authorization.k8s.io';
 
+export const ONLY_RETAINS = [
+  "object.spec.persistentVolumeReclaimPolicy == 'Retain'",
+  ...unchanged('spec', 'persistentVolumeReclaimPolicy'),
+  ...unchanged('metadata', 'managedFields'),
+].join(' && ');
+
 /**
  * What `replaceVolumesAfter` needs, and no installation has without it. RBAC cannot limit a patch of volumes to one field, so a
  * policy does, and comes first.
@@ -23,16 +29,6 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
     },
   ];
   const user = `system:serviceaccount:${account.namespace}:${account.name}`;
-  const kept = [
-    ...['claimRef', 'storageClassName', 'nodeAffinity', 'capacity', 'accessModes', 'mountOptions'].map(
-      (each) => `spec.?${each}`,
-    ),
-    ...['labels', 'annotations', 'finalizers', 'ownerReferences'].map((each) => `metadata.?${each}`),
-  ];
-  const expression = [
-    "object.spec.persistentVolumeReclaimPolicy == 'Retain'",
-    ...kept.map((field) => `object.${field} == oldObject.${field}`),
-  ].join(' && ');
   const resourceRules = [
     { apiGroups: [''], apiVersions: ['v1'], resources: ['persistentvolumes'], operations: ['UPDATE'] },
   ];
@@ -40,7 +36,7 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
     ...denying(metadata, {
       matchConstraints: { resourceRules },
       matchConditions: [{ name: 'operator', expression: `request.userInfo.username == '${user}'` }],
-      validations: [{ expression, message: 'safekeeper-operator only retains volumes' }],
+      validations: [{ expression: ONLY_RETAINS, message: 'safekeeper-operator only retains volumes' }],
     }),
     ...bound('ClusterRole', {}, [
       { apiGroups: [''], resources: ['nodes'], verbs: ['get', 'list'] },
@@ -51,4 +47,12 @@ export function volumePermissions(name: string, account: Required<ObjectName>, n
       { apiGroups: [''], resources: ['persistentvolumeclaims'], verbs: ['get', 'create', 'delete'] },
     ]),
   ];
+}
+
+/** CEL that names only the exception, so that it also holds for the fields of later Kubernetes versions. */
+function unchanged(part: string, exception: string): string[] {
+  const within = (one: string, other: string) =>
+    `${one}.all(k, k == '${exception}' || k in ${other} && ${one}[k] == ${other}[k])`;
+  const [after, before] = [`dyn(object.${part})`, `dyn(oldObject.${part})`];
+  return [within(after, before), within(before, after)];
 }

@@ -5,7 +5,7 @@ import type { Admission } from './dry-run.ts';
 
 // A dry run is sent by the operator, and a real pod by its controller. A policy may tell them apart.
 
-const POLICIES: ResourceType<KubeObject & { readonly spec?: object }> = {
+export const POLICIES: ResourceType<KubeObject & { readonly spec?: object }> = {
   group: 'admissionregistration.k8s.io',
   version: 'v1',
   plural: 'validatingadmissionpolicies',
