@@ -513,6 +513,10 @@ spec:
                 internal:
                   description: The operator's own bookkeeping, which may change in any release.
                   properties:
+                    branches:
+                      description: Branches of WAL that was given up, as in the ledger.
+                      maxLength: 48048
+                      type: string
                     rescue:
                       description: What the rescue has to remember beside status.rescue.
                       properties:

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import type { Fencing } from '../domain/recovery/recovery-intent.ts';
 import type { ReplicaStateKind } from '../domain/replicas/replica-state.ts';
 import { TERMS_MAX } from '../domain/replicas/history.ts';
+import { PACKED_BRANCHES_LENGTH_MAX } from './packed-branches.ts';
 import { bounds } from './bounds.ts';
 import { conditionsSchema } from './condition.ts';
 import {
@@ -258,7 +259,14 @@ export const timelineStatusSchema = z
     lastHandledReconcileAt: handledValue('safekeeper.dev/reconcile-at'),
     conditions: conditionsSchema.optional(),
     internal: z
-      .object({ rescue: rescueNotesSchema.optional() })
+      .object({
+        rescue: rescueNotesSchema.optional(),
+        branches: z
+          .string()
+          .max(PACKED_BRANCHES_LENGTH_MAX)
+          .describe('Branches of WAL that was given up, as in the ledger.')
+          .optional(),
+      })
       .meta({ 'x-kubernetes-map-type': 'atomic' })
       .describe("The operator's own bookkeeping, which may change in any release.")
       .optional(),

@@ -35,6 +35,8 @@ export interface ShardTimeline {
   readonly ancestor: BranchPoint | undefined;
 }
 
+export type Lineage = Pick<ShardTimeline, 'timelineId' | 'ancestor'>;
+
 const { lsn, timelineId, u32 } = decoders;
 const TIME_BYTES_MAX = 64 * 1024;
 
@@ -75,7 +77,15 @@ const timelines = list(
   }),
 );
 
-const offloaded = record((field) => field('offloaded', list(record((each) => each('timeline_id', timelineId)))));
+const offloadedTimeline = record<Lineage>((field) => {
+  const ancestorId = field('ancestor_timeline_id', optional(timelineId, undefined));
+  const at = field('ancestor_retain_lsn', optional(lsn, INVALID_LSN));
+  return {
+    timelineId: field('timeline_id', timelineId),
+    ancestor: ancestorId === undefined ? undefined : { timelineId: ancestorId, lsn: at },
+  };
+});
+const offloaded = record((field) => field('offloaded', list(offloadedTimeline)));
 const layersInMemory = record((field) => field('in_memory_layers', list(anything)).length);
 const overrides = record((field) => field('checkpoint_timeout', optional(text, '')));
 const checkpointTimeout = record((field) => field('tenant_specific_overrides', overrides));
@@ -104,7 +114,7 @@ export class PageserverClient {
   }
 
   /** The archived timelines, which {@link timelinesOf} leaves out. */
-  offloadedOf(shard: Shard, signal: AbortSignal): Promise<TimelineId[]> {
+  offloadedOf(shard: Shard, signal: AbortSignal): Promise<Lineage[]> {
     return this.read(`/v1/tenant/${shard.id}/timeline_and_offloaded`, offloaded, signal);
   }
 

@@ -14,6 +14,8 @@ import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import type { LedgerEntry } from '../../api/ledger.ts';
 import { havePositionsChanged, packPositions, unpackPositions } from '../../api/packed-positions.ts';
+import { packBranches } from '../../api/packed-branches.ts';
+import { type BranchFacts, hasBranchFacts, NO_BRANCH_FACTS } from '../../domain/rescue/branch-facts.ts';
 import { shared } from './shared.ts';
 
 /** What is stored of a timeline: in its object, or in its cluster's status. */
@@ -21,6 +23,7 @@ export interface Facts {
   readonly memberFacts: MemberFacts;
   readonly positions: Positions;
   readonly losses: Losses;
+  readonly branches?: BranchFacts | undefined;
 }
 
 /** The object that shows a timeline. */
@@ -48,6 +51,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   private currentMemberFacts = NO_MEMBER_FACTS;
   private currentLosses = NO_LOSSES;
   private currentPacked = '-';
+  private currentBranches = NO_BRANCH_FACTS;
+  private lastCutAtMs: number | undefined;
   private lastVerdict: TimelineVerdict | undefined;
   private lastReadAtMs = Number.NEGATIVE_INFINITY;
   private quorumReadAtMs: number | undefined;
@@ -72,7 +77,22 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   get packed(): string {
-    return this.currentPacked;
+    return hasBranchFacts(this.currentBranches)
+      ? `${this.currentPacked} ${packBranches(this.currentBranches)}`
+      : this.currentPacked;
+  }
+
+  get branches(): BranchFacts {
+    return this.currentBranches;
+  }
+
+  /** Monotonic time in ms at which `branches.cutLsn` was set. That of a former operator is before any other. */
+  get cutAtMs(): number {
+    return this.lastCutAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  noteCut(nowMs: number): void {
+    this.lastCutAtMs = nowMs;
   }
 
   get losses(): Losses {
@@ -112,18 +132,19 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   matches({ memberFacts, packed }: LedgerEntry): boolean {
-    return !havePositionsChanged(packed, this.currentPacked) && isDeepStrictEqual(memberFacts, this.currentMemberFacts);
+    return !havePositionsChanged(packed, this.packed) && isDeepStrictEqual(memberFacts, this.currentMemberFacts);
   }
 
   showBy(object: ShowingObject | undefined): void {
     this.currentObject = object;
   }
 
-  learn({ memberFacts, positions, losses }: Partial<Facts>): void {
+  learn({ memberFacts, positions, losses, branches }: Partial<Facts>): void {
     const hadLosses = this.currentLosses.size > 0;
-    const before = { memberFacts: this.currentMemberFacts, packed: this.currentPacked };
+    const before = { memberFacts: this.currentMemberFacts, packed: this.packed };
     if (memberFacts !== undefined) this.currentMemberFacts = shared(memberFacts);
     if (positions !== undefined) this.currentPacked = packPositions(positions);
+    if (branches !== undefined) this.currentBranches = hasBranchFacts(branches) ? branches : NO_BRANCH_FACTS;
     if (losses !== undefined) this.currentLosses = losses.size === 0 ? NO_LOSSES : losses;
     if (!this.matches(before)) this.observer.onEntryChange(this);
     if (hadLosses || this.currentLosses.size > 0) this.observer.onLossChange(this);

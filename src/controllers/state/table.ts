@@ -1,8 +1,10 @@
 import type { LedgerEntry } from '../../api/ledger.ts';
+import { unpackBranches } from '../../api/packed-branches.ts';
+import { hasBranchFacts } from '../../domain/rescue/branch-facts.ts';
 import { unpackPositions } from '../../api/packed-positions.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
-import { type SafekeeperId, sortedIds, type TenantTimelineId } from '../../domain/ids.ts';
+import { type SafekeeperId, sortedIds, type TenantId, type TenantTimelineId } from '../../domain/ids.ts';
 import { soundMembers } from '../../domain/maintenance/timeline-verdict.ts';
 import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
 import { laterOf, type MemberFacts, NO_MEMBER_FACTS } from '../../domain/replicas/timeline-facts.ts';
@@ -38,6 +40,7 @@ export class TimelineTable {
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
   private readonly withLosses = new Set<TimelineRecord>();
+  private readonly branchFactsByTenant = new Map<TenantId, Set<TimelineRecord>>();
   /** Timelines that have changed since the ledger last asked. */
   private unsaved = new Set<string>();
   private problem: string | undefined;
@@ -133,7 +136,9 @@ export class TimelineTable {
     const record = this.records.get(name.key);
     this.records.delete(name.key);
     this.unsaved.add(name.key);
-    if (record !== undefined) this.noteChange(record);
+    if (record === undefined) return;
+    this.noteChange(record);
+    this.indexBranchFacts(record);
   }
 
   private readonly noteChange = (record: TimelineRecord): void => {
@@ -144,8 +149,23 @@ export class TimelineTable {
 
   private readonly observer: RecordObserver = {
     onLossChange: this.noteChange,
-    onEntryChange: ({ name }) => void this.unsaved.add(name.key),
+    onEntryChange: (record) => {
+      this.unsaved.add(record.name.key);
+      this.indexBranchFacts(record);
+    },
   };
+
+  withBranchFacts(tenant: TenantId): Iterable<TimelineRecord> {
+    return this.branchFactsByTenant.get(tenant) ?? [];
+  }
+
+  private indexBranchFacts(record: TimelineRecord): void {
+    const { tenantId, key } = record.name;
+    const known = this.branchFactsByTenant.get(tenantId);
+    if (hasBranchFacts(record.branches) && this.records.get(key) === record)
+      this.branchFactsByTenant.set(tenantId, (known ?? new Set<TimelineRecord>()).add(record));
+    else if (known?.delete(record) === true && known.size === 0) this.branchFactsByTenant.delete(tenantId);
+  }
 
   /** Takes an entry of the ledger. A status has a change of members sooner, but its positions may be an hour old. */
   inherit(key: string, { memberFacts, packed }: LedgerEntry): TimelineRecord | undefined {
@@ -154,7 +174,9 @@ export class TimelineTable {
     const record = this.add(id, true);
     if (record.memberFacts === NO_MEMBER_FACTS) record.learn({ memberFacts });
     const stored = unpackPositions(packed);
+    const branches = unpackBranches(packed, record.branches);
     record.learn({
+      branches: record.object?.isStored === true ? { ...branches, cutLsn: record.branches.cutLsn } : branches,
       positions:
         record.object?.isStored === true ? laterOf(record.positions, stored) : laterOf(stored, record.positions),
     });
@@ -177,6 +199,8 @@ export class TimelineTable {
     if (record.object?.uid === uid) return;
     const facts = record.verdict === undefined ? factsOf(object, this.clock) : undefined;
     if (facts !== undefined) record.learn(withWarnings(facts, record));
+    if (facts !== undefined)
+      record.learn({ branches: unpackBranches(object.status?.internal?.branches ?? '', record.branches) });
     record.showBy({ uid, name, isStored: facts !== undefined });
   }
 
@@ -185,6 +209,8 @@ export class TimelineTable {
     record.showBy(undefined);
     record.accept();
     const { verdict } = record;
+    // Its record would be missed when a compute begins it again, and passes these branch points.
+    if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
     if (verdict?.having.length === 0 && !verdict.unanswered.some(hasNoList) && this.listers(record).length === 0)

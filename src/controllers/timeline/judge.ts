@@ -20,7 +20,9 @@ import { isGone, isNamed } from './absent.ts';
 import { decisionInForce } from './decisions.ts';
 import { outcomeOf } from './outcome.ts';
 import { withRepair } from './repair-outcome.ts';
-import { tellBranches } from './rescue/ancestry.ts';
+import { RECHECK_MS } from '../../domain/recovery/recovery-rules.ts';
+import { awaitsAncestry, tellBranches } from './rescue/ancestry.ts';
+import { learnLostBranches, learnMissingBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
 
@@ -41,13 +43,16 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const memberFacts = { ...learned, holders, ...replacement };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
   followQuorum(observed, planned);
-  record.learn({ memberFacts, losses, positions: learnPositions(record.positions, planned, clock.wallTimeMs()) });
+  const { positions } = record;
+  record.learn({ memberFacts, losses, positions: learnPositions(positions, planned, clock.wallTimeMs()) });
   if (rescuing?.baseline !== undefined) record.beginAnew(rescuing.baseline);
+  learnLostBranches(observed, acted, positions.baseline);
 
   if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);
   const waitedMs = tracking.waitedMs(hasGone ? 'Gone' : held, clock.monotonicMs());
-  const outcome = withRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
+  const ofReplicas = withRepair(observed, planned, outcomeOf(observed, acted, waitedMs), allowsRestart(observed));
+  const outcome = checkBranches(observed, acted, ofReplicas, positions.baseline === undefined);
   const conditions = conditionsOf(outcome, { ...planned, paused });
   const verdict = {
     ...verdictOf(observed, planned, outcome, conditions),
@@ -64,6 +69,20 @@ function followQuorum({ record, clock }: Observed, { members, replicas, baseline
   if (members !== undefined && hasWitnessBound(members, witnessesOf(replicas)))
     record.noteQuorumRead(clock.wallTimeMs());
   else if (baseline?.endLsn !== record.quorumRead?.endLsn) record.noteQuorumRead(undefined);
+}
+
+/** Sound replicas do not make a timeline safe while a branch point is in doubt. */
+function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew: boolean): Outcome {
+  if (outcome.kind !== 'Settled') return outcome;
+  if (learnMissingBranchPoint(observed, acted))
+    return { kind: 'Observing', message: 'A branch begins behind the end of all replicas. They are read again.' };
+  if (awaitsAncestry(observed, isNew))
+    return {
+      kind: 'Observing',
+      message: 'Waiting for the pageserver to say whether it branches off WAL that was given up.',
+    };
+  if (observed.record.branches.cutLsn === undefined) return outcome;
+  return { ...outcome, untilMs: Math.min(outcome.untilMs ?? Infinity, observed.clock.monotonicMs() + RECHECK_MS) };
 }
 
 /** Of a timeline that is older than this operator, each member may have had a replica. The next operator has to know that. */

@@ -25,6 +25,7 @@ import type { Plan } from '../../domain/recovery/plan.ts';
 import type { Proposal } from '../../domain/recovery/recovery-intent.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import { claimConditions, findCondition, ownConditions } from '../../kube/reporting/conditions.ts';
+import { packBranches } from '../../api/packed-branches.ts';
 import { factEntries, replicaEntry } from '../state/stored-facts.ts';
 import { handledDecisions } from './decisions.ts';
 import { type FailedRecovery, fenceEntry } from '../state/tracking.ts';
@@ -67,7 +68,7 @@ export function buildStatus(
     proposal: proposal === undefined ? undefined : proposalEntry(proposal),
     recovery: task === undefined ? failedEntry(failed, planned.plan) : recoveryEntry(task),
     rescue: rescuing?.entry,
-    internal: internalEntry(before, rescuing),
+    internal: internalEntry(before, rescuing, packBranches(record.branches)),
     replacement: replacementEntry(context, planned),
     fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
     fence: fence === undefined ? undefined : fenceEntry(fence),
@@ -76,9 +77,10 @@ export function buildStatus(
   };
 }
 
-function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescuing']) {
+function internalEntry(before: SafekeeperTimelineStatus, rescuing: Judged['rescuing'], branches: string) {
   const rescue = rescuing?.entry === undefined ? undefined : (rescuing.notes ?? before.internal?.rescue);
-  return Object.values(rescue ?? {}).some((value) => value !== undefined) ? { rescue } : undefined;
+  const notes = Object.values(rescue ?? {}).some((value) => value !== undefined) ? { rescue } : undefined;
+  return branches === '' ? notes : { ...notes, branches };
 }
 
 /** The status of an object whose replicas were not read. All that it remembers stays. */
@@ -188,7 +190,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
     sorted(status.recovery),
     [status.fence?.term, status.fence?.lost.map(sorted)],
     sorted(status.replacement),
-    [sorted(status.rescue), sorted(status.internal?.rescue)],
+    [sorted(status.rescue), sorted(status.internal?.rescue), status.internal?.branches],
     status.history?.map(({ startedAt, recipient, outcome }) => [startedAt, recipient, outcome]),
     [status.lastHandledApprove, status.lastHandledForceDonor, status.lastHandledRescue, status.lastHandledReconcileAt],
     ownConditions(status.conditions, CONDITION_TYPES)?.map(({ type, status, reason, observedGeneration, message }) => [

@@ -30,7 +30,7 @@ export const SEVERAL_CAUSES: ReadonlySet<string> = new Set<ResourceProblem>([
 
 /** Result of a timeline's reconcile. All conditions, events and metrics derive from it. */
 export type Outcome =
-  | { readonly kind: 'Observing' }
+  | { readonly kind: 'Observing'; readonly message?: string }
   /** The timeline was deleted, and its object is about to be removed. */
   | { readonly kind: 'Deleting' }
   | Extract<Plan, { kind: 'Settled' | 'Propose' }>
@@ -173,7 +173,7 @@ function verdictOf(outcome: Outcome): OutcomeVerdict {
         reconciling: 'Observing',
         stalled: undefined,
         event: undefined,
-        message: 'Reading the replicas for the first time.',
+        message: outcome.message ?? 'Reading the replicas for the first time.',
       };
     case 'Deleting':
       return {

@@ -1,5 +1,5 @@
 import { acceptLog, type Baseline, withAllMembers } from './baseline.ts';
-import { latestOf, PAGE_HEADER_BYTES_MAX } from './history.ts';
+import { latestOf, type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
@@ -119,7 +119,7 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number): Positions {
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
-  const kept = isForced(plan) ? latestOf(witnesses.map(({ status }) => status)) : undefined;
+  const kept = forcedLog(planned);
   const baseline = kept === undefined ? planned.baseline : acceptLog(planned.baseline, kept, wallTimeMs);
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
@@ -157,6 +157,11 @@ export function laterOf(one: Positions, other: Positions): Positions {
   return (second[at] ?? 0) > (first[at] ?? 0) ? other : one;
 }
 
+/** The log that `force-donor` keeps. */
+export function forcedLog({ plan, replicas }: Planned): Log | undefined {
+  return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
+}
+
 /** Whether a person has forced a donor. A rescue brings its own record. */
 function isForced(plan: Plan): boolean {
   const isRepair = 'repair' in plan && plan.reason === 'ReplicaSealed';
@@ -179,8 +184,12 @@ export function migrateBaseline(
 }
 
 /** Whether the replicas reached the pageserver's position when they were last read, so that they need not be read for it. */
-export function isExplained({ baseline, replicas }: Positions, { lowestLsn, highestLsn }: Ingested): boolean {
-  const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= highestLsn;
+export function isExplained(
+  { baseline, replicas }: Positions,
+  { lowestLsn, highestLsn, branches = [] }: Ingested,
+): boolean {
+  const committedLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, highestLsn);
+  const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= committedLsn;
   return (
     [...replicas.values()].every(reaches) && (baseline?.startLsn ?? INVALID_LSN) <= lowestLsn + PAGE_HEADER_BYTES_MAX
   );

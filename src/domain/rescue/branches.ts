@@ -21,7 +21,7 @@ export interface BranchLink {
   /** Whether the pageserver has the ancestor up to the branch point, and the operator has judged the ancestor. */
   readonly isReached: boolean;
   readonly lost: LostBranches | undefined;
-  /** Set if the ancestor is a lost branch itself: the rescue that has cut it off. */
+  /** Set if a record names the branch or its ancestor as lost: the rescue that has cut it off. */
   readonly lostWith: string | undefined;
 }
 
@@ -51,6 +51,23 @@ export function judgeAncestry(links: readonly BranchLink[], storedWith: string |
 /** The branches that begin behind `lsn`. */
 export function branchesBeyond(pageserver: PageserverAnswer, lsn: Lsn) {
   return pageserver.kind === 'Position' ? (pageserver.branches ?? []).filter((branch) => branch.lsn > lsn) : [];
+}
+
+/** The branches that a rescue has lost in the end, when the old history is back up to `keptLsn`. */
+export function lostBranchesAfter(
+  pageserver: PageserverAnswer,
+  {
+    lostBranches: planned,
+    replacedBytes,
+  }: { readonly lostBranches: readonly TimelineId[]; readonly replacedBytes: bigint },
+  keptLsn: Lsn,
+): readonly TimelineId[] {
+  if (pageserver.kind !== 'Position') return planned;
+  // One that the plan lacks, and that the pageserver reaches, is of the new history.
+  const beyond = branchesBeyond(pageserver, keptLsn).flatMap(({ timelineId, lsn }) =>
+    planned.includes(timelineId) || lsn > pageserver.highestLsn ? timelineId : [],
+  );
+  return [...new Set([...beyond, ...(replacedBytes > 0n ? planned : [])])].sort().slice(0, LOST_BRANCHES_MAX);
 }
 
 /** The branch in which a person is advised to go on, where the timeline itself cannot. */

@@ -11,6 +11,8 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
+  /** The timelines that branch off it, and where; also archived ones. */
+  readonly branches?: readonly BranchPoint[] | undefined;
   /** Set from when no replica reached the pageserver, as long as the plan for that is stored. */
   readonly shortfall?: Shortfall | undefined;
   /** Set while a stored plan states a loss: the most that replicas and pageserver had left then. */
@@ -33,10 +35,6 @@ export interface PageserverPosition extends Ingested {
   readonly isStartable: boolean;
   /** Major version. */
   readonly pgVersion: number;
-  /** Where it branches off. */
-  readonly ancestor?: BranchPoint | undefined;
-  /** The timelines that branch off it, and where. */
-  readonly branches?: readonly BranchPoint[] | undefined;
 }
 
 export interface BranchPoint {

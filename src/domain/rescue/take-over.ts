@@ -1,4 +1,4 @@
-import type { SafekeeperId, TimelineId } from '../ids.ts';
+import type { SafekeeperId } from '../ids.ts';
 import { maxLsn } from '../lsn.ts';
 import { areMajority } from '../membership.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
@@ -6,7 +6,7 @@ import { fenceTerm } from '../recovery/fence.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
-import { branchesBeyond } from './branches.ts';
+import { lostBranchesAfter } from './branches.ts';
 import { reachesPageserver } from './pageserver.ts';
 import { foreignTermOf, type RescueInput, showsCompute } from './rescue-plan.ts';
 import {
@@ -100,12 +100,11 @@ function endWith(input: RescueInput, rescue: Rescue, compute: ComputeState | und
 
 /** Ends a rescue with seeds. Branches behind them are lost, unless the old compute has brought their history back. */
 export function finish(input: RescueInput, rescue: Rescue, compute: ComputeState | undefined): RescueStep {
-  const beyond = new Set(branchesBeyond(input.pageserver, rescue.lsn).map(({ timelineId }) => timelineId));
-  const isLost = (id: TimelineId) => rescue.replacedBytes > 0n || (compute !== 'Resumed' && beyond.has(id));
-  return (
-    requireQuorum(input, rescue) ??
-    enter(input, rescue, 'Done', { compute, lostBranches: rescue.lostBranches.filter(isLost) })
+  const commits = answersOf(input.observation).flatMap(({ status }) =>
+    compute === 'Resumed' && hasGoneOn(status, rescue) ? status.commitLsn : [],
   );
+  const lostBranches = lostBranchesAfter(input.pageserver, rescue, commits.reduce(maxLsn, rescue.lsn));
+  return requireQuorum(input, rescue) ?? enter(input, rescue, 'Done', { compute, lostBranches });
 }
 
 /**

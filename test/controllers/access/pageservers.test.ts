@@ -33,7 +33,8 @@ async function pageservers(...all: Array<Record<string, unknown>>) {
   const stubs = await Promise.all(
     all.map((routes) =>
       startHttpStub(({ url = '' }, response) => {
-        const body = Object.entries(routes).find(([end]) => url.endsWith(end))?.[1] ?? null;
+        const body =
+          Object.entries({ _offloaded: { offloaded: [] }, ...routes }).find(([end]) => url.endsWith(end))?.[1] ?? null;
         response.end(JSON.stringify(body));
       }),
     ),
@@ -95,6 +96,7 @@ test('an outdated attachment does not count while the pageserver with the newer 
 function watched(attached: Record<string, unknown>, found: Array<string | Failure>) {
   const request = async ({ url }) => {
     const { hostname, pathname } = new URL(url);
+    if (pathname.endsWith('_offloaded')) return { status: 404, text: '' };
     const body = pathname.endsWith('/timeline') ? [info('0/30')] : attached[hostname];
     return { status: 200, text: JSON.stringify(body ?? 'nonsense') };
   };

@@ -34,6 +34,8 @@ export class Pageserver {
   private readonly ancestors = new Map<Timeline, readonly [Timeline, number, author: object | undefined]>();
   /** Timelines that were deleted on it alone. */
   readonly deleted = new Set<Timeline>();
+  /** Branches that it has offloaded. */
+  readonly archived = new Set<Timeline>();
   private startedMs: number;
   private readonly neon: Neon;
   private readonly positions = new Map<Timeline, Position>();
@@ -97,9 +99,13 @@ export class Pageserver {
     if (this.isDown) return 'Dropped';
     const tenant = `/v1/tenant/${TENANT_ID}`;
     if (path === '/v1/tenant') return json([{ id: TENANT_ID, generation: 1, state: { slug: 'Active' } }]);
-    if (path === `${tenant}/timeline`)
-      return json(this.neon.liveTimelines.flatMap((each) => (this.deleted.has(each) ? [] : this.infoOf(each))));
-    if (path === `${tenant}/timeline_and_offloaded`) return json({ offloaded: [] });
+    if (path === `${tenant}/timeline`) return json(this.listed().map((each) => this.infoOf(each)));
+    if (path === `${tenant}/timeline_and_offloaded`) {
+      const infos = [...this.archived].map((each) => this.infoOf(each));
+      return json({
+        offloaded: infos.map(({ ancestor_lsn, ...info }) => ({ ...info, ancestor_retain_lsn: ancestor_lsn })),
+      });
+    }
     if (path.endsWith('/get_timestamp_of_lsn')) return this.timeOf(this.neon.timeline(path.split('/').at(-2))!);
     if (path === `${tenant}/config`)
       return json({ tenant_specific_overrides: { checkpoint_timeout: this.checkpointTimeout } });
@@ -109,6 +115,12 @@ export class Pageserver {
     this.checkpointTimeout = JSON.parse(body).checkpoint_timeout ?? undefined;
     return json(null);
   };
+
+  /** With the branches that no safekeeper has yet. */
+  private listed(): Timeline[] {
+    const all = new Set([...this.neon.timelines, ...this.ancestors.keys()]);
+    return [...all].filter((each) => !each.isDeleted && !this.deleted.has(each) && !this.archived.has(each));
+  }
 
   private timeOf(timeline: Timeline) {
     const { timesMs, memory } = this.of(timeline);

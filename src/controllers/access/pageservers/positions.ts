@@ -1,10 +1,10 @@
 import type { Clock } from '../../../base/clock.ts';
 import { Semaphore } from '../../../base/concurrency.ts';
-import { describeError } from '../../../base/failure.ts';
+import { describeError, Failure } from '../../../base/failure.ts';
 import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { INVALID_LSN, maxLsn, minLsn } from '../../../domain/lsn.ts';
 import type { BranchPoint, Ingested, PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
-import type { ShardTimeline } from '../../../safekeeper/pageserver.ts';
+import type { Lineage, ShardTimeline } from '../../../safekeeper/pageserver.ts';
 import { LASTING_MS, type ShardDirectory } from './shard-directory.ts';
 
 export interface PositionsOptions {
@@ -36,7 +36,14 @@ interface TenantReading {
   readonly readAtMs: number;
   /** Of the last reading that succeeded. */
   readonly timelines: ReadonlyMap<TimelineId, Known | 'Inactive'>;
+  readonly family: Family | undefined;
   readonly problem: string | undefined;
+}
+
+/** How a tenant's timelines branch, also those that are archived or not active. */
+interface Family {
+  readonly ancestors: ReadonlyMap<TimelineId, BranchPoint>;
+  readonly branches: ReadonlyMap<TimelineId, readonly BranchPoint[]>;
 }
 
 const SWEEP_INTERVAL_MS = 5 * 60_000;
@@ -76,6 +83,14 @@ export class Positions {
   ingested({ tenantId, timelineId }: TenantTimelineId): PageserverPosition | undefined {
     const known = this.tenants.get(tenantId)?.timelines.get(timelineId);
     return known === 'Inactive' ? undefined : known;
+  }
+
+  ancestorOf({ tenantId, timelineId }: TenantTimelineId): BranchPoint | undefined {
+    return this.tenants.get(tenantId)?.family?.ancestors.get(timelineId);
+  }
+
+  branchesOf({ tenantId, timelineId }: TenantTimelineId): readonly BranchPoint[] {
+    return this.tenants.get(tenantId)?.family?.branches.get(timelineId) ?? [];
   }
 
   /** The last reading, undefined before the first. A newer one is begun, and `onRead` is called at its end. */
@@ -176,29 +191,42 @@ export class Positions {
   private async readTenant(tenantId: TenantId): Promise<void> {
     const { directory, clock, closed } = this.options;
     const readAtMs = clock.monotonicMs();
-    const read = async () =>
-      await Promise.all(directory.shardsOf(tenantId).map((shard) => shard.client.timelinesOf(shard, closed)));
-    const lists = await read().catch(describeError);
+    const read = async () => {
+      const shards = directory.shardsOf(tenantId);
+      const lists = await Promise.all(shards.map((shard) => shard.client.timelinesOf(shard, closed)));
+      const archived = await shards[0]?.client.offloadedOf(shards[0], closed).catch(ignoreMissingRoute);
+      return { lists, family: familyOf([...(lists[0] ?? []), ...(archived ?? [])]) };
+    };
+    const found = await read().catch(describeError);
     const before = this.tenants.get(tenantId);
     if ((before?.readAtMs ?? readAtMs) > readAtMs) return;
-    if (typeof lists === 'string') {
+    if (typeof found === 'string') {
       // As of its end, or a pageserver that times out would never have a recent reading.
-      const failed = { readAtMs: clock.monotonicMs(), timelines: before?.timelines ?? new Map(), problem: lists };
+      const failed = {
+        readAtMs: clock.monotonicMs(),
+        timelines: before?.timelines ?? new Map(),
+        family: before?.family,
+        problem: found,
+      };
       this.tenants.set(tenantId, failed);
       return;
     }
     if ((before?.timelines.size ?? 0) === 0) this.options.onFound(tenantId);
-    this.keep(tenantId, readAtMs, lists);
+    this.keep(tenantId, readAtMs, found.lists, found.family);
   }
 
-  private keep(tenantId: TenantId, readAtMs: number, lists: readonly (readonly ShardTimeline[])[]): void {
+  private keep(
+    tenantId: TenantId,
+    readAtMs: number,
+    lists: readonly (readonly ShardTimeline[])[],
+    family: Family | undefined,
+  ): void {
     const { onMoved } = this.options;
     const before = this.tenants.get(tenantId);
     const timelines = new Map<TimelineId, Known | 'Inactive'>();
-    this.tenants.set(tenantId, { readAtMs, timelines, problem: undefined });
-    const branches = branchesOf(lists[0] ?? []);
+    this.tenants.set(tenantId, { readAtMs, timelines, family, problem: undefined });
     for (const [timelineId, shards] of byTimeline(lists)) {
-      const position = shards.length === lists.length ? sumUp(shards) : undefined;
+      const position = shards.length === lists.length ? sumUp(shards, family?.branches.get(timelineId)) : undefined;
       const last = before?.timelines.get(timelineId);
       const unmoved =
         typeof last === 'object' && last.lowestLsn === position?.lowestLsn && last.highestLsn === position.highestLsn
@@ -206,14 +234,17 @@ export class Positions {
           : undefined;
       timelines.set(
         timelineId,
-        position === undefined
-          ? 'Inactive'
-          : { ...position, branches: branches.get(timelineId), movedAtMs: unmoved?.movedAtMs ?? readAtMs },
+        position === undefined ? 'Inactive' : { ...position, movedAtMs: unmoved?.movedAtMs ?? readAtMs },
       );
-      if (position !== undefined && unmoved === undefined)
+      if (position !== undefined && hasChanged(position, unmoved))
         onMoved(formatTenantTimelineId({ tenantId, timelineId }), position);
     }
   }
+}
+
+/** A crash can take the pageserver back to the position of the last reading, and leave only a branch behind it. */
+function hasChanged({ branches }: Ingested, unmoved: Ingested | undefined): boolean {
+  return unmoved === undefined || branches?.length !== unmoved.branches?.length;
 }
 
 function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineId, ShardTimeline[]> {
@@ -222,19 +253,27 @@ function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineI
   return timelines;
 }
 
-function branchesOf(timelines: readonly ShardTimeline[]): Map<TimelineId, BranchPoint[]> {
+/** A pageserver from before archiving responds 404. */
+function ignoreMissingRoute(error: unknown): undefined {
+  if (!(error instanceof Failure) || error.reason !== 'TenantNotFound') throw error;
+}
+
+/** Undefined without a branch, which saves memory. */
+function familyOf(timelines: readonly Lineage[]): Family | undefined {
+  const ancestors = new Map(
+    timelines.flatMap(({ timelineId, ancestor }) => (ancestor === undefined ? [] : [[timelineId, ancestor] as const])),
+  );
   const branches = new Map<TimelineId, BranchPoint[]>();
-  for (const { timelineId, ancestor } of timelines) {
-    if (ancestor === undefined) continue;
+  for (const [timelineId, ancestor] of ancestors) {
     const siblings = branches.get(ancestor.timelineId) ?? [];
     siblings.push({ timelineId, lsn: ancestor.lsn });
     branches.set(ancestor.timelineId, siblings);
   }
-  return branches;
+  return ancestors.size === 0 ? undefined : { ancestors, branches };
 }
 
 /** Undefined while a shard does not serve the timeline. */
-function sumUp(shards: readonly ShardTimeline[]): PageserverPosition | undefined {
+function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches']): PageserverPosition | undefined {
   const [first] = shards;
   if (first === undefined || shards.some((each) => !each.isActive || each.lastRecordLsn === INVALID_LSN))
     return undefined;
@@ -247,6 +286,6 @@ function sumUp(shards: readonly ShardTimeline[]): PageserverPosition | undefined
     // A compute starts from shard 0.
     isStartable: first.isStartable,
     pgVersion: first.pgVersion,
-    ancestor: first.ancestor,
+    branches,
   };
 }

@@ -1,10 +1,11 @@
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
+import { causeOfLoss, NO_BRANCH_FACTS, NO_RESCUE } from '../../../domain/rescue/branch-facts.ts';
 import { type Ancestry, type BranchLink, judgeAncestry } from '../../../domain/rescue/branches.ts';
 import type { TimelineVerdict } from '../../../domain/maintenance/timeline-verdict.ts';
 import type { ReconcileContext } from '../steps.ts';
 
-// What the rescues of a tenant's timelines tell each other, through their verdicts.
+// What the rescues of a tenant's timelines tell each other, through their verdicts and their branch facts.
 
 const DEPTH_MAX = 1_000;
 
@@ -12,15 +13,21 @@ export function ancestryOf({
   cluster,
   timeline: { tenantId, timelineId },
   status,
+  record: own,
 }: ReconcileContext): Ancestry | undefined {
   const positionOf = (id: TimelineId) => cluster.pageservers?.positions.ingested({ tenantId, timelineId: id });
+  const others = [...cluster.timelines.withBranchFacts(tenantId)].filter((each) => each !== own);
+  const causeFor = (id: TimelineId) => others.find(({ branches }) => branches.lost.has(id))?.branches.lost.get(id);
+  const named = causeFor(timelineId);
+  if (named !== undefined) return { ancestor: undefined, lostWith: named };
   const links: BranchLink[] = [];
   for (let branch = timelineId; links.length < DEPTH_MAX; ) {
-    const point = positionOf(branch)?.ancestor;
+    const point = cluster.pageservers?.positions.ancestorOf({ tenantId, timelineId: branch });
     if (point === undefined) break;
     const ancestor = point.timelineId;
     const record = cluster.timelines.get(formatTenantTimelineId({ tenantId, timelineId: ancestor }));
-    const { lostBranches: lost, lostWith } = record?.verdict ?? {};
+    const lost = record?.verdict?.lostBranches;
+    const lostWith = causeOfLoss(record?.branches ?? NO_BRANCH_FACTS, branch) ?? causeFor(ancestor);
     const isJudged = record === undefined || record.verdict !== undefined;
     links.push({
       branch,
@@ -31,7 +38,25 @@ export function ancestryOf({
     });
     branch = ancestor;
   }
-  return judgeAncestry(links, status.rescue?.lostWith);
+  return judgeAncestry(links, lostWithOf(status.rescue) ?? own.branches.lost.get(timelineId));
+}
+
+export function lostWithOf(entry: RescueEntry | undefined): string | undefined {
+  return entry?.refusal === 'BranchPointLost' ? (entry.lostWith ?? NO_RESCUE) : undefined;
+}
+
+/**
+ * Whether the timeline may be built on WAL that its tenant has given up, which only the pageserver can say. Of a timeline that
+ * `isNew` the last list may know nothing.
+ */
+export function awaitsAncestry({ cluster, timeline, record }: ReconcileContext, isNew: boolean): boolean {
+  const others = [...cluster.timelines.withBranchFacts(timeline.tenantId)].filter((each) => each !== record);
+  const positions = cluster.pageservers?.positions;
+  if (others.length === 0 || positions === undefined) return false;
+  if (others.some(({ branches }) => branches.cutLsn !== undefined)) return true;
+  const wasWaiting = record.verdict?.conditions.some(({ reason }) => reason === 'Observing') === true;
+  if (!(isNew || wasWaiting) || positions.ingested(timeline) !== undefined) return false;
+  return positions.read(timeline)?.answer.kind !== 'NoTimeline' || isNew;
 }
 
 /** The part of the verdict that branches read. They are reconciled when it says that they are lost. */
@@ -40,7 +65,8 @@ export function tellBranches(
   entry: RescueEntry | undefined,
 ): Pick<TimelineVerdict, 'lostBranches' | 'lostWith'> | undefined {
   if (entry === undefined) return undefined;
-  const { id: rescue, phase, lostWith } = entry;
+  const { id: rescue, phase } = entry;
+  const lostWith = lostWithOf(entry);
   const lostBranches = {
     rescue,
     ids: (phase === 'Abandoned' ? [] : (entry.lostBranches ?? [])) as TimelineId[],

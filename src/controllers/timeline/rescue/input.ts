@@ -87,7 +87,10 @@ export function pendingAnnotation({ object, status }: Observed): string | undefi
 export async function isDeletedAtPageserver({ cluster, timeline }: Observed, signal: AbortSignal): Promise<boolean> {
   try {
     const [shard] = cluster.pageservers?.directory.shardsOf(timeline.tenantId) ?? [];
-    return (await shard?.client.offloadedOf(shard, signal))?.includes(timeline.timelineId) === false;
+    return (
+      (await shard?.client.offloadedOf(shard, signal))?.some((each) => each.timelineId === timeline.timelineId) ===
+      false
+    );
   } catch {
     signal.throwIfAborted();
     return false;

@@ -3,6 +3,7 @@ import { type RescueEntry, rescueEntry, rescueNotes, rescueOf } from '../../../a
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { blocked, type Plan } from '../../../domain/recovery/plan.ts';
 import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
+import { NO_RESCUE } from '../../../domain/rescue/branch-facts.ts';
 import type { Ancestry } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan } from '../../../domain/rescue/rescue-plan.ts';
 import {
@@ -135,6 +136,7 @@ export function retired(
   const entry = {
     ...from,
     ...cleared,
+    lostWith: from.lostWith === NO_RESCUE ? undefined : from.lostWith,
     phase: 'Retired',
     since: since ?? new Date(clock.wallTimeMs()).toISOString(),
   } as const;

@@ -1,0 +1,149 @@
+import type { RescueEntry } from '../../../api/rescue.ts';
+import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
+import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
+import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
+import type { Baseline } from '../../../domain/replicas/baseline.ts';
+import { relate, soundEnd } from '../../../domain/replicas/history.ts';
+import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';
+import {
+  type BranchFacts,
+  causeOfLoss,
+  forkGivenUp,
+  forkOfPageserver,
+  NO_RESCUE,
+  replacedFrom,
+  withCut,
+  withLost,
+  withMissingBranchPoint,
+  withoutLossesOf,
+} from '../../../domain/rescue/branch-facts.ts';
+import { LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
+import type { Acted, Observed } from '../steps.ts';
+import { lostWithOf } from './ancestry.ts';
+
+// Keeps a timeline's branch facts, in whichever way its WAL is given up.
+
+/** In these phases the rescue's own seeds look like a timeline that has begun again. */
+const SEEDED: ReadonlySet<string | undefined> = new Set(['Seeding', 'Resuming', 'Appending']);
+
+/** `before` is the record that the reconcile began with. */
+export function learnLostBranches(observed: Observed, acted: Acted, before: Baseline | undefined): void {
+  const { cluster, record, timeline, clock } = observed;
+  const known = record.branches;
+  const cutLsn = findCut(observed, acted, before);
+  const rescued = withResult(observed, known, acted.rescuing?.entry);
+  if (cutLsn !== undefined && known.cutLsn === undefined) record.noteCut(clock.monotonicMs());
+  const facts = withListedBranches(observed, cutLsn === undefined ? rescued : withCut(rescued, cutLsn));
+  if (facts === known) return;
+  record.learn({ branches: facts });
+  for (const timelineId of [...known.lost.keys(), ...facts.lost.keys()]) {
+    if (known.lost.has(timelineId) === facts.lost.has(timelineId) || timelineId === timeline.timelineId) continue;
+    const branch = cluster.timelines.get(formatTenantTimelineId({ tenantId: timeline.tenantId, timelineId }));
+    branch?.invalidateVerdict(clock.monotonicMs());
+    if (branch !== undefined) cluster.enqueue(branch, 'user');
+  }
+}
+
+/** Whether a timeline that seems to lack nothing lacks a branch point. Its record then has that, for the next reconcile. */
+export function learnMissingBranchPoint({ record, ingested }: Observed, { planned }: Acted): boolean {
+  const missing = ingested?.branches?.filter(
+    ({ timelineId, lsn }) => lsn > ingested.highestLsn && causeOfLoss(record.branches, timelineId) === undefined,
+  );
+  if (missing === undefined || missing.length === 0 || planned.plan.kind !== 'Settled') return false;
+  const { positions } = record;
+  const members = witnessesOf(planned.replicas).map(({ status }) => status);
+  const baseline =
+    positions.baseline === undefined ? undefined : withMissingBranchPoint(positions.baseline, members, missing);
+  if (baseline === undefined) return false;
+  const ids = baseline.replacedBytes === undefined ? [] : missing.map(({ timelineId }) => timelineId);
+  record.learn({ positions: { ...positions, baseline }, branches: withLost(record.branches, ids, NO_RESCUE) });
+  return true;
+}
+
+/** The position behind which this reconcile has given WAL up, or found it replaced. */
+function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
+  // A list from pageservers that are named much later would have the branches of the new history.
+  if (observed.cluster.pageservers === undefined) return undefined;
+  if (before?.conflict !== undefined) return forkGivenUp(before, observed.record.positions.baseline);
+  return cutByPerson(observed, acted, before) ?? cutByNeon(observed, acted, before);
+}
+
+/** The end of what a person has chosen to keep, unless a rescue's plan has listed the branches behind it. */
+function cutByPerson(
+  { rescue, record }: Observed,
+  { planned, rescuing }: Acted,
+  before: Baseline | undefined,
+): Lsn | undefined {
+  const forced = forcedLog(planned);
+  // The same plan comes again until the pod restarts.
+  if (forced !== undefined) return record.verdict?.acceptedLoss === undefined ? soundEnd(before, forced) : undefined;
+  if (rescuing?.entry === undefined) return undefined;
+  const { entry } = rescuing;
+  if (entry.phase === 'Abandoned' && SEEDED.has(rescue?.phase) && planned.baseline?.replacedBytes !== undefined)
+    return rescue?.lsn;
+  if (entry.phase !== 'Copying' || rescuing.baseline === undefined) return undefined;
+  const survivor = planned.replicas.find(({ id }) => Number(id) === entry.survivor)?.status;
+  if (survivor === undefined) return undefined;
+  const isOther = before !== undefined && relate(before, survivor).kind === 'Other';
+  return isOther || entry.pageserverLsn === undefined ? soundEnd(before, survivor) : undefined;
+}
+
+/** Where a compute has gone on with another history. */
+function cutByNeon(
+  { rescue, status }: Observed,
+  { planned, rescuing }: Acted,
+  before: Baseline | undefined,
+): Lsn | undefined {
+  const { baseline, replicas } = planned;
+  if (before === undefined || baseline === undefined || SEEDED.has(rescue?.phase)) return undefined;
+  const replacedLsn = replacedFrom(before, baseline);
+  const { phase, lostBranches, pageserverLsn = '' } = status.rescue ?? {};
+  const ingestedLsn = parseLsn(pageserverLsn);
+  if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
+  // A repeated term is noticed before the pageserver takes any of it.
+  if (replacedLsn !== undefined) return baseline.term > before.term ? replacedLsn : maxLsn(replacedLsn, ingestedLsn);
+  if (rescuing?.stage !== undefined)
+    return forkOfPageserver(
+      before,
+      replicas.flatMap((each) => each.status ?? []),
+      ingestedLsn,
+    );
+  if (lostBranches === undefined) return undefined;
+  // The plan's branch points may lie behind the end of the record, which a new compute then does not contradict.
+  const lastWriter = before.terms.at(-1)?.term ?? before.term;
+  return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
+}
+
+/** With what the timeline's last rescue says. A lost branch names itself, because Neon can detach it from its ancestor. */
+function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry | undefined): BranchFacts {
+  const { timelineId } = observed.timeline;
+  const [lostWith, wasLostWith] = [lostWithOf(entry), known.lost.get(timelineId)];
+  if (lostWith !== undefined) return withLost(known, [timelineId], lostWith);
+  const facts = wasLostWith === undefined ? known : withoutLossesOf(known, wasLostWith);
+  if (entry?.phase !== 'Done' && entry?.phase !== 'Retired') return facts;
+  const ids = withDescendants(observed, (entry.lostBranches ?? []) as TimelineId[]);
+  return withLost(entry.compute === 'Resumed' ? withoutLossesOf(facts, entry.id) : facts, ids, entry.id);
+}
+
+/** Every branch behind a cut is lost, up to the first list that was read after it. Later ones are of the new history. */
+function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts {
+  const { cluster, timeline, record, clock } = observed;
+  const { cutLsn } = facts;
+  if (cutLsn === undefined || cluster.pageservers === undefined) return facts;
+  const { positions } = cluster.pageservers;
+  const reading = positions.read(timeline, () => cluster.enqueue(record, 'user'));
+  const isListed =
+    reading !== undefined && reading.answer.kind !== 'Unknown' && clock.monotonicMs() - reading.ageMs >= record.cutAtMs;
+  const beyond = positions.branchesOf(timeline).flatMap(({ timelineId, lsn }) => (lsn > cutLsn ? timelineId : []));
+  return withLost(isListed ? { ...facts, cutLsn: undefined } : facts, withDescendants(observed, beyond), NO_RESCUE);
+}
+
+function withDescendants({ cluster, timeline: { tenantId } }: Observed, branches: readonly TimelineId[]): TimelineId[] {
+  const all = new Set(branches);
+  for (const timelineId of all) {
+    if (all.size >= LOST_BRANCHES_MAX) break;
+    for (const each of cluster.pageservers?.positions.branchesOf({ tenantId, timelineId }) ?? [])
+      all.add(each.timelineId);
+  }
+  return [...all];
+}

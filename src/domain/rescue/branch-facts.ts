@@ -1,0 +1,91 @@
+import type { TimelineId } from '../ids.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
+import type { ReplicaStatus } from '../observation.ts';
+import type { Baseline } from '../replicas/baseline.ts';
+import { type Log, relate, writerAt } from '../replicas/history.ts';
+import { LOST_BRANCHES_MAX } from './branches.ts';
+import type { BranchPoint } from './pageserver.ts';
+
+// "Branches" in docs/internals/safety.md. Once another history has passed a branch point, nothing in Neon shows the loss.
+
+/** The part of a timeline's record that says what was built on WAL that is given up. No later decision resets it. */
+export interface BranchFacts {
+  /** The WAL behind this position was given up, and the pageserver has not listed the branches since. */
+  readonly cutLsn: Lsn | undefined;
+  /** Branches of such WAL and their descendants, each with the id of the rescue that has cut it off. */
+  readonly lost: ReadonlyMap<TimelineId, string>;
+}
+
+export const NO_BRANCH_FACTS: BranchFacts = { cutLsn: undefined, lost: new Map() };
+
+/** In place of a rescue's id, where the WAL was given up in another way. */
+export const NO_RESCUE = '000000000000';
+
+export function hasBranchFacts({ cutLsn, lost }: BranchFacts): boolean {
+  return cutLsn !== undefined || lost.size > 0;
+}
+
+export function withCut(facts: BranchFacts, lsn: Lsn): BranchFacts {
+  return { ...facts, cutLsn: minLsn(facts.cutLsn ?? lsn, lsn) };
+}
+
+/** A branch keeps its first cause. */
+export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: string): BranchFacts {
+  const added = ids.filter((id) => !facts.lost.has(id)).slice(0, LOST_BRANCHES_MAX - facts.lost.size);
+  return added.length === 0
+    ? facts
+    : { ...facts, lost: new Map([...facts.lost, ...added.map((id) => [id, cause] as const)]) };
+}
+
+/** The facts after the old compute has sent the WAL that this rescue had given up. */
+export function withoutLossesOf(facts: BranchFacts, rescue: string): BranchFacts {
+  return { ...facts, lost: new Map([...facts.lost].filter(([, cause]) => cause !== rescue)) };
+}
+
+/** For a direct branch. A full list stands for all branches. */
+export function causeOfLoss({ lost }: BranchFacts, branch: TimelineId): string | undefined {
+  return lost.get(branch) ?? (lost.size >= LOST_BRANCHES_MAX ? NO_RESCUE : undefined);
+}
+
+/** Where the record has left its history between two reads, because Neon has gone on with another. */
+export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined {
+  const { replacedBytes, startLsn } = after;
+  if (replacedBytes === undefined) return undefined;
+  if (startLsn > before.startLsn && before.startLsn !== INVALID_LSN) return startLsn;
+  if (replacedBytes === before.replacedBytes) return undefined;
+  return maxLsn(INVALID_LSN, (before.endLsn - replacedBytes + (before.replacedBytes ?? 0n)) as Lsn);
+}
+
+/**
+ * Where two histories part, once the record has left their conflict. A pageserver that has the earlier one has had it all along, and so
+ * have its branches.
+ */
+export function forkGivenUp({ conflict, endLsn }: Baseline, after: Baseline | undefined): Lsn | undefined {
+  if (after === undefined || after.conflict !== undefined) return undefined;
+  return writerAt(after.terms, endLsn)?.term === conflict?.[0]?.term ? undefined : endLsn;
+}
+
+/** Where a log has left the record, if the pageserver stands at its end, and so has taken it unseen. */
+export function forkOfPageserver(known: Baseline, logs: readonly Log[], ingestedLsn: Lsn): Lsn | undefined {
+  return logs
+    .filter(({ commitLsn, flushLsn }) => commitLsn <= ingestedLsn && ingestedLsn <= flushLsn)
+    .map((log) => relate(known, log))
+    .find(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn !== INVALID_LSN && sharedLsn < ingestedLsn)?.sharedLsn;
+}
+
+/**
+ * A branch point was committed. Returns the record with the furthest one, if no member reaches that: nothing else shows a
+ * rollback to after the operator's last read. The branches must have been listed before the members were read.
+ */
+export function withMissingBranchPoint(
+  baseline: Baseline,
+  members: readonly ReplicaStatus[],
+  branches: readonly BranchPoint[],
+): Baseline | undefined {
+  const endLsn = members.map(({ flushLsn }) => flushLsn).reduce(maxLsn, INVALID_LSN);
+  const pointLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, INVALID_LSN);
+  if (endLsn === INVALID_LSN || pointLsn <= endLsn) return undefined;
+  // The record has the term of this compute already, and would take its WAL for the missing one.
+  const hasGoneOn = members.some(({ compute }) => compute === 'Streaming');
+  return hasGoneOn ? { ...baseline, replacedBytes: pointLsn - endLsn } : { ...baseline, endLsn: pointLsn };
+}
