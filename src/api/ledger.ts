@@ -78,16 +78,18 @@ export function decodePage(bytes: Buffer | undefined): Page | undefined {
       const [key = '', index = ''] = line.split(' ', 2);
       const memberFacts = allMemberFacts[Number.parseInt(index)];
       if (!TIMELINE.test(key) || (memberFacts === undefined && line !== key)) return undefined;
-      // A slice would keep the text of the whole page in memory.
-      entries.set(
-        Buffer.from(key, 'latin1').toString('latin1'),
-        memberFacts && { memberFacts, packed: line.slice(key.length + index.length + 2) },
-      );
+      const packed = copyOf(line.slice(key.length + index.length + 2));
+      entries.set(copyOf(key), memberFacts === undefined ? undefined : { memberFacts, packed });
     }
     return { namespace, shards, entries };
   } catch {
     return undefined;
   }
+}
+
+/** A slice would keep the text of its whole page in memory. */
+function copyOf(slice: string): string {
+  return Buffer.from(slice, 'latin1').toString('latin1');
 }
 
 /** The entries of a page that still count. */

@@ -45,7 +45,7 @@ export function unpackPositions(line: string): Positions {
     replicas.set(id as SafekeeperId, { commitLsn: lsn(commit), ...log });
   }
   const baseline = unpackBaseline(first, replicas);
-  return { baseline: baseline && Object.assign(baseline, unpackNamed(parts)), replicas };
+  return { baseline: baseline === undefined ? undefined : Object.assign(baseline, unpackNamed(parts)), replicas };
 }
 
 function unpackNamed(parts: readonly string[]): Partial<Baseline> {

@@ -10,6 +10,7 @@ import {
   SHARD_COUNT,
 } from '../../api/ledger.ts';
 import type { TimelineRecord } from './record.ts';
+import { memoized, shared } from './shared.ts';
 import type { TimelineTable } from './table.ts';
 
 /** Where the pages of one cluster are stored. */
@@ -107,9 +108,11 @@ export class Ledger {
     };
     const journal = (await read(JOURNAL)) ?? { namespace: this.store.namespace, shards: [], entries: new Map() };
     const [equal, differing] = [new Set<TimelineRecord>(), [] as string[]];
+    const share = memoized(shared<LedgerEntry['memberFacts']>);
     for (const number of [JOURNAL, ...journal.shards]) {
       const page = number === JOURNAL ? journal : await read(number);
-      for (const [key, entry] of page === undefined ? [] : currentEntries(page, journal)) {
+      for (const [key, { memberFacts, packed }] of page === undefined ? [] : currentEntries(page, journal)) {
+        const entry = { memberFacts: share(memberFacts), packed };
         const record = recordFor(key, entry);
         if (record === undefined) differing.push(key);
         else if (record.matches(entry)) equal.add(record);

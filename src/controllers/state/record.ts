@@ -4,6 +4,7 @@ import { areMajority } from '../../domain/membership.ts';
 import type { JudgedTimeline, TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
 import {
+  laterOf,
   NO_POSITIONS,
   NO_MEMBER_FACTS,
   type Positions,
@@ -14,7 +15,7 @@ import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import type { LedgerEntry } from '../../api/ledger.ts';
 import { havePositionsChanged, packPositions, unpackPositions } from '../../api/packed-positions.ts';
-import { packBranches } from '../../api/packed-branches.ts';
+import { packBranches, unpackBranches } from '../../api/packed-branches.ts';
 import { type BranchFacts, hasBranchFacts, NO_BRANCH_FACTS } from '../../domain/rescue/branch-facts.ts';
 import { shared } from './shared.ts';
 
@@ -41,6 +42,8 @@ export interface RecordObserver {
   readonly onEntryChange: (record: TimelineRecord) => void;
 }
 
+const NOTHING_PACKED = packPositions(NO_POSITIONS);
+
 /** All that is known of one timeline, whether it has an object or not. */
 export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   readonly name: TimelineName;
@@ -50,7 +53,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   private currentObject: ShowingObject | undefined;
   private currentMemberFacts = NO_MEMBER_FACTS;
   private currentLosses = NO_LOSSES;
-  private currentPacked = '-';
+  private currentPacked = NOTHING_PACKED;
   private currentBranches = NO_BRANCH_FACTS;
   private lastCutAtMs: number | undefined;
   private lastVerdict: TimelineVerdict | undefined;
@@ -148,6 +151,20 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     if (losses !== undefined) this.currentLosses = losses.size === 0 ? NO_LOSSES : losses;
     if (!this.matches(before)) this.observer.onEntryChange(this);
     if (hadLosses || this.currentLosses.size > 0) this.observer.onLossChange(this);
+  }
+
+  /** Takes the ledger's entry. A status has a change of members sooner, but its positions may be an hour old. */
+  inherit({ memberFacts, packed }: LedgerEntry): void {
+    if (this.currentMemberFacts === NO_MEMBER_FACTS) this.currentMemberFacts = shared(memberFacts);
+    const branches = unpackBranches(packed, this.currentBranches);
+    if (this.currentPacked === NOTHING_PACKED && !hasBranchFacts(branches)) {
+      this.currentPacked = packed;
+      return;
+    }
+    const [own, stored] = [this.positions, unpackPositions(packed)];
+    if (this.currentObject?.isStored === true)
+      this.learn({ positions: laterOf(own, stored), branches: { ...branches, cutLsn: this.currentBranches.cutLsn } });
+    else this.learn({ positions: laterOf(stored, own), branches });
   }
 
   /** The timeline was reported to be deleted on these safekeepers, which lack it. */

@@ -1,13 +1,12 @@
 import type { LedgerEntry } from '../../api/ledger.ts';
 import { unpackBranches } from '../../api/packed-branches.ts';
 import { hasBranchFacts } from '../../domain/rescue/branch-facts.ts';
-import { unpackPositions } from '../../api/packed-positions.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type SafekeeperId, sortedIds, type TenantId, type TenantTimelineId } from '../../domain/ids.ts';
 import { soundMembers } from '../../domain/maintenance/timeline-verdict.ts';
 import type { LostReplica } from '../../domain/recovery/storm-brake.ts';
-import { laterOf, type MemberFacts, NO_MEMBER_FACTS } from '../../domain/replicas/timeline-facts.ts';
+import { laterOf, type MemberFacts } from '../../domain/replicas/timeline-facts.ts';
 import { listedBefore } from '../access/discovery/discover.ts';
 import { EmptiedCluster } from '../access/inventory/emptied.ts';
 import { compareScans, EMPTY_INVENTORY, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
@@ -167,19 +166,11 @@ export class TimelineTable {
     else if (known?.delete(record) === true && known.size === 0) this.branchFactsByTenant.delete(tenantId);
   }
 
-  /** Takes an entry of the ledger. A status has a change of members sooner, but its positions may be an hour old. */
-  inherit(key: string, { memberFacts, packed }: LedgerEntry): TimelineRecord | undefined {
+  inherit(key: string, entry: LedgerEntry): TimelineRecord | undefined {
     const id = parseTimelineKey(key);
     if (id === undefined) return undefined;
     const record = this.add(id, true);
-    if (record.memberFacts === NO_MEMBER_FACTS) record.learn({ memberFacts });
-    const stored = unpackPositions(packed);
-    const branches = unpackBranches(packed, record.branches);
-    record.learn({
-      branches: record.object?.isStored === true ? { ...branches, cutLsn: record.branches.cutLsn } : branches,
-      positions:
-        record.object?.isStored === true ? laterOf(record.positions, stored) : laterOf(stored, record.positions),
-    });
+    record.inherit(entry);
     return record;
   }
 

@@ -76,7 +76,9 @@ export function forkFrom(history: History, log: Log): Fork | undefined {
 export function forkBetween(own: Log, other: Log): Fork | undefined {
   const [last, otherLast] = [own.termHistory?.at(-1), other.termHistory?.at(-1)];
   if (last?.term === otherLast?.term && last?.lsn === otherLast?.lsn) return undefined;
-  return forkFrom(historyOf(other, Infinity), own) && forkFrom(historyOf(own, Infinity), other);
+  return forkFrom(historyOf(other, Infinity), own) === undefined
+    ? undefined
+    : forkFrom(historyOf(own, Infinity), other);
 }
 
 /** How far the log can be trusted: to its end, unless it has left the history before. */

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodePage, encodePage, fileName, SHARD_COUNT } from '../../../src/api/ledger.ts';
 import { unpackPositions } from '../../../src/api/packed-positions.ts';
