@@ -175,6 +175,7 @@ export class OwnRecovery {
       process: OWN_PROCESS,
       raisedAtMs: raised.atMs,
       recorded: new Map(),
+      baseline: this.options.baseline,
       sources: this.reader.memberSources,
     };
     const confirmation = this.engine.confirm(intent, recheck);
@@ -183,7 +184,12 @@ export class OwnRecovery {
     const donor = peers.get(confirmation.donor.id);
     const donorStatus = this.reader.statusOf(confirmation.donor.id);
     assert(donor !== undefined && donorStatus !== undefined, 'a donor is a peer that was read');
-    const replicas = judgeReplicas(intent.members.all, recheck.reads, new Map(), NO_EVIDENCE);
+    const replicas = judgeReplicas(
+      intent.members.all,
+      withoutOldHorizons(recheck.baseline, recheck.reads),
+      new Map(),
+      NO_EVIDENCE,
+    );
     const { committedBefore } = remember(this.memory, recheck.reads, raised.atMs);
     return {
       kind: 'Confirmed',

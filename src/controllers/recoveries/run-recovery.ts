@@ -24,6 +24,7 @@ import {
 } from './copy-check.ts';
 import { createUnwritten, pull, type PullOrder } from './pull.ts';
 import { type Observer, readLast } from './replica-reads.ts';
+import type { Baseline } from '../../domain/replicas/baseline.ts';
 
 /** Input of one recovery, fixed when it starts. */
 export interface RecoveryOrder extends Observer, PullOrder {
@@ -31,6 +32,7 @@ export interface RecoveryOrder extends Observer, PullOrder {
   readonly tracking: { readonly memory: RecoveryMemory; readonly disks: KnownDisks };
   /** What the plan was based on. */
   readonly observation: Observation;
+  readonly baseline: Baseline | undefined;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
   readonly sources: MemberSources;
   /** Why the current objects on the API server no longer allow this recovery; undefined when they do. */

@@ -191,7 +191,7 @@ export class Executor {
 
   private prepare(
     observed: Observed,
-    { recorded, sources }: PlanInput,
+    { recorded, baseline, sources }: PlanInput,
     intent: RecoveryIntent,
     slot: Slot,
   ): NonNullable<Acted['pending']> {
@@ -204,6 +204,7 @@ export class Executor {
       ...observed,
       intent,
       recorded,
+      baseline,
       sources,
       log,
       isLeading,

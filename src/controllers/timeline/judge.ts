@@ -129,7 +129,7 @@ function verdictOf(
   const detached =
     isDeleted || reason === 'Retired'
       ? []
-      : sortedIds([findDetached(witnesses, observed.tracking.memory), stuck].flat());
+      : sortedIds([findDetached(witnesses, observation, observed.tracking.memory), stuck].flat());
   const isOfMinority = members !== undefined && !areMajority(mayHaveIt, members.sets);
   return {
     conditions: conditions.map(({ type, status, reason }) => ({ type, status, reason })),

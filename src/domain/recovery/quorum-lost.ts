@@ -13,8 +13,17 @@ import { judgeReplicas, type Replica } from '../replicas/replica-state.ts';
 export const RESCUE_ADVICE =
   'Keep computes and pageservers running. Bring a lost disk back, or run "kubectl safekeepers rescue".';
 
-export const CONFLICT_ADVICE =
-  'Keep pageservers running, and run "kubectl safekeepers rescue". It keeps the history that the pageserver has.';
+/** Undefined unless two histories were committed. */
+export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {
+  if (baseline?.conflict === undefined) return undefined;
+  const sides = baseline.conflict.map(({ term, lsn }) => `one from term ${term} up to ${formatLsn(lsn)}`);
+  return blocked(
+    'QuorumLost',
+    `Two histories were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide. ` +
+      'Keep pageservers running, and run "kubectl safekeepers rescue". It keeps the history that the pageserver has.',
+    'Rescue',
+  );
+}
 
 /** What a decision risks while the pageserver's position is unknown. */
 export function describeUnchecked({ ingested }: Pick<PlanInput, 'ingested'>): string {

@@ -6,6 +6,7 @@ import { findDeleted, outdatedMembers } from '../members/membership-change.ts';
 import type { Evidence, Observation, ProcessStart, RecordedReplica, ReplicaStatus } from '../observation.ts';
 import { hasWitnessBound, highestTerm, possibleDonors, type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { resolveMembers, setKey } from '../members/recovery-members.ts';
+import { type Baseline, withoutOldHorizons } from '../replicas/baseline.ts';
 import { judgeReplicas, type Witness } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 
@@ -18,6 +19,7 @@ export interface Recheck {
   readonly raisedAtMs: number;
   readonly evidence: Pick<Evidence, 'disks'>;
   readonly recorded: ReadonlyMap<SafekeeperId, RecordedReplica>;
+  readonly baseline?: Baseline | undefined;
   readonly sources: MemberSources;
 }
 
@@ -40,7 +42,7 @@ export type Confirmation =
  */
 // oxlint-disable-next-line complexity
 export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirmation {
-  const { reads } = recheck;
+  const reads = withoutOldHorizons(recheck.baseline, recheck.reads);
   const { recipient, fence } = intent;
   const target = reads.get(recipient);
   if (target?.answer.kind !== 'NotFound') return discarded(`safekeeper ${recipient} no longer responds "not found"`);

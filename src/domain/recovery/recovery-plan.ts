@@ -7,7 +7,7 @@ import {
   judgeByBaseline,
   withoutOldHorizons,
 } from '../replicas/baseline.ts';
-import { describeConflict, findConflict, followConflict } from '../replicas/conflict.ts';
+import { findConflict, followConflict } from '../replicas/conflict.ts';
 import { soundEnd } from '../replicas/history.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { commitsWait } from './commits-wait.ts';
@@ -27,7 +27,7 @@ import { askController, controllerObjection } from '../members/ownership.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
 import { describeInterruption, makeProposal, survivorDecision } from './proposal.ts';
 import {
-  CONFLICT_ADVICE,
+  planConflict,
   describeUnchecked,
   describeUnreachable,
   describeUploaded,
@@ -162,17 +162,10 @@ function planFor(input: PlanInput, members: Members, replicas: readonly Replica[
   if (replicas.every(isWitness)) {
     return planUnfinishedChange(input, members) ?? planStuck(input, replicas, members) ?? { kind: 'Settled' };
   }
-  const deleted = planDeletion(input, members, replicas);
-  if (deleted !== undefined) return deleted;
-  const conflict = describeConflict(input.baseline);
-  if (conflict !== undefined) return blocked('QuorumLost', `${conflict} ${CONFLICT_ADVICE}`, 'Rescue');
-  const unfenced = planWithoutFence(input, members, replicas);
-  if (unfenced !== undefined) return unfenced;
-  // A rescue has given up the members that are away.
-  if (
-    isQuorumLost(members, replicas) ||
-    (isRescued(input, replicas) && !hasWitnessBound(members, witnessesOf(replicas)))
-  )
+  const special =
+    planDeletion(input, members, replicas) ?? planConflict(input) ?? planWithoutFence(input, members, replicas);
+  if (special !== undefined) return special;
+  if (hasNoQuorum(input, members, replicas))
     return planSealedBesideSurvivor(input, members, replicas) ?? planQuorumLost(input, members, replicas);
   if (members.sets.length > 1 && !hasWitnessBound(members, witnessesOf(replicas))) {
     return planPendingMembership(
@@ -332,6 +325,13 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
       describeUnreachable(unreachable) +
       describeInterruption(proposal),
   };
+}
+
+/** A rescue has given up the members that are away. */
+function hasNoQuorum(input: PlanInput, members: Members, replicas: readonly Replica[]): boolean {
+  return (
+    isQuorumLost(members, replicas) || (isRescued(input, replicas) && !hasWitnessBound(members, witnessesOf(replicas)))
+  );
 }
 
 function isRescued({ decisions }: PlanInput, replicas: readonly Replica[]): boolean {

@@ -1,4 +1,4 @@
-import { formatLsn, INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { hasFed, type Ingested } from '../rescue/pageserver.ts';
 import { maxTerm, termAbove } from '../term.ts';
@@ -86,9 +86,9 @@ export function followConflict(
 export function proposeHistory(
   known: Baseline | undefined,
   logs: readonly ReplicaStatus[],
-  pageserver: Ingested | undefined,
+  pageserver: Ingested,
 ): Baseline | undefined {
-  if (known?.conflict === undefined || pageserver === undefined) return known;
+  if (known?.conflict === undefined) return known;
   const { highestLsn } = pageserver;
   const forkLsn = known.endLsn;
   const sides = sidesOf(known, logs);
@@ -126,11 +126,4 @@ function sidesOf({ conflict = [], endLsn: forkLsn }: Baseline, logs: readonly Re
 function keep({ endLsn, readAtMs, generation, rescue }: Baseline, log: Log, sides: readonly Side[]): Baseline {
   const replacedBytes = sides.reduce((sum, side) => (side.log === log ? sum : sum + side.endLsn - endLsn), 0n);
   return { ...baselineFrom(log, readAtMs), generation, rescue, replacedBytes };
-}
-
-/** Undefined without a conflict. */
-export function describeConflict(known: Baseline | undefined): string | undefined {
-  if (known?.conflict === undefined) return undefined;
-  const sides = known.conflict.map(({ term, lsn: endLsn }) => `one from term ${term} up to ${formatLsn(endLsn)}`);
-  return `Two histories were committed after ${formatLsn(known.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`;
 }

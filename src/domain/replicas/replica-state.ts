@@ -28,6 +28,9 @@ export interface Replica {
 /** Message of a new member without the timeline, which has probably never had it. For the rules it counts as lost. */
 export const NOT_ARRIVED = 'the timeline is moving here and has not arrived yet';
 
+/** Reads of a busy timeline are milliseconds apart. */
+export const READ_SKEW_BYTES = 1024n * 1024n;
+
 /** A replica with its own history. */
 export type Witness = Replica & { readonly state: 'Present'; readonly status: ReplicaStatus };
 
@@ -106,7 +109,7 @@ function judge(
 }
 
 /**
- * Replicas that may look hollow only because the WAL advanced between two reads. Read them again before judging, or a
+ * Replicas that may look hollow or detached only because the WAL advanced between two reads. Read them again before judging, or a
  * busy timeline raises false alarms.
  */
 export function readTooEarly(observation: Observation): SafekeeperId[] {
@@ -115,7 +118,10 @@ export function readTooEarly(observation: Observation): SafekeeperId[] {
     if (answer.kind !== 'Status') return [];
     const later = readings.filter((peer) => peer.id !== id && peer.finishedMs > startedMs);
     const statuses = later.flatMap((peer) => (peer.answer.kind === 'Status' ? [peer.answer.status] : []));
-    return hollowness(answer.status, statuses) === undefined ? [] : [id];
+    const { compute, flushLsn } = answer.status;
+    const isBehind =
+      compute === 'Streaming' && statuses.some(({ commitLsn }) => flushLsn + READ_SKEW_BYTES < commitLsn);
+    return isBehind || hollowness(answer.status, statuses) !== undefined ? [id] : [];
   });
 }
 

@@ -1,20 +1,24 @@
 import type { SafekeeperId } from '../ids.ts';
 import { type Lsn, maxLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
+import type { Observation } from '../observation.ts';
 import type { Plan, PlanInput } from '../recovery/plan.ts';
 import type { RecoveryMemory } from '../recovery/recovery-memory.ts';
-import type { Witness } from './replica-state.ts';
-
-/** Reads of a busy timeline are milliseconds apart. */
-const READ_SKEW_BYTES = 1024n * 1024n;
+import { READ_SKEW_BYTES, type Witness } from './replica-state.ts';
 
 /**
  * Witnesses that commits cannot count on now: a compute streams to another member, but not to them, or they have not caught up.
  * A pod that has just returned is one, until the compute has resolved its name again.
  */
-export function findDetached(witnesses: readonly Witness[], { committedBefore }: RecoveryMemory): SafekeeperId[] {
+export function findDetached(
+  witnesses: readonly Witness[],
+  observation: Observation,
+  { committedBefore }: RecoveryMemory,
+): SafekeeperId[] {
   if (witnesses.every(({ status }) => status.compute !== 'Streaming')) return [];
-  const committed = witnesses.map(({ status }) => status.commitLsn).reduce(maxLsn);
+  const committed = witnesses
+    .map(({ id, status }) => (observation.get(id)?.firstStatus ?? status).commitLsn)
+    .reduce(maxLsn);
   const isBehind = (end: Lsn) => (committedBefore > 0n ? end < committedBefore : end + READ_SKEW_BYTES < committed);
   return witnesses.flatMap(({ id, status }) => (status.compute !== 'Streaming' || isBehind(status.flushLsn) ? id : []));
 }

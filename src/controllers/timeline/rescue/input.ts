@@ -52,17 +52,12 @@ export async function gatherInput(
     findCutRecord(observed, pageserver, unmovedMs, signal),
   ]);
   const given = pendingAnnotation(observed);
-  const logs = planned.replicas.flatMap(({ status }) => status ?? []);
   return {
     ...input,
     timeline,
     members,
     replicas: planned.replicas,
-    baseline: proposeHistory(
-      planned.baseline,
-      logs,
-      pageserver.kind === 'Position' && rescue === undefined ? pageserver : undefined,
-    ),
+    baseline: historyFor(observed, planned, pageserver),
     pageserver,
     positionUnmovedMs: unmovedMs,
     remoteLsn,
@@ -76,6 +71,13 @@ export async function gatherInput(
     ancestry: ancestryOf(observed),
     decision: given === undefined ? undefined : parseDecision(given),
   };
+}
+
+/** Only a plan may choose between two histories: a rescue that is under way was decided without the second. */
+function historyFor({ rescue }: Observed, planned: Decision['planned'], pageserver: RescueInput['pageserver']) {
+  if (isUnderWay(rescue) || pageserver.kind !== 'Position') return planned.baseline;
+  const logs = planned.replicas.flatMap(({ status }) => status ?? []);
+  return proposeHistory(planned.baseline, logs, pageserver);
 }
 
 export function pendingAnnotation({ object, status }: Observed): string | undefined {

@@ -83,9 +83,6 @@ export function inProgress(
   const { times, restarts } = decided ?? {};
   const entry = { ...rescueEntry(rescue), times, restarts };
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
-  // The decision ends a conflict. One that shows later needs another decision.
-  const chosen =
-    ordinary.baseline?.conflict !== undefined && !isUnderWay(before) && isUnderWay(rescue) ? input.baseline : undefined;
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
   const late = isLate && step.kind !== 'SaveState' ? { problem: `${doing}, ${whyLate(observed, step)}.` } : undefined;
@@ -107,9 +104,15 @@ export function inProgress(
       stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
       restarting: problem === undefined ? awaitedRestart(observed, step) : undefined,
       seed: step.kind === 'Restart' ? step.seed : undefined,
-      baseline: (rescue.phase === before?.phase ? undefined : baselineAfter(input, rescue)) ?? chosen,
+      baseline: rescue.phase === before?.phase ? undefined : newBaseline(ordinary, input, rescue),
     },
   };
+}
+
+/** The decision ends a conflict, with the history that its plan has proposed. */
+function newBaseline({ baseline }: Planned, input: RescueInput, rescue: Rescue) {
+  const isChosen = baseline?.conflict !== undefined && input.baseline?.conflict === undefined;
+  return baselineAfter(input, rescue) ?? (isChosen ? input.baseline : undefined);
 }
 
 /** The result of the last rescue stays in the status, and a plan that is no longer needed does not. */
