@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { build, type Plugin } from 'esbuild';
 import type * as Campaign from './campaign.ts';
+import { TINY_LIMITS } from './limits.ts';
 
 /** In this file of `src`, the first text is replaced by the second. */
 export type Edit = readonly [file: string, from: string, to: string];
@@ -19,7 +20,7 @@ export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof
     platform: 'node',
     target: 'node20',
     external: ['koffi', '@node-rs/crc32'],
-    plugins: [await substituting(edits)],
+    plugins: [await substituting([...edits, ...TINY_LIMITS.map(makeAdjustable)])],
     logLevel: 'error',
   });
   const module = { exports: {} };
@@ -28,13 +29,19 @@ export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof
   return module.exports as typeof Campaign;
 }
 
+function makeAdjustable([file, name, tiny]: (typeof TINY_LIMITS)[number]): Edit {
+  const switches = `import { limitSwitches as switches_${name} } from ${JSON.stringify(join(import.meta.dirname, 'limits.ts'))}`;
+  const set = `switches_${name}.push((isTiny) => (${name} = isTiny ? ${tiny} : usual_${name}))`;
+  return [file, `const ${name} =`, `let ${name}; ${switches}; ${set}; const usual_${name} = ${name} =`];
+}
+
 /** Throws when an edit no longer fits the source. */
 export async function substituting(edits: readonly Edit[]): Promise<Plugin> {
   const edited = new Map<string, string>();
   for (const [file, from, to] of edits) {
     const path = join(SOURCE, file);
     const text = edited.get(path) ?? (await readFile(path, 'utf8'));
-    if (!text.includes(from)) throw new Error(`src/${file} no longer has "${from}": update test/simulation/mutants.ts`);
+    if (!text.includes(from)) throw new Error(`src/${file} no longer has "${from}": update mutants.ts, limits.ts or found.txt`);
     edited.set(path, text.replaceAll(from, to));
   }
   return {

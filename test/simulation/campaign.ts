@@ -46,7 +46,7 @@ export async function failuresOf(history: number | string): Promise<string[]> {
   return [...(await attempt(parseHistory(String(history)))).failures.keys()];
 }
 
-function parseHistory(text: string): History {
+export function parseHistory(text: string): History {
   if (/^\d+$/.test(text)) return historyOf(Number(text));
   const history = JSON.parse(text) as History;
   return { ...history, setup: { ...PLAIN_SETUP, ...history.setup } };
@@ -67,7 +67,7 @@ export async function hunt({
   return undefined;
 }
 
-async function explain(seed: number, kind: string): Promise<string> {
+export async function explain(seed: number, kind: string): Promise<string> {
   const history = await shrink(historyOf(seed), async (simpler) => (await attempt(simpler)).failures.has(kind));
   const { story, failures } = await attempt(history);
   const plain = new Map(Object.entries(PLAIN_SETUP));
@@ -77,7 +77,7 @@ async function explain(seed: number, kind: string): Promise<string> {
 }
 
 /** A history that cannot be played to its end is a failure like any other. */
-async function attempt(history: History): Promise<Outcome> {
+export async function attempt(history: History): Promise<Outcome> {
   // Only a turn of the event loop frees what weak references have kept, and lets signals in.
   await new Promise(setImmediate);
   return await play(history).catch((error: Error) => ({

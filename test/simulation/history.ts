@@ -4,7 +4,9 @@ import { DECISION_ACTIONS } from './steps/decisions.ts';
 import { DISK_ACTIONS } from './steps/disks.ts';
 import { MACHINE_ACTIONS } from './steps/machines.ts';
 import { MEMBER_ACTIONS } from './steps/members.ts';
+import { NODE_ACTIONS } from './steps/nodes.ts';
 import { OUTAGE_ACTIONS } from './steps/outages.ts';
+import { RESCUE_ACTIONS } from './steps/rescues.ts';
 import { SETTING_ACTIONS } from './steps/settings.ts';
 import { WORKLOAD_ACTIONS } from './steps/workload.ts';
 
@@ -16,12 +18,14 @@ export const ACTIONS = {
   ...SETTING_ACTIONS,
   ...DECISION_ACTIONS,
   ...MACHINE_ACTIONS,
+  ...NODE_ACTIONS,
+  ...RESCUE_ACTIONS,
 };
 
 export type Kind = keyof typeof ACTIONS;
 
 /** Seconds, or until the product's next request of that kind has arrived: races are there, and last milliseconds. */
-export type Pause = number | 'fence' | 'copy' | 'write';
+export type Pause = number | 'fence' | 'copy' | 'write' | 'volume';
 
 /** `choice` seeds the step's target, so that a step keeps its meaning when others are left out. */
 export type Step = readonly [kind: Kind, choice: number, then: Pause];
@@ -33,30 +37,72 @@ export interface History {
   readonly steps: readonly Step[];
 }
 
-const DEATHS = Object.keys(MACHINE_ACTIONS) as Kind[];
-const KINDS = (Object.keys(ACTIONS) as Kind[]).filter((kind) => !DEATHS.includes(kind));
-const LOSSES: readonly Kind[] = ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'];
-const STARTS: readonly Kind[] = ['branch', 'branch', 'rollBack', 'rollBack', 'stop', 'wipeTwo'];
+/** A part of the world, or a family of faults, that a history has or lacks. */
+interface Ingredient {
+  readonly chance: number;
+  readonly suits?: (setup: Setup) => boolean;
+  readonly setup?: (random: Random) => Partial<Setup>;
+  /** A history draws its steps from a few of these. */
+  readonly kinds?: readonly Kind[];
+  /** One of these it has for sure. */
+  readonly leads?: readonly Kind[];
+}
+
+const kindsOf = (actions: object) => Object.keys(actions) as Kind[];
+
+const INGREDIENTS: Readonly<Record<string, Ingredient>> = {
+  typical: {
+    chance: 0.55,
+    setup: (random) => ({ ...TYPICAL_SETUP, isProtected: true, busy: random.between(1, 2) }),
+    kinds: ['branch', 'branch', 'rollBack', 'rollBack', 'stop', 'wipeTwo'],
+  },
+  pageserver: {
+    chance: 0.45,
+    suits: ({ safekeepers }) => safekeepers >= 3,
+    setup: (random) => ({ pageserver: true, remoteWal: random.chance(0.6), autoRescue: random.chance(0.35) }),
+    kinds: [...kindsOf(RESCUE_ACTIONS), 'branch', 'branch', 'burst', 'operatorCrashLoop'],
+    leads: ['machineFails'],
+  },
+  nodes: {
+    chance: 0.22,
+    suits: ({ isProtected, safekeepers }) => isProtected && safekeepers >= 3,
+    setup: (random) => ({
+      nodes: random.pick(['Parallel', 'Parallel', 'OrderedReady', 'OrderedReady', 'Deployments']),
+      replacesVolumes: random.chance(0.8),
+    }),
+    kinds: [...kindsOf(NODE_ACTIONS), 'restartOperator'],
+    leads: ['nodeFails', 'nodeFails', 'nodeFails', 'drainNode'],
+  },
+  broker: { chance: 0.5, setup: (random) => ({ gossips: true, brokerMs: random.pick([5, 400, 900, 1_500, 4_000]) }) },
+  limits: { chance: 0.25, setup: () => ({ tinyLimits: true, timelines: 3 }) },
+  machines: { chance: 0.35, leads: [...kindsOf(MACHINE_ACTIONS), 'machineFails', 'machineFails'] },
+  losses: { chance: 0.5, leads: ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'] },
+  disks: { chance: 0.55, kinds: kindsOf(DISK_ACTIONS) },
+  outages: { chance: 0.7, kinds: kindsOf(OUTAGE_ACTIONS) },
+  workload: { chance: 0.5, kinds: kindsOf(WORKLOAD_ACTIONS) },
+  members: { chance: 0.35, suits: ({ nodes }) => nodes === 'None', kinds: kindsOf(MEMBER_ACTIONS) },
+  people: { chance: 0.4, kinds: kindsOf({ ...SETTING_ACTIONS, ...DECISION_ACTIONS }) },
+};
+
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
 
-/** Each history draws from only a few kinds of steps ("swarm testing"), so that rare combinations come up. */
+/** Each history has only some ingredients, and a few kinds of steps of each ("swarm testing"), so that rare combinations come up. */
 export function historyOf(seed: number): History {
   const random = new Random(seed);
-  const isTypical = random.chance(0.5);
-  const setup = { ...randomSetup(random), ...(isTypical && { ...TYPICAL_SETUP, busy: random.between(1, 2) }) };
-  const kinds = Array.from({ length: random.between(2, 9) }, () => random.pick(KINDS));
-  if (random.chance(0.75)) kinds.push(random.pick(LOSSES));
-  if (isTypical) kinds.push(random.pick(STARTS), random.pick(STARTS));
-  const step = (): Step => [random.pick(kinds), random.between(0, 999), random.pick(PAUSES)];
-  const steps = Array.from({ length: random.between(3, 10) }, step);
-  const isProtected = isTypical || (setup.source === 'Pods' && random.chance(0.6));
-  // Drawn last, so that the other histories stay those under which their seeds are known.
-  const gossips = random.chance(0.3);
-  for (let count = random.pick([0, 0, 0, 1, 2]); count > 0; count--)
-    steps.splice(random.between(0, steps.length), 0, [
-      random.pick(DEATHS),
-      random.between(0, 999),
-      random.pick(PAUSES),
-    ]);
-  return { seed, setup: { ...setup, isProtected, gossips }, steps };
+  let setup = randomSetup(random);
+  const [kinds, leads]: [Kind[], Kind[]] = [[], []];
+  for (const each of Object.values(INGREDIENTS)) {
+    if (!random.chance(each.chance) || each.suits?.(setup) === false) continue;
+    setup = { ...setup, ...each.setup?.(random) };
+    if (each.leads) leads.push(random.pick(each.leads));
+    if (each.kinds) kinds.push(...Array.from({ length: random.between(1, 3) }, () => random.pick(each.kinds!)));
+  }
+  const pool = [...kinds, ...leads, random.pick(kindsOf(ACTIONS))];
+  const chosen = Array.from({ length: random.between(1, 8) }, () => random.pick(pool));
+  for (const lead of leads) chosen.splice(random.between(0, chosen.length), 0, lead);
+  // Later faults then meet a rescue that is under way.
+  if (setup.pageserver && random.chance(0.5)) chosen.splice(chosen.indexOf('machineFails') + 1, 0, 'rescue');
+  if (random.chance(0.4)) chosen.unshift('calm');
+  const pauseAfter = (kind: Kind) => (kind in NODE_ACTIONS && random.chance(0.6) ? 'volume' : random.pick(PAUSES));
+  return { seed, setup, steps: chosen.map((kind) => [kind, random.between(0, 999), pauseAfter(kind)]) };
 }

@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { Referee } from './checks/referee.ts';
-import { RescueChecks } from './checks/rescues.ts';
 import { authorAt, type Log } from './neon/log.ts';
 import { Pageserver, PAGESERVER_URL } from './neon/pageserver.ts';
 import { Postgres } from './neon/postgres.ts';
@@ -26,7 +25,7 @@ export class Hour {
   constructor(setup: Partial<Setup>, seed: number) {
     this.world = new World({ ...PLAIN_SETUP, ...setup }, seed, process.env['TRACE'] ? console.log : undefined);
     this.pageserver = new Pageserver(this.world);
-    this.referee = new Referee(this.world, new RescueChecks(this.world, this.pageserver));
+    this.referee = new Referee(this.world);
     traceTraffic(this.world);
     this.world.resources.edit({ pageservers: { urls: [PAGESERVER_URL] } });
   }
@@ -75,6 +74,7 @@ export class Hour {
       const other = how === 'Empty' ? new Map() : snapshotOf(world.backups.get(safekeeper)!);
       world.restart(safekeeper, ids.includes(safekeeper.id) ? other : safekeeper.disk);
     }
+    world.neon.emit('fault');
   }
 
   entryOf(timeline: Timeline) {

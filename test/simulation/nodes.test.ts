@@ -7,13 +7,11 @@ import { safekeeperId } from '../support/agent/test-agent.ts';
 import { FakeConsole } from '../support/cli/api-objects.ts';
 import { isHealthy } from './checks/truth.ts';
 import { NAMESPACE } from './machine/kubernetes.ts';
-import { FAULTS, Nodes } from './machine/nodes.ts';
-import { Random } from './machine/random.ts';
+import { Nodes } from './machine/nodes.ts';
 import { scenario } from './play.ts';
 import { KUBERNETES_URL } from './product/operator.ts';
 import type { World } from './world.ts';
 
-const SEEDS = Array.from({ length: Number(process.env['NODE_SEEDS'] ?? 4) }, (_, index) => index + 1);
 const DELAY_S = 120;
 const ON = { replaceVolumesAfter: `${DELAY_S}s` };
 const [RETAIN, DELETE_CLAIM, DELETE_POD, CREATE_CLAIM] = [
@@ -191,28 +189,3 @@ test.each(['nothing', RETAIN, DELETE_CLAIM, DELETE_POD])(
     });
   },
 );
-
-test.each(SEEDS)('seed %i: nodes fail and return, and the operator restarts', async (seed) => {
-  const random = new Random(seed);
-  const script = async (world: World, nodes: Nodes) => {
-    nodes.createsClaims = random.chance(0.7);
-    nodes.onWrite = () => random.chance(0.3) && random.pick(steps)();
-    const steps = [
-      () => nodes.fail(nodes.hostOf(random.pick(world.inService)), random.pick(FAULTS)),
-      () => nodes.down.length === 0 && nodes.fail(nodes.hostOf(random.pick(world.inService)), 'Off'),
-      () => nodes.down.length > 0 && nodes.deleteObject(random.pick(nodes.down)),
-      () => nodes.down.length > 0 && nodes.bringBack(random.pick(nodes.down)),
-      () => world.operator.start(),
-      () => world.kubernetes.cutWatches(),
-    ];
-    nodes.fail('node-2', random.pick(FAULTS));
-    for (let count = 0; count < 8; count++) {
-      await world.pass(random.pick([1, 20, 60, 100]));
-      random.pick(steps)();
-    }
-    nodes.onWrite = () => undefined;
-    for (const node of nodes.down) nodes.bringBack(node);
-    await expectHealed(world, 300);
-  };
-  await onNodes({ replaceVolumesAfter: '20s' }, script, 3);
-});

@@ -1,15 +1,19 @@
 import { type Assumption, brokenAssumption } from './checks/findings.ts';
-import { ROUND_S, SCAN_S } from './checks/knowledge.ts';
+import { SCAN_S } from './checks/knowledge.ts';
+import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
 import { hasAllData, isAbsent, isHealthy } from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
+import type { Pageserver } from './neon/pageserver.ts';
+import type { Timeline } from './neon/timeline.ts';
 import { PLAIN_SETUP, type Setup } from './setup.ts';
 import type { Action, Target } from './steps/action.ts';
 import { acceptLoss, withLostQuorum } from './steps/decisions.ts';
 import { updateComputeLists } from './steps/members.ts';
 import { endOutages, followAdvice } from './steps/repairs.ts';
+import { agreeTo, withPlans } from './steps/rescues.ts';
 import { traceTraffic } from './trace.ts';
 import { World } from './world.ts';
 
@@ -30,6 +34,9 @@ const REPAIR_PAUSE_S = 300;
 /** For so long after its start a safekeeper gets no migration. The next round then begins it. */
 const NEW_MEMBER_S = 30;
 const PAUSE_MAX_S = 45;
+/** Until a dead node is NotReady, and the delay for its volume has passed. */
+const NEW_VOLUME_S = 100;
+const RESCUES_S = 900;
 
 /** Plays a history, lets the world come to rest, and judges the product all along. */
 export async function play({ seed, setup, steps }: History, print?: (line: string) => void): Promise<Outcome> {
@@ -89,6 +96,7 @@ class Game {
       pick,
     });
     if (done === undefined) return;
+    if (kind !== 'rescue') world.neon.emit('fault');
     this.tell(done);
     await this.wait(pause);
   }
@@ -120,6 +128,40 @@ class Game {
       await this.expectHealing();
     }
     for (const timeline of withLostQuorum(world)) if (!this.hasFailed) await this.expectForcedHealing(timeline);
+    if (world.pageserver && !this.hasFailed) await this.expectRescues();
+    if (world.pageserver && !this.hasFailed) await this.expectToGoOn(world.pageserver);
+  }
+
+  private async expectRescues(): Promise<void> {
+    const { world, referee } = this;
+    if (referee.unfinishedRescues().length === 0) return;
+    await world.within(RESCUES_S, () => {
+      const agreed = agreeTo(world, withPlans(world));
+      if (agreed) this.tell(agreed);
+      return this.hasFailed || referee.unfinishedRescues().every(brokenAssumption);
+    });
+    referee.findings.add(referee.unfinishedRescues());
+    if (!this.hasFailed) await this.expectHealing();
+  }
+
+  /** What is called safe survives a crash of the pageserver, and takes the commits of a new compute. */
+  private async expectToGoOn(pageserver: Pageserver): Promise<void> {
+    const { world, referee } = this;
+    const { neon, resources } = world;
+    await world.pass(10);
+    if (!resources.saysSafe) return;
+    const timelines = neon.liveTimelines.filter((each) => isHealthy(world, each) && !each.isGivenUp);
+    if (timelines.some((each) => each.hasEverForked)) pageserver.upload();
+    const before = new Map(timelines.map((each) => [each, each.acknowledged.end]));
+    const stuck = () => timelines.filter((each) => pageserver.of(each).memory <= before.get(each)!);
+    pageserver.crash();
+    for (const timeline of timelines) neon.startCompute(timeline);
+    this.tell('the pageserver crashes, and new computes start');
+    await world.within(30, () => stuck().length === 0);
+    referee.checkRescues();
+    referee.findings.add(stuck().map(({ name }) => ({ kind: 'a safe timeline does not go on', detail: name })));
+    // So long an untrue "Safe" has to last, to be one.
+    if (neon.liveTimelines.some((each) => pageserver.cannotServe(each) && !each.isGivenUp)) await world.pass(ROUND_S + 5);
   }
 
   /** With five members one decision may not be enough. */
@@ -151,8 +193,9 @@ class Game {
     await world.within(HEALING_S, () => {
       if (updateComputeLists(world)) this.tell('computes get their new lists');
       const isForcing = withLostQuorum(world).some((each) => world.resources.isForcing(each));
-      return !isForcing && referee.unfinishedWork().every(brokenAssumption);
+      return this.hasFailed || (!isForcing && referee.unfinishedWork().every(brokenAssumption));
     });
+    if (this.hasFailed) return;
     referee.findings.add(referee.unfinishedWork());
     const hasDamage = world.inService.some(({ disk }) => [...disk.values()].some(({ damage }) => damage));
     if (!hasDamage || !world.resources.saysSafe) return;
@@ -204,6 +247,12 @@ class Game {
   private wait(pause: Pause): Promise<unknown> {
     const { world } = this;
     if (typeof pause === 'number') return world.pass(pause);
+    if (pause === 'volume') {
+      const { nodes } = world;
+      if (!nodes?.down.length) return world.pass(5);
+      const write = new Promise((resolve) => (nodes.onWrite = (each) => world.neon.random.chance(0.4) && resolve(each)));
+      return Promise.race([write, world.pass(NEW_VOLUME_S)]);
+    }
     if (pause !== 'write' && world.neon.liveTimelines.every((timeline) => hasAllData(world, timeline)))
       return world.pass(1);
     const request = new Promise((resolve) => {

@@ -1,75 +1,8 @@
 import { expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { hour, TYPICAL } from './hour.ts';
-import { Random } from './machine/random.ts';
 import { PAGESERVER_URL } from './neon/pageserver.ts';
 import type { Timeline } from './neon/timeline.ts';
-
-// RESCUES=1000 plays that many histories, and RESCUES=0 only those that have found a fault.
-
-/** Each has found a fault. */
-const FOUND = [52, 121, 152, 163, 231, 236];
-const SEEDS = [
-  ...new Set([...Array.from({ length: Number(process.env['RESCUES'] ?? 25) }, (_, at) => at + 1), ...FOUND]),
-];
-
-test.each(SEEDS)('a random worst hour ends with all that was left: %i', async (seed) => {
-  const random = new Random(seed).fork();
-  const generations = random.pick(['None', 'None', 'Everywhere'] as const);
-  const isProtected = random.chance(0.6);
-  // Another stream, so that the other choices stay those under which their seeds are known.
-  const more = new Random(seed + 1e6).fork();
-  const setup = {
-    ...TYPICAL,
-    isProtected,
-    generations,
-    storageController: generations !== 'None',
-    gossips: more.chance(0.5),
-  };
-  const [lost, how] = random.pick([
-    [[1, 2, 3], 'Empty'],
-    [[1, 2, 3], 'Empty'],
-    [[2, 3], 'Empty'],
-    [[1, 2, 3], 'Snapshot'],
-    ...(isProtected ? [[[1, 2], 'Snapshot']] : []),
-  ] as Array<[number[], 'Empty' | 'Snapshot']>);
-  await hour(
-    setup,
-    async (it) => {
-      const { world, pageserver } = it;
-      if (random.chance(0.5)) pageserver.upload();
-      if (random.chance(0.4)) for (const { compute } of it.timelines) compute!.cutOffFrom = [1];
-      await world.pass(random.between(1, 60));
-      const stopped = it.timelines.filter(() => random.chance(0.5));
-      if (more.chance(0.5)) for (const timeline of stopped) world.neon.killComputeSilently(timeline);
-      await it.stopComputes(stopped);
-      // A compute keeps its WAL only since its start.
-      const mayCrash = (timeline: Timeline) => !timeline.compute || pageserver.of(timeline).uploaded > 1;
-      it.strike(lost, how, () => random.chance(0.5) && it.timelines.every(mayCrash) && pageserver.crash());
-      const left = it.whatIsLeft();
-      const reachedAtS = random.pick([0, 0, 0, 40]);
-      for (const { compute } of it.timelines) if (compute) compute.cutOffFrom = reachedAtS > 0 ? [1, 2, 3] : [];
-      world.time.after(reachedAtS * 1_000, () =>
-        it.timelines.forEach(({ compute }) => compute && (compute.cutOffFrom = [])),
-      );
-      await world.pass(45);
-      const crashChance = random.pick([0, 0.15]);
-      if (more.chance(0.25)) world.network.faults.late = 0.05;
-      if (more.chance(0.25)) world.rival.start();
-      world.time.after(90_000, () => world.rival.kill());
-      world.time.after(300_000, () => (world.network.faults.late = 0));
-      for (let seconds = 0; seconds < 900 && !world.resources.saysSafe; seconds++) {
-        if (seconds % 10 === 0) it.decide();
-        if (seconds < 200 && random.chance(crashChance)) world.operator.start();
-        await world.pass(1);
-      }
-      world.network.faults.late = 0;
-      await it.untilSafe(60);
-      await it.expectToGoOn(left);
-    },
-    seed,
-  );
-});
 
 test('replicas behind the pageserver are never safe, also when a person forgets the loss', async () => {
   await hour({ ...TYPICAL, isProtected: false }, async (it) => {

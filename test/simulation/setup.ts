@@ -20,6 +20,16 @@ export interface Setup extends NeonOptions {
   readonly installedLate: boolean;
   /** With `spec.protection`; needs pods. */
   readonly isProtected: boolean;
+  /** With `spec.pageservers`. Computes then keep their WAL, and start on old disks too, as Postgres does. */
+  readonly pageserver: boolean;
+  readonly remoteWal: boolean;
+  readonly autoRescue: boolean;
+  /** Nodes with local volumes, and who creates the pods; needs protection. */
+  readonly nodes: 'None' | 'Parallel' | 'OrderedReady' | 'Deployments';
+  /** With `replaceVolumesAfter`. */
+  readonly replacesVolumes: boolean;
+  /** See limits.ts. */
+  readonly tinyLimits: boolean;
 }
 
 /** The default of scripts, and what a failing history is shrunk towards. */
@@ -38,15 +48,24 @@ export const PLAIN_SETUP: Setup = {
   fencing: 'Always',
   installedLate: false,
   isProtected: false,
+  pageserver: false,
+  remoteWal: false,
+  autoRescue: false,
+  nodes: 'None',
+  replacesVolumes: false,
+  tinyLimits: false,
+  brokerMs: 0,
 };
 
-/** Three safekeepers without generations, in pods. Half of all histories have it, with protection and a compute. */
+/** Three safekeepers without generations, in pods. Most histories have it, with protection and a compute. */
 export const TYPICAL_SETUP = { safekeepers: 3, members: 3, generations: 'None', source: 'Pods' } as const;
 
-export function randomSetup(random: Random): Omit<Setup, 'isProtected'> {
+export function randomSetup(random: Random): Setup {
   const generations = random.pick(['None', 'None', 'None', 'Everywhere', 'Everywhere', 'Everywhere', 'OnSafekeepers']);
   const safekeepers = random.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 4, 5, 5]);
+  const source = random.pick(['List', 'Pods']);
   return {
+    ...PLAIN_SETUP,
     safekeepers,
     members: safekeepers === 5 ? random.pick([3, 5, 5]) : 3,
     timelines: random.between(1, 3),
@@ -55,7 +74,8 @@ export function randomSetup(random: Random): Omit<Setup, 'isProtected'> {
     generations,
     oldSafekeepers: generations === 'None' && random.chance(0.2),
     inventory: random.pick(INVENTORIES),
-    source: random.pick(['List', 'Pods']),
+    source,
+ isProtected: source === 'Pods' && random.chance(0.6),
     witnesses: random.chance(0.2) ? 'Quorum' : 'All',
     fencing: random.chance(0.2) ? 'WhenIdle' : 'Always',
     installedLate: random.chance(0.08),

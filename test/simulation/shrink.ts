@@ -13,7 +13,7 @@ function* simplerThan(history: History): Generator<History> {
     for (let at = steps.length - size; at >= 0; at -= size) yield { ...history, steps: steps.toSpliced(at, size) };
   }
   for (const [name, plain] of Object.entries(PLAIN_SETUP)) {
-    if (name === 'source' && setup.isProtected) continue;
+    if ((name === 'source' && setup.isProtected) || (name === 'isProtected' && setup.nodes !== 'None')) continue;
     if (setup[name as keyof typeof setup] !== plain) yield { ...history, setup: { ...setup, [name]: plain } };
   }
 }

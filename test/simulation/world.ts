@@ -1,9 +1,12 @@
+import { setLimits } from './limits.ts';
 import { Kubernetes } from './machine/kubernetes.ts';
 import { Network, type Server } from './machine/network.ts';
+import { Nodes } from './machine/nodes.ts';
 import { POD_LABELS, Pods } from './machine/pods.ts';
 import { Random } from './machine/random.ts';
 import { Time } from './machine/time.ts';
 import { Neon } from './neon/neon.ts';
+import { Pageserver, PAGESERVER_URL } from './neon/pageserver.ts';
 import { SafekeeperApi } from './neon/safekeeper-api.ts';
 import { type Disk, marksOf, type Safekeeper, snapshotOf } from './neon/safekeeper.ts';
 import { STORAGE_CONTROLLER_URL, StorageController } from './neon/storage-controller.ts';
@@ -14,6 +17,8 @@ import { Protection } from './product/protection.ts';
 import { Resources } from './product/resources.ts';
 import { Restore, type RestoreFlags } from './product/restore.ts';
 import type { Setup } from './setup.ts';
+
+const SPARE_NODES = 3;
 
 /** Neon on Kubernetes, and the product that looks after it. */
 export class World {
@@ -26,6 +31,8 @@ export class World {
   readonly resources: Resources;
   readonly operator: Operator;
   readonly protection: Protection | undefined;
+  /** Those of the set-up. With them, only Kubernetes starts pods. */
+  readonly nodes: Nodes | undefined;
   /** A second operator, whose lease has run out unnoticed. */
   readonly rival: Operator;
   readonly clockErrorsMs = { operator: 0, rival: 0, restore: 0 };
@@ -44,10 +51,12 @@ export class World {
 
   constructor(setup: Setup, seed: number, print?: (line: string) => void) {
     this.setup = setup;
+    setLimits(setup.tinyLimits);
     this.trace = print && ((line) => print(`${(this.time.nowMs / 1_000).toFixed(2).padStart(8)} ${line}`));
     this.random = new Random(seed).fork();
     this.network = new Network(this.time, this.random.fork(), (origin) => this.connect(origin));
     this.neon = new Neon(setup, this.time, this.random.fork());
+    if (setup.pageserver) new Pageserver(this).hasRemoteStorage = setup.remoteWal;
     this.storageController = new StorageController(this.neon);
     this.operator = new Operator(this.hostOf('operator'), 'operator', setup.isProtected);
     this.rival = new Operator(this.hostOf('rival'), 'rival');
@@ -59,9 +68,18 @@ export class World {
       ...this.source(),
       ...(setup.storageController && { storageController: { url: STORAGE_CONTROLLER_URL } }),
       ...(setup.isProtected && { protection: { injectRestore: true, guardRollouts: true } }),
+      ...(setup.pageserver && { pageservers: { urls: [PAGESERVER_URL], autoRescue: setup.autoRescue } }),
       inventory: { timelines: setup.inventory },
       recovery: { unknownTimeout: '60s', witnesses: setup.witnesses, fencing: setup.fencing },
     });
+    if (setup.nodes === 'None') return;
+    this.nodes = new Nodes(this, SPARE_NODES);
+    this.nodes.createsClaims = setup.nodes !== 'Deployments';
+    if (setup.replacesVolumes) this.resources.edit({ protection: { replaceVolumesAfter: '20s' } });
+  }
+
+  get pageserver(): Pageserver | undefined {
+    return this.neon.pageserver;
   }
 
   /** The safekeepers in the SafekeeperCluster that are meant to run. */
@@ -115,6 +133,12 @@ export class World {
 
   /** Starts it in a new pod, with this disk. */
   restart(safekeeper: Safekeeper, disk = safekeeper.disk, podUrl?: string): void {
+    if (this.nodes === undefined) return this.startPod(safekeeper, disk, podUrl);
+    this.deletePod(safekeeper);
+    this.nodes.overwriteVolume(safekeeper, disk);
+  }
+
+  startPod(safekeeper: Safekeeper, disk: Disk, podUrl?: string): void {
     this.deletePod(safekeeper);
     if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
     safekeeper.disk = disk;
@@ -147,6 +171,7 @@ export class World {
 
   /** Loses the disk of a safekeeper that has `restore` as its init container. */
   wipeAndRestore(safekeeper: Safekeeper): void {
+    if (this.nodes) return this.wipe(safekeeper);
     safekeeper.stop();
     safekeeper.disk = new Map();
     this.restoring.add(safekeeper);
@@ -186,7 +211,7 @@ export class World {
     this.neon.emit('pod');
     safekeeper.stop();
     safekeeper.podUrl = undefined;
-    this.pods.delete(safekeeper.id);
+    if (!this.nodes?.down.includes(this.nodes.hostOf(safekeeper))) this.pods.delete(safekeeper.id);
     this.neon.emit('pod');
   }
 
@@ -215,6 +240,7 @@ export class World {
   private connect(origin: string): Server {
     if (origin === KUBERNETES_URL) return (this.protection ?? this.kubernetes).serve;
     if (origin === STORAGE_CONTROLLER_URL) return this.storageController.serve;
+    if (origin === PAGESERVER_URL && this.pageserver) return this.pageserver.serve;
     const safekeeper = this.neon.safekeeperAt(origin);
     return safekeeper === undefined ? () => 'Reset' : new SafekeeperApi(this.neon, safekeeper).serve;
   }

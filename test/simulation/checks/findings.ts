@@ -5,6 +5,7 @@ export const ASSUMPTIONS = [
   'A timeline was seen',
   'Members were seen',
   'A deletion was seen',
+  'A compute shows itself',
   'A donor lasts for its copy',
   'Clocks agree',
 ] as const;

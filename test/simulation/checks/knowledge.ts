@@ -1,12 +1,13 @@
+import type { Log } from '../neon/log.ts';
+import { committedOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
+import { ALL_MEMBERS, CommitRecord, type Commits, ROUND_S, STORE_S } from './record.ts';
 import { Spells } from './spell.ts';
-import { hasGoneBack, isHealthy, straysOf } from './truth.ts';
+import { hasGoneBack, isHealthy, straysOf, witnessesOf } from './truth.ts';
 
 /** One scan at its slowest: `inventory.interval`, the timeouts of a list and of a status, and the report. */
 export const SCAN_S = 35;
-/** In a small cluster the status of every replica is read once a minute. */
-export const ROUND_S = 75;
 /** After an outage: the longest backoff of a watch, and of the list that follows it. */
 const RECONNECT_S = 60;
 /** Then the operator gives up a watch that has delivered nothing. */
@@ -18,11 +19,10 @@ export interface Known {
   deletion: boolean;
   /** The members, as long as they are the same. */
   members: readonly number[];
-  /** A position that all members had committed, and the next one, which has not been there for a round yet. */
-  committed: number;
-  nextCommitted: number;
+  commits: CommitRecord;
   /** The generation that all members have had for a round. */
   generation: number;
+  storedGeneration: number;
   /** Members that went back, and have not had all data for a scan since. */
   suspects: readonly number[];
   /** Members that were out of the list before they were ever seen, and have not caught up since. */
@@ -35,7 +35,7 @@ export interface Known {
 
 /**
  * What the operator has to know, because it was there to be seen while the operator could look. The checks do not ask
- * whether it did look, or where it keeps it. A restart takes nothing away but the newest position.
+ * whether it did look, or where it keeps it. A restart takes nothing away but what was read in the last minute.
  */
 export class Knowledge {
   isWatching = false;
@@ -54,6 +54,7 @@ export class Knowledge {
   constructor(world: World) {
     this.world = world;
     this.spells = new Spells(world.time);
+    world.neon.on('lossAccepted', (timeline) => this.forgetPositions(timeline));
   }
 
   of(timeline: Timeline): Known {
@@ -62,8 +63,8 @@ export class Knowledge {
         exists: false,
         deletion: false,
         members: [],
-        committed: 0,
-        nextCommitted: 0,
+commits: new CommitRecord(this.world.time),
+storedGeneration: 0,
         generation: 0,
         suspects: [],
         overlooked: [],
@@ -85,9 +86,17 @@ export class Knowledge {
     return this.spells.seconds(name);
   }
 
-  /** The position that `restore` has to know: the operator tells it what it has read, through the API server. */
-  told(timeline: Timeline): number {
-    return this.isWatching && !this.world.rival.isRunning ? this.of(timeline).committed : 0;
+  /** The commits that have to be known. A pod's roster has the newest of as many timelines as fit, and the store has all. */
+  commitsKnownTo(who: 'operator' | 'restore', timeline: Timeline): Commits {
+    const { rival, protection, setup } = this.world;
+    const { read, stored } = this.of(timeline).commits;
+    if (who === 'operator') return rival.isRunning ? stored : read;
+    if (protection === undefined) return new Map();
+    return this.isWatching && !rival.isRunning && !setup.tinyLimits ? read : stored;
+  }
+
+  private forgetPositions(timeline: Timeline): void {
+    Object.assign(this.of(timeline), { commits: new CommitRecord(this.world.time), generation: 0, storedGeneration: 0 });
   }
 
   noteFence(timeline: Timeline, term: number): void {
@@ -143,12 +152,18 @@ export class Knowledge {
       if (this.watched(`${id} responds`, isReachable) >= SCAN_S / 2) this.identified.add(id);
     for (const timeline of neon.timelines) {
       const known = this.of(timeline);
-      if (hasRestarted || !operator.isRunning) Object.assign(known, { committed: 0, generation: 0 });
+      if (hasRestarted || !operator.isRunning) {
+known.commits.endProcess();
+known.generation = known.storedGeneration;
+}
       const acceptedMsAgo = neon.time.nowMs - (resources.acceptedAtMs.get(timeline) ?? -Infinity);
       // The object was their only store.
       if (acceptedMsAgo <= SCAN_S * 1_000 && !this.isWatching) known.members = [];
       if (acceptedMsAgo === 0)
-        Object.assign(known, { exists: false, deletion: false, committed: 0, nextCommitted: 0, generation: 0 });
+        {
+Object.assign(known, { exists: false, deletion: false });
+this.forgetPositions(timeline);
+}
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);
       known.holderCount = neon.holdersOf(timeline).length;
@@ -200,14 +215,19 @@ export class Knowledge {
     const isCommon = members.every((id) => neon.safekeeper(id).replica(timeline)?.membership.generation === generation);
     if (this.watched(`${name} has generation ${generation}`, isWhole && isCommon) >= ROUND_S)
       known.generation = generation;
+    if (this.watched(`${name} stores generation ${known.generation}`, true) >= STORE_S)
+      known.storedGeneration = known.generation;
+    known.commits.update(this.isWatching ? this.commitsShown(timeline, known, isWhole) : undefined);
+  }
 
-    const round = `${name} is healthy`;
-    const healthyS = this.watched(round, isWhole && this.knowsMembers(timeline));
-    if (healthyS === 0)
-      known.nextCommitted = Math.min(...members.map((id) => neon.safekeeper(id).replica(timeline)?.commit ?? 0));
-    if (healthyS < ROUND_S) return;
-    known.committed = known.nextCommitted;
-    this.watched(round, false);
+  private commitsShown(timeline: Timeline, { suspects }: Known, isWhole: boolean): Commits {
+    const { world } = this;
+    const shown = new Map<number, Log>();
+    if (timeline.hasLostCommits || !this.knowsMembers(timeline)) return shown;
+    for (const id of witnessesOf(world, timeline))
+      if (!suspects.includes(id)) shown.set(id, committedOf(world.neon.safekeeper(id).replica(timeline)!));
+    if (isWhole && suspects.length === 0) shown.set(ALL_MEMBERS, [...shown.values()].reduce((a, b) => (b.end < a.end ? b : a)));
+    return shown;
   }
 
   private learnDeletion(timeline: Timeline, known: Known): void {

@@ -11,6 +11,8 @@ import {
   hasLeftovers,
   isAbsent,
   isHealthy,
+  isUnderWay,
+  rescueOf,
   revenantsOf,
   waitsForCompute,
   witnessesOf,
@@ -39,6 +41,9 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
     return yield { kind: 'restore does not end', detail: `safekeeper ${restoring.id}`, assuming: premises };
   }
 
+  const podless = world.nodes && world.inService.find(({ process }) => process === undefined);
+  if (podless) return yield { kind: 'a safekeeper does not start', detail: `${podless.id}: ${resources.describe()}` };
+
   const isSealed = (timeline: Timeline) => world.inService.some(({ seals }) => seals.has(timeline));
   for (const timeline of neon.liveTimelines.filter(
     (each) => canHeal(world, each) && !isStillHollow(world, knowledge, each),
@@ -63,6 +68,29 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   const detail = resources.describe();
   if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
+  else if (resources.status.protection?.outages?.length) yield { kind: 'an outage outlasts its cause', detail };
+}
+
+/** What it owes beside a pageserver, once a person has followed its advice and agrees to every plan. */
+export function* unfinishedRescues(world: World, knowledge: Knowledge): Generator<Finding> {
+  const { neon, resources, setup } = world;
+  for (const timeline of neon.liveTimelines.filter((each) => !each.isGivenUp)) {
+    const entry = rescueOf(world, timeline);
+    const found = (kind: string): Finding => ({
+      kind,
+      detail: `${describeReplicas(world, timeline)}; ${resources.describe(timeline)} ${JSON.stringify(entry)}`,
+      assuming: { 'Members were seen': neon.liveTimelines.every((each) => knowledge.knowsMembers(each)) },
+    });
+    const isBeyondHelp =
+      (entry?.refusal === 'SafekeeperTooOld' && setup.oldSafekeepers) ||
+      (entry?.refusal === 'ConfigurationUnknown' && (!setup.storageController || timeline.membership.newMembers)) ||
+      timeline.members.some((id) => world.retired.has(id));
+    if (isBeyondHelp) continue;
+    if (isUnderWay(entry)) yield found('a rescue does not end');
+    else if (entry?.phase === 'Planned') yield found('a plan is not carried out');
+    else if (/^(QuorumLost|AllReplicasLost)/.test(resources.objectOf(timeline)?.status?.state ?? ''))
+      yield found('a lost quorum gets no plan');
+  }
 }
 
 /** The product never overwrites a replica, restarts an unprotected pod, accepts a loss, or takes back a migration to members that are mostly gone. */
@@ -71,6 +99,7 @@ function canHeal(world: World, timeline: Timeline): boolean {
   return (
     (newMembers === undefined || isMajority(newMembers, (id) => !world.retired.has(id))) &&
     hasEnoughWitnesses(world, timeline) &&
+    !timeline.isGivenUp &&
     !waitsForCompute(world, timeline) &&
     world.inService.every((each) => !each.seals.has(timeline) || mayBeRestarted(world, each.id)) &&
     !timeline.computeList

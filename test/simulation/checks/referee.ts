@@ -1,11 +1,12 @@
 import type { World } from '../world.ts';
 import { type Finding, Findings } from './findings.ts';
+import { checkCopyOverFork, checkForks } from './forks.ts';
 import { Knowledge } from './knowledge.ts';
-import { isStillHollow, unfinishedWork } from './liveness.ts';
+import { isStillHollow, unfinishedRescues, unfinishedWork } from './liveness.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
-import type { RescueChecks } from './rescues.ts';
+import { RescueChecks } from './rescues.ts';
 import { Safety } from './safety.ts';
-import { hasEnoughWitnesses } from './truth.ts';
+import { hasEnoughWitnesses, isUnderWay, rescueOf } from './truth.ts';
 
 const INTERVAL_MS = 2_000;
 
@@ -20,13 +21,14 @@ export class Referee {
   private readonly reports: Reports;
   private readonly rescues: RescueChecks | undefined;
 
-  constructor(world: World, rescues?: RescueChecks) {
+  constructor(world: World) {
     this.world = world;
-    this.rescues = rescues;
     this.findings = new Findings(world.trace);
     this.knowledge = new Knowledge(world);
     this.safety = new Safety(world, this.knowledge);
     this.reports = new Reports(world, this.knowledge);
+    this.rescues = world.pageserver && new RescueChecks(world, world.pageserver, this.knowledge);
+    if (world.nodes) world.nodes.lacksWal = (safekeeper) => this.reports.lacksWal(safekeeper);
     this.subscribe();
     world.time.every(INTERVAL_MS, () => this.check());
   }
@@ -55,6 +57,14 @@ export class Referee {
     this.findings.add([{ kind: 'a critical alert fires in vain', detail: world.resources.describe(), assuming }]);
   }
 
+  checkRescues(): void {
+    this.findings.add(this.rescues?.ofResults() ?? []);
+  }
+
+  unfinishedRescues(): Finding[] {
+    return [...unfinishedRescues(this.world, this.knowledge)];
+  }
+
   /** Call it around anything that is done to the world. */
   noteDisturbance(): void {
     this.reports.noteDisturbance();
@@ -64,7 +74,9 @@ export class Referee {
   private check(): void {
     this.knowledge.update();
     this.safety.update();
-    this.findings.add(this.rescues?.check(this.knowledge) ?? []);
+    this.findings.add(this.rescues?.check() ?? []);
+    if (this.rescues) this.findings.add(checkForks(this.world, this.knowledge));
+    for (const detail of this.world.nodes?.violations.splice(0) ?? []) this.findings.add([{ kind: 'a volume is replaced unsafely', detail }]);
     this.findings.add(this.reports.check());
     this.findings.add(this.world.bugs.splice(0).map((detail) => ({ kind: 'an unexpected error', detail })));
   }
@@ -73,6 +85,7 @@ export class Referee {
     const { findings, safety, reports, counts } = this;
     const { neon, network, kubernetes } = this.world;
     neon.on('pod', () => this.noteDisturbance());
+    neon.on('fault', () => this.rescues?.noteFault());
     neon.on('disruption', (safekeeper) => findings.add(reports.ofDisruption(safekeeper)));
     neon.on('fence', (timeline, term) => {
       counts.fences++;
@@ -82,9 +95,10 @@ export class Referee {
     neon.on('copy', (copy) => {
       counts.copies++;
       findings.add(safety.ofCopy(copy));
+ findings.add(checkCopyOverFork(copy));
     });
     neon.on('exclusion', (timeline, safekeeper) =>
-      findings.add((this.rescues ?? safety).ofExclusion(timeline, safekeeper)),
+      findings.add(((isUnderWay(rescueOf(this.world, timeline)) && this.rescues) || safety).ofExclusion(timeline, safekeeper)),
     );
     neon.on('restored', (safekeeper, heard) => findings.add(safety.ofRestoredStart(safekeeper, heard)));
     neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));

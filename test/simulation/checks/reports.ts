@@ -3,9 +3,10 @@ import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
-import { type Knowledge, ROUND_S, SCAN_S } from './knowledge.ts';
+import { type Knowledge, SCAN_S } from './knowledge.ts';
+import { exposes, ROUND_S } from './record.ts';
 import { Lately } from './spell.ts';
-import { describeReplicas, hasAllData, hasLeftovers, isHealthy, revenantsOf } from './truth.ts';
+import { describeReplicas, hasAllData, hasLeftovers, isHealthy, isUnderWay, rescueOf, revenantsOf } from './truth.ts';
 
 /** WAL files are read in every sixth round, and what is missing is read again. */
 export const SCRUB_S = 7 * ROUND_S;
@@ -84,6 +85,7 @@ export class Reports {
     const { world } = this;
     this.update();
     for (const timeline of world.neon.liveTimelines) {
+      if (timeline.isGivenUp || isUnderWay(rescueOf(world, timeline))) continue;
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
@@ -98,6 +100,13 @@ export class Reports {
         assuming: this.premisesOf(timeline, lacking),
       };
     }
+  }
+
+  /** Whether the operator has to know that it lacks WAL. */
+  lacksWal({ id }: Safekeeper): boolean {
+    const { world } = this;
+    const isKnown = (each: Timeline) => this.isOverdue(each, id) && Object.values(this.premisesOf(each, [id])).every(Boolean);
+    return world.neon.liveTimelines.some((each) => !each.isGivenUp && !world.isIntact(each, id) && isKnown(each));
   }
 
   private premisesOf(timeline: Timeline, lacking: readonly number[]): Premises {
@@ -198,7 +207,7 @@ export class Reports {
     const horizons = timeline.members
       .filter(neon.isReachable)
       .map((peer) => neon.safekeeper(peer).replica(timeline)?.horizon ?? 0);
-    return replica.log.end >= Math.max(this.knowledge.of(timeline).committed, ...horizons);
+    return replica.log.end >= Math.max(0, ...horizons) && !exposes(this.knowledge.of(timeline).commits.read, id, replica.log);
   }
 }
 

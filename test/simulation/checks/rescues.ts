@@ -1,46 +1,116 @@
-import { compareLogs, type Log, prefixOf } from '../neon/log.ts';
+import { annotations } from '../../../src/api/names.ts';
+import type { RescueEntry } from '../../../src/api/rescue.ts';
+import { commonLength, type Log, prefixOf } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Pageserver } from '../neon/pageserver.ts';
+import { Postgres } from '../neon/postgres.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
-import { type Knowledge, ROUND_S } from './knowledge.ts';
+import { type Knowledge, SCAN_S } from './knowledge.ts';
+import { checkPlan, storedEnd } from './plans.ts';
+import { ROUND_S } from './record.ts';
+import { describeReplicas, isUnderWay, rescueOf } from './truth.ts';
 
-const UNDECIDED = [undefined, 'Planned', 'Done', 'Abandoned'];
+/** From these phases on, what the rescue does not keep is given up. */
+const FINAL: ReadonlySet<string> = new Set(['Copying', 'Seeding', 'Resuming', 'Appending', 'Done']);
+/** The operator reads the positions of a pageserver every five minutes. */
+const SWEEP_S = 300 + ROUND_S;
 
-/**
- * What the referee adds beside a pageserver. Its other checks go on: a decision only changes what counts as acknowledged, to
- * what the rescue keeps.
- */
+/** The last rescue of a timeline. */
+interface Decided {
+  readonly plan: RescueEntry;
+  /** The acknowledged WAL that some part still had, and that no later fault has taken. */
+  left: Log;
+  /** One that can bring more, and whether it has reached every member. */
+  compute: Postgres | undefined;
+  isComputeShown: boolean;
+  stage: 'Begun' | 'Final' | 'Done';
+}
+
+/** What the referee adds beside a pageserver. Its other checks go on: a rescue only changes what counts as acknowledged. */
 export class RescueChecks {
   private readonly world: World;
   private readonly pageserver: Pageserver;
-  /** The position of the last plan that was shown, for each rescue. */
-  private readonly agreed = new Map<Timeline, { readonly id: string; readonly position: number }>();
-  private readonly decided = new Set<Timeline>();
+  private readonly knowledge: Knowledge;
+  private readonly shown = new Map<Timeline, RescueEntry>();
+  private readonly decided = new Map<Timeline, Decided>();
   private readonly failures: Finding[] = [];
+  private faultAtMs = -Infinity;
 
-  constructor(world: World, pageserver: Pageserver) {
+  constructor(world: World, pageserver: Pageserver, knowledge: Knowledge) {
     this.world = world;
     this.pageserver = pageserver;
-    world.kubernetes.observers.add(() => world.neon.liveTimelines.forEach((timeline) => this.follow(timeline)));
+    this.knowledge = knowledge;
+    world.kubernetes.observers.add(({ plural }) => {
+      if (plural === 'safekeepertimelines')
+        for (const timeline of world.neon.liveTimelines) this.failures.push(...this.follow(timeline));
+    });
   }
 
-  *check(knowledge: Knowledge): Generator<Finding> {
-    const { neon, resources } = this.world;
+  *check(): Generator<Finding> {
+    const { world, pageserver, knowledge } = this;
+    const { neon, resources } = world;
     yield* this.failures.splice(0);
     for (const timeline of neon.liveTimelines) {
-      const { name, members } = timeline;
-      if (this.pageserver.corrupted.has(timeline)) yield { kind: 'the pageserver takes another history', detail: name };
-      const isDead = this.pageserver.cannotServe(timeline);
-      const isRetired = this.entryOf(timeline)?.phase === 'Retired';
-      if (isRetired && !isDead) yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
-      timeline.isGivenUp = isRetired && isDead;
-      const isFed = isDead ? isRetired : isMajority(members, (id) => this.canFeed(timeline, neon.safekeeper(id)));
-      if (knowledge.watched(`${name} is safe in vain`, resources.saysSafe && !isFed) > ROUND_S)
-        yield { kind: '"Safe" while the pageserver cannot go on', detail: resources.describe(timeline) };
+      const { name } = timeline;
+      if (pageserver.corrupted.has(timeline)) {
+        const assuming = { 'No vote without history': !timeline.hasEverForked };
+        yield { kind: 'the pageserver takes another history', detail: name, assuming };
+      }
+      const isDead = pageserver.cannotServe(timeline);
+      const isRetired = rescueOf(world, timeline)?.phase === 'Retired';
+      if (isRetired && !isDead && !timeline.isGivenUp)
+        yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
+      timeline.isGivenUp = isRetired;
+      const isClaimed = resources.saysSafe && !isRetired && !pageserver.isDown && !pageserver.takesNoWal;
+      if (knowledge.watched(`${name} is safe without its past`, isClaimed && isDead) > ROUND_S)
+        yield {
+          kind: '"Safe" though a branch is built on WAL that was given up',
+          detail: resources.describe(timeline),
+          assuming: { 'A rollback shows': !pageserver.lineOf(timeline).some((each) => each.hasLostCommits) },
+        };
+      const starvedS = knowledge.watched(`${name} is safe in vain`, isClaimed && !this.hasQuorum(timeline));
+      if (starvedS > (timeline.hasLostCommits ? SWEEP_S : ROUND_S))
+        yield {
+          kind: '"Safe" while the pageserver cannot go on',
+          detail: resources.describe(timeline),
+          assuming: {
+            'A timeline was seen': knowledge.of(timeline).exists,
+            'Members were seen': knowledge.knowsMembers(timeline),
+            'A rollback shows': !timeline.hasLostCommits || timeline.acknowledged.end < pageserver.of(timeline).memory,
+          },
+        };
+    }
+  }
+
+  /** A fault may have taken some of what a rescue had to keep. */
+  noteFault(): void {
+    this.faultAtMs = this.world.time.nowMs;
+    for (const [timeline, rescue] of this.decided) {
+      const { left, compute, isComputeShown } = this.whatIsLeft(timeline, rescue.plan);
+      if (rescue.compute?.hasPanicked) continue;
+      rescue.left = prefixOf(rescue.left, Math.min(rescue.left.end, left.end));
+      if (compute !== rescue.compute || rescue.stage === 'Done') rescue.compute = undefined;
+      rescue.isComputeShown &&= isComputeShown;
+    }
+  }
+
+  /** Call it when all has come to rest, and the pageserver has caught up after a crash. */
+  *ofResults(): Generator<Finding> {
+    const { world, pageserver } = this;
+    if (pageserver.checkpointTimeout !== '9m')
+      yield { kind: "the tenant's setting is not put back", detail: `${pageserver.checkpointTimeout}` };
+    for (const [timeline, { left, compute, isComputeShown, stage, plan }] of this.decided) {
+      if (stage !== 'Done' || timeline.isDeleted || timeline.isGivenUp || timeline.hasLostCommits) continue;
+      const { log, memory } = pageserver.of(timeline);
+      const kept = commonLength(prefixOf(log, memory), left);
+      const detail = `${timeline.name} keeps ${kept} of ${left.end}: ${JSON.stringify(rescueOf(world, timeline) ?? plan)}`;
+      const assuming = { 'A compute shows itself': isComputeShown };
+      if (compute?.hasPanicked) yield { kind: 'a rescue makes the compute panic', detail, assuming };
+      else if (kept < left.end) yield { kind: 'a rescue keeps less than was left', detail, assuming };
     }
   }
 
@@ -48,44 +118,65 @@ export class RescueChecks {
     const { id } = safekeeper;
     const { log, start = 0 } = safekeeper.replica(timeline) ?? {};
     const hasWal = log !== undefined && log.end > start && log.history.at(-1)?.term !== 0;
-    const isAllowed = this.decided.has(timeline) && (!hasWal || this.entryOf(timeline)?.deletes.includes(id));
-    if (!isAllowed) yield { kind: 'a replica is deleted without consent', detail: `${timeline.name} on ${id}` };
+    if (hasWal && !rescueOf(this.world, timeline)?.deletes.includes(id))
+      yield { kind: 'a replica is deleted without consent', detail: `${timeline.name} on ${id}` };
   }
 
-  private canFeed(timeline: Timeline, safekeeper: Safekeeper): boolean {
-    const replica = safekeeper.replica(timeline);
-    if (replica === undefined || this.pageserver.contradicts(timeline, replica)) return false;
+  /** Whether a majority of the disks could elect a compute and feed the pageserver, also after its crash. */
+  private hasQuorum(timeline: Timeline): boolean {
     const { memory, uploaded } = this.pageserver.of(timeline);
-    return (replica.start ?? 0) <= uploaded && replica.log.end >= memory;
+    const fitting = timeline.members
+      .flatMap((id) => this.world.neon.safekeeper(id).replica(timeline) ?? [])
+      .filter((each) => !this.pageserver.contradicts(timeline, each) && each.log.end >= memory)
+      .filter(({ start = 0 }) => start <= uploaded || timeline.hasEverForked);
+    return isMajority(timeline.members, (id) => fitting.includes(this.world.neon.safekeeper(id).replica(timeline)!));
   }
 
-  private follow(timeline: Timeline): void {
-    const entry = this.entryOf(timeline);
-    if (entry === undefined) return;
-    const position = parsePosition(entry.lsn);
-    if (entry.phase === 'Planned') this.agreed.set(timeline, { id: entry.id, position });
-    if (!UNDECIDED.includes(entry.phase)) {
-      this.decided.add(timeline);
-      this.accept(timeline, entry.survivor, position);
+  private *follow(timeline: Timeline): Generator<Finding> {
+    const { world, decided } = this;
+    const [before, entry] = [this.shown.get(timeline), rescueOf(world, timeline)];
+    if (entry === undefined) return void this.shown.delete(timeline);
+    this.shown.set(timeline, entry);
+    if (isUnderWay(entry) && before?.startedAt !== entry.startedAt) {
+      const plan = before?.id === entry.id ? before : entry;
+      const { metadata, status } = world.resources.objectOf(timeline)!;
+      const given = [metadata.annotations?.[annotations.rescue], status?.lastHandledRescue];
+      const isAutomatic = !given.some((each) => each?.startsWith(entry.id));
+      if (isAutomatic && world.resources.spec.pageservers?.autoRescue !== true)
+        yield { kind: 'a rescue begins without a decision', detail: JSON.stringify(entry) };
+      yield* checkPlan(world, this.knowledge, timeline, entry, isAutomatic);
+      decided.set(timeline, { plan, stage: 'Begun', ...this.whatIsLeft(timeline, entry) });
     }
-    if (entry.phase !== 'Done' || !this.decided.delete(timeline)) return;
-    const agreed = this.agreed.get(timeline);
-    if (agreed?.id === entry.id && position < agreed.position)
-      this.failures.push({ kind: 'a rescue keeps less than its plan', detail: JSON.stringify(entry) });
-    this.accept(timeline, entry.survivor, position);
+    const rescue = decided.get(timeline);
+    if (rescue === undefined || rescue.stage === 'Done' || !FINAL.has(entry.phase)) return;
+    if (rescue.stage === 'Begun') this.accept(timeline, entry);
+    rescue.stage = entry.phase === 'Done' ? 'Done' : 'Final';
+    if (entry.phase !== 'Done') return;
+    const detail = `${describeReplicas(world, timeline)}: ${JSON.stringify(entry)}`;
+    const isUndisturbed = this.faultAtMs < Math.min(Date.parse(entry.startedAt!) - world.time.wallMs, 0) + world.time.nowMs;
+    if (parsePosition(entry.lsn) < parsePosition(isUndisturbed ? rescue.plan.lsn : rescue.plan.keepLsn!))
+      yield { kind: 'a rescue keeps less than its plan', detail };
+    if (!this.hasQuorum(timeline) && world.time.nowMs - this.faultAtMs > SCAN_S * 1_000)
+      yield { kind: 'a rescue ends without a quorum', detail, assuming: { 'No vote without history': !timeline.hasLostCommits } };
   }
 
-  /** From now on only what the survivor or the seeds have counts as acknowledged, and nobody has promised anything. */
-  private accept(timeline: Timeline, survivor: number | undefined, position: number): void {
-    const replicas = this.world.inService.flatMap((each) => each.replica(timeline) ?? []);
-    const sources = replicas.filter(({ start }) => survivor !== undefined || start === position);
-    const best = sources.sort((a, b) => compareLogs(a.log, b.log)).at(-1);
-    const log: Log = best?.log ?? timeline.acknowledged;
-    timeline.acknowledged = prefixOf(log, Math.min(log.end, best?.commit ?? position));
-    timeline.promises.clear();
+  private whatIsLeft(timeline: Timeline, plan: RescueEntry): Omit<Decided, 'plan' | 'stage'> {
+    const { acknowledged, compute, hasLostCommits } = timeline;
+    // Which of two histories goes on is the person's choice.
+    const stored = hasLostCommits ? 0 : storedEnd(this.world, timeline, plan);
+    if (hasLostCommits || !(compute instanceof Postgres) || !compute.hasWalFrom(stored))
+      return { left: prefixOf(acknowledged, stored), compute: undefined, isComputeShown: true };
+    return { left: acknowledged, compute, isComputeShown: compute.cutOffFrom.length + compute.delayedTo.length === 0 };
   }
 
-  private entryOf(timeline: Timeline) {
-    return this.world.resources.objectOf(timeline)?.status?.rescue;
+  /** From now on only what the survivor or the seeds have counts as acknowledged. */
+  private accept(timeline: Timeline, { survivor, lsn }: RescueEntry): void {
+    const { neon } = this.world;
+    const replica = survivor === undefined ? undefined : neon.safekeeper(survivor).replica(timeline);
+    const kept = replica
+      ? prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log)))
+      : prefixOf(this.pageserver.of(timeline).log, Math.floor(parsePosition(lsn)));
+    neon.acceptLoss(timeline, kept);
+    for (const promise of timeline.promises.values()) promise.term = 0;
   }
 }

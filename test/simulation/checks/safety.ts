@@ -1,4 +1,4 @@
-import { commonLength } from '../neon/log.ts';
+import { commonLength, EMPTY_LOG, type Log } from '../neon/log.ts';
 import { allOf, isQuorum } from '../neon/membership.ts';
 import type { Copy } from '../neon/neon.ts';
 import type { Disk, Safekeeper } from '../neon/safekeeper.ts';
@@ -6,9 +6,10 @@ import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
 import { GRACE_S, type Knowledge, SCAN_S, showsDeletion } from './knowledge.ts';
+import { exposes } from './record.ts';
 import { Lately, Spells } from './spell.ts';
 import { Storm } from './storm.ts';
-import { describeReplicas, hasAllData, hasGoneBack } from './truth.ts';
+import { describeReplicas, hasAllData, hasGoneBack, isUnderWay, rescueOf } from './truth.ts';
 
 /** From a decision to its effect: a final read and a request, both of which the network may delay. */
 const IN_FLIGHT_S = 30;
@@ -51,11 +52,11 @@ export class Safety {
         const isAgreed = agreed.get(timeline) === id;
         const isDone = isAgreed && isReachable && disk.has(timeline);
         if (this.knowledge.watched(`${timeline.name} has come to ${id}`, isDone) > SCAN_S) agreed.delete(timeline);
-        const isAllowed = recovery?.mode === 'Automatic' || (recovery?.mode === 'Propose' && isAgreed);
+        const isAllowed = recovery?.mode === 'Automatic' || (recovery?.mode === 'Propose' && (isAgreed || isUnderWay(rescueOf(world, timeline))));
         spells.track(`${timeline.name} may not go to ${id}`, isPaused || !isAllowed);
       }
       const isStuck = spells.track(`${timeline.name} is cut`, Boolean(timeline.compute?.cutOffFrom.length)) >= STUCK_S;
-      const isSuspect = this.knowledge.of(timeline).suspects.length > 0;
+      const isSuspect = this.knowledge.of(timeline).suspects.length > 0 || isUnderWay(rescueOf(world, timeline));
       spells.track(`${timeline.name} needs no fence`, hasAllData(world, timeline) && !isStuck && !isSuspect);
       this.lately.note(`${timeline.name} is nowhere`, !world.inService.some((each) => each.replica(timeline)));
       spells.track(`${timeline.name} shows its deletion`, timeline.isDeleted && showsDeletion(world, timeline));
@@ -131,18 +132,20 @@ export class Safety {
     this.starts.set(disk, vouched);
     for (const timeline of world.neon.liveTimelines) {
       const replica = safekeeper.replica(timeline);
-      const isOwed = timeline.computeList.includes(id) && !timeline.hasLostCommits;
+      // A rescue plants a seed, or takes a replica out of quarantine.
+      if (replica && isUnderWay(rescueOf(world, timeline))) continue;
+      const isOwed = timeline.computeList.includes(id) && !timeline.hasLostCommits && !timeline.isGivenUp;
       const lacksCommits = (replica ? timeline.heldIn(replica.log) : 0) < timeline.promiseOf(id).stored;
       if (!isOwed || !lacksCommits || seals.has(timeline) || (!replica && timeline.membership.generation > 0)) continue;
       const replicas = heard.flatMap((peer) => (timeline.members.includes(peer.id) && peer.replica(timeline)) || []);
       const isListed = replicas.length > 0 && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S);
-      const read = world.protection === undefined ? 0 : knowledge.told(timeline);
-      const isShown = (end: number) =>
-        end < read || replicas.some(({ horizon, log }) => horizon > end || (end === 0 && log.end > 0));
+      const isShown = (own: Log) =>
+        exposes(knowledge.commitsKnownTo('restore', timeline), id, own) ||
+        replicas.some(({ horizon, log }) => horizon > own.end || (own.end === 0 && log.end > 0));
       const assuming = {
         'No vote without history': !this.ordered.has(disk),
         'A timeline was seen': isListed || (world.protection !== undefined && knowledge.of(timeline).exists),
-        'A rollback shows': !replica || isShown(replica.log.end),
+        'A rollback shows': !replica || isShown(replica.log),
         'Members were seen': knowledge.knowsMembers(timeline) && !knowledge.misleadsRestore(timeline),
       };
       vouched.set(timeline, assuming);
@@ -154,6 +157,7 @@ export class Safety {
   /** Copies and starts were judged when they were made. What excused a start excuses its vote. */
   *ofLostCommits(timeline: Timeline, voters: readonly number[]): Generator<Finding> {
     const { world } = this;
+    if (timeline.hasLostCommits || timeline.isGivenUp) return;
     const premises = voters
       .filter((id) => !world.isIntact(timeline, id))
       .map((id): Premises => {
@@ -173,15 +177,14 @@ export class Safety {
 
   private premisesOf({ by, timeline, recipient }: Copy): Premises {
     const { world, knowledge } = this;
-    const read = by === 'operator' ? knowledge.of(timeline).committed : world.protection ? knowledge.told(timeline) : 0;
-    const known = world.rival.isRunning ? 0 : read;
+    const known = knowledge.commitsKnownTo(by, timeline);
     const others = allOf(timeline.membership).filter((id) => id !== recipient.id);
     const hasWal = others.some(
       (id) => world.neon.isReachable(id) && world.neon.safekeeper(id).replica(timeline)?.log.end,
     );
     const isHidden = (id: number) => {
-      const end = world.neon.safekeeper(id).replica(timeline)?.log.end ?? 0;
-      return hasGoneBack(world, timeline, id) && end >= Math.max(Number(hasWal), known);
+      const log = world.neon.safekeeper(id).replica(timeline)?.log ?? EMPTY_LOG;
+      return hasGoneBack(world, timeline, id) && log.end >= Number(hasWal) && !exposes(known, id, log);
     };
     return {
       'A rollback shows': !others.some(isHidden),

@@ -1,4 +1,5 @@
 import { isMadeByInventory } from '../../../src/api/names.ts';
+import type { RescueEntry } from '../../../src/api/rescue.ts';
 import { compareLogs } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -86,4 +87,12 @@ export function describeReplicas(world: World, timeline: Timeline): string {
     return `${id} ${state}${world.neon.isReachable(id) ? '' : ' and unreachable'}`;
   };
   return `${timeline.name} (${timeline.members.map(describe).join(', ')})`;
+}
+
+export function rescueOf({ resources }: World, timeline: Timeline): RescueEntry | undefined {
+  return resources.objectOf(timeline)?.status?.rescue;
+}
+
+export function isUnderWay(entry: RescueEntry | undefined): boolean {
+  return entry !== undefined && !['Planned', 'Done', 'Abandoned', 'Retired'].includes(entry.phase);
 }

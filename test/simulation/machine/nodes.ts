@@ -1,8 +1,8 @@
 import { formatTimestamp } from '../../../src/base/clock.ts';
 import type { Claim } from '../../../src/kube/core-objects.ts';
 import { findRestore } from '../../../src/protection/pods/layout.ts';
-import type { PersistentVolume } from '../../../src/protection/pods/nodes.ts';
-import type { Pod } from '../../../src/protection/pods/pod.ts';
+import type { Node, PersistentVolume } from '../../../src/protection/pods/nodes.ts';
+import { isReady, isTerminating, type Pod } from '../../../src/protection/pods/pod.ts';
 import { nodeNamed, volumeOn } from '../../support/protection/nodes.ts';
 import type { Disk, Safekeeper } from '../neon/safekeeper.ts';
 import { KUBERNETES_URL } from '../product/operator.ts';
@@ -33,6 +33,8 @@ export class Nodes {
   onWrite: (write: string) => void = () => undefined;
   /** A StatefulSet does; with a Deployment nobody. */
   createsClaims = true;
+  /** The referee counts only what the operator could know. */
+  lacksWal = ({ id }: Safekeeper) => !this.world.neon.liveTimelines.every((each) => this.world.isIntact(each, id));
   private readonly world: World;
   private readonly faults = new Map<string, { readonly fault: Fault; readonly atS: number }>();
   private readonly deletedAtS = new Map<string, number>();
@@ -91,6 +93,29 @@ export class Nodes {
     if (this.world.kubernetes.delete('nodes', node)) this.deletedAtS.set(node, this.nowS);
   }
 
+  cordon(node: string, unschedulable = true): void {
+    if (this.nodeOf(node) && this.isCordoned(node) !== unschedulable)
+      this.world.kubernetes.patch('nodes', node, { spec: { unschedulable } });
+  }
+
+  isCordoned(node: string): boolean {
+    return this.nodeOf(node)?.spec?.unschedulable === true;
+  }
+
+  /** The volume on which the safekeeper has last run gets other contents. */
+  overwriteVolume(safekeeper: Safekeeper, disk: Disk): void {
+    for (const [volume, old] of this.disks) if (old === safekeeper.disk) this.disks.set(volume, disk);
+    safekeeper.disk = disk;
+  }
+
+  private nodeOf(name: string): Node | undefined {
+    return this.world.kubernetes.get('nodes', name);
+  }
+
+  private isUp(node: string): boolean {
+    return this.nodeOf(node)?.status?.conditions?.[0]?.status === 'True';
+  }
+
   private get nowS(): number {
     return this.world.time.nowMs / 1_000;
   }
@@ -121,6 +146,7 @@ export class Nodes {
       return json({ kind: 'Status', reason: 'Conflict', code: 409 }, 409);
     if (plural === CLAIMS) this.judgeDeletion(neon.safekeeper(Number(id)));
     const isAtOnce = plural === 'pods' && (gracePeriodSeconds === 0 || !(object as unknown as Pod).spec.nodeName);
+    if (plural === 'pods' && !this.faults.has(this.hostOf(neon.safekeeper(Number(id))))) neon.emit('disruption', neon.safekeeper(Number(id)));
     if (isAtOnce) kubernetes.delete('pods', object.metadata.name);
     else this.terminate(plural!, object.metadata.name);
     this.note(`DELETE ${plural}`);
@@ -139,7 +165,7 @@ export class Nodes {
     if (process !== undefined && (partition === 'None' || isWritten))
       this.violations.push(`the claim of safekeeper ${id} was deleted while it served`);
     for (const other of world.inService.filter((each) => each !== safekeeper))
-      if (!world.neon.liveTimelines.every((timeline) => world.isIntact(timeline, other.id)))
+      if (this.lacksWal(other))
         this.violations.push(`the claim of safekeeper ${id} was deleted while ${other.id} lacked WAL`);
   }
 
@@ -152,7 +178,7 @@ export class Nodes {
   private reconcile(): void {
     const { kubernetes, time, inService } = this.world;
     for (const [node, { atS }] of this.faults)
-      if (this.nowS - atS >= NOT_READY_S && JSON.stringify(kubernetes.get('nodes', node))?.includes('"True"'))
+      if (this.nowS - atS >= NOT_READY_S && this.isUp(node))
         kubernetes.put('nodes', { ...nodeNamed(node, { downSince: formatTimestamp(time.wallMs) }) });
     for (const safekeeper of inService) {
       this.lookAfterPod(safekeeper);
@@ -191,7 +217,7 @@ export class Nodes {
     world.kubernetes.patch('pods', nameOf(safekeeper), { status: { phase: 'Pending' } });
     this.hosts.set(safekeeper, node);
     safekeeper.partition = 'None';
-    world.restart(safekeeper, disk);
+    world.startPod(safekeeper, disk);
   }
 
   private judgeSuccessor({ id }: Safekeeper, pod: Pod, node: string): void {
@@ -218,7 +244,7 @@ export class Nodes {
     const required = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
     const excluded = required?.nodeSelectorTerms[0]?.matchFields?.flatMap(({ values = [] }) => values) ?? [];
     const [nodeName] = this.names
-      .filter((node) => JSON.stringify(kubernetes.get('nodes', node)).includes('"True"'))
+      .filter((node) => this.isUp(node) && !this.isCordoned(node))
       .filter((node) => !excluded.includes(node) && home?.values?.includes(node) !== false)
       .toSorted((a, b) => this.guestsOf(b).length - this.guestsOf(a).length);
     if (nodeName === undefined) return;
@@ -230,9 +256,10 @@ export class Nodes {
   private createPod(safekeeper: Safekeeper): void {
     const { kubernetes, protection, operator } = this.world;
     if (this.claimOf(safekeeper) === undefined && this.createsClaims) this.createClaim(safekeeper);
+    if (this.podOf(safekeeper) !== undefined || this.waitsForEarlierPod(safekeeper)) return;
     const isClosed = JSON.stringify(kubernetes.list('mutatingwebhookconfigurations')).includes('"Fail"');
     const isRefused = isClosed && (!operator.isRunning || protection!.obstacles.blocksWebhook);
-    if (this.podOf(safekeeper) !== undefined || isRefused) return;
+    if (isRefused) return;
     if (this.createsClaims && this.claimOf(safekeeper)?.metadata.deletionTimestamp) return;
     const metadata = { name: nameOf(safekeeper), labels: POD_LABELS };
     const status = {
@@ -240,6 +267,12 @@ export class Nodes {
       conditions: [{ type: 'PodScheduled', status: 'False', message: "didn't match PersistentVolume's node affinity" }],
     };
     kubernetes.put('pods', { ...protection!.admit({ apiVersion: 'v1', kind: 'Pod', metadata }), status });
+  }
+
+  private waitsForEarlierPod({ id }: Safekeeper): boolean {
+    const { setup, inService } = this.world;
+    const earlier = inService.filter((each) => each.id < id).map((each) => this.podOf(each));
+    return setup.nodes === 'OrderedReady' && !earlier.every((pod) => pod && isReady(pod) && !isTerminating(pod));
   }
 
   private createClaim(safekeeper: Safekeeper): void {

@@ -53,7 +53,9 @@ export class Pods {
   }
 
   endInitContainer(ordinal: number, message: string): void {
-    const pod = this.kubernetes.get('pods', nameOf(ordinal))!;
+    const pod = this.kubernetes.get('pods', nameOf(ordinal));
+    // Its node may be cut off, and its pod collected.
+    if (pod === undefined || (pod as unknown as Pod).status?.phase === 'Pending') return;
     const [startedAt, finishedAt] = [
       pod.metadata.creationTimestamp,
       new Date(this.kubernetes.time.wallMs).toISOString(),

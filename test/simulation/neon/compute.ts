@@ -41,7 +41,7 @@ export class Compute {
   elections = 0;
   readonly connections = new Map<number, Connection>();
   private membership = NO_MEMBERSHIP;
-  private readonly neon: Neon;
+  protected readonly neon: Neon;
   protected readonly timeline: Timeline;
 
   constructor(neon: Neon, timeline: Timeline) {
@@ -126,6 +126,7 @@ export class Compute {
       .at(-1)!;
     if (timeline.heldIn(best) >= timeline.acknowledged.end) return continueIn(term, best);
     neon.loseCommits(timeline, ids);
+    timeline.compute = undefined;
     return undefined;
   }
 
@@ -158,7 +159,7 @@ export class Compute {
     const commit = Math.min(...setsOf(membership).map((set) => acksOf(set)[set.length >> 1]!));
     // As in Raft, a leader commits only by a record of its own.
     if (commit <= log.history.at(-1)!.start) return;
-    if (commit > timeline.acknowledged.end) timeline.acknowledged = prefixOf(log, commit);
+    timeline.acknowledge(prefixOf(log, commit));
     for (const [id, ack] of acks) {
       const promise = timeline.promiseOf(id);
       promise.stored = Math.max(promise.stored, Math.min(ack, commit));

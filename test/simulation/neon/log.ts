@@ -42,9 +42,22 @@ export function compareLogs(a: Log, b: Log): number {
   return lastTermOf(a) - lastTermOf(b) || a.end - b.end;
 }
 
-/** How many records both have. Entries are compared by identity, which tells two leaders of one term apart. */
+/** How many records both have. What lies before the first entry of a log is the pageserver's, and counts as shared. */
 export function commonLength(a: Log, b: Log): number {
-  let shared = 0;
-  while (shared < a.history.length && a.history[shared] === b.history[shared]) shared++;
-  return Math.min(a.end, b.end, a.history[shared]?.start ?? Infinity, b.history[shared]?.start ?? Infinity);
+  return lastShared(a, b, (one, other) => (one.author ?? one) === (other.author ?? other));
+}
+
+/** The same, as far as anybody can tell: old disks may elect a second leader in the same term, at the same position. */
+export function commonLengthByTerms(a: Log, b: Log): number {
+  return Math.max(commonLength(a, b), lastShared(a, b, (one, other) => one.term === other.term && one.start === other.start));
+}
+
+/** Histories that have parted never meet again. */
+function lastShared(a: Log, b: Log, isSame: (one: Entry, other: Entry) => boolean): number {
+  for (let end = Math.min(a.end, b.end); ; ) {
+    const wrote = ({ start }: Entry) => start < end;
+    const [one, other] = [a.history.findLast(wrote), b.history.findLast(wrote)];
+    if (one === undefined || other === undefined || isSame(one, other)) return end;
+    end = Math.max(one.start, other.start);
+  }
 }

@@ -2,8 +2,10 @@ import { EventEmitter } from 'node:events';
 import type { Random } from '../machine/random.ts';
 import type { Time } from '../machine/time.ts';
 import { Compute } from './compute.ts';
-import { lastTermOf } from './log.ts';
+import { lastTermOf, type Log } from './log.ts';
 import { NO_MEMBERSHIP } from './membership.ts';
+import type { Pageserver } from './pageserver.ts';
+import { Postgres } from './postgres.ts';
 import { type Replica, Safekeeper } from './safekeeper.ts';
 import { Timeline } from './timeline.ts';
 
@@ -16,6 +18,8 @@ export interface NeonOptions {
   readonly oldTombstones?: boolean;
   /** Safekeepers hear each other's positions through the broker, and their own. */
   readonly gossips?: boolean;
+  /** With it, each sends at its own moment, and the broker takes so long. Without, all send at once. */
+  readonly brokerMs?: number;
 }
 
 /** A replica on its way to a safekeeper. */
@@ -44,6 +48,9 @@ interface Events {
   unguardedStart: [Safekeeper];
   ordered: [Safekeeper];
   commitsLost: [Timeline, voters: readonly number[]];
+  lossAccepted: [Timeline];
+  /** A step of a history has done harm. */
+  fault: [];
 }
 
 /** Of a safekeeper's WAL service. */
@@ -56,6 +63,7 @@ export class Neon extends EventEmitter<Events> {
   readonly timelines: Timeline[] = [];
   /** More addresses of safekeepers, by origin. */
   readonly aliases = new Map<string, Safekeeper>();
+  pageserver: Pageserver | undefined;
   readonly options: NeonOptions;
   readonly time: Time;
   readonly random: Random;
@@ -93,6 +101,9 @@ export class Neon extends EventEmitter<Events> {
   addSafekeeper(): Safekeeper {
     const safekeeper = new Safekeeper(this.safekeepers.length + 1);
     this.safekeepers.push(safekeeper);
+    const { gossips, brokerMs } = this.options;
+    if (gossips && brokerMs)
+      this.time.after(this.random.between(0, 999), () => this.time.every(1_000, () => this.gossip([safekeeper], brokerMs)));
     return safekeeper;
   }
 
@@ -107,6 +118,7 @@ export class Neon extends EventEmitter<Events> {
       timeline.promises.set(id, { stored: 1, term: 1 });
     }
     this.timelines.push(timeline);
+    this.pageserver?.of(timeline);
     return timeline;
   }
 
@@ -119,7 +131,9 @@ export class Neon extends EventEmitter<Events> {
   }
 
   startCompute(timeline: Timeline): void {
-    if (!timeline.hasLostCommits) timeline.compute = new Compute(this, timeline);
+    if (timeline.isDeleted || timeline.isGivenUp) return;
+    if (this.pageserver) timeline.compute = new Postgres(this, timeline);
+    else if (!timeline.hasLostCommits) timeline.compute = new Compute(this, timeline);
   }
 
   /** Its machine dies without closing a socket. */
@@ -135,11 +149,16 @@ export class Neon extends EventEmitter<Events> {
     timeline.computeList = list;
   }
 
-  /** The pageserver is then ahead of the safekeepers, and no compute starts any more. */
   loseCommits(timeline: Timeline, voters: readonly number[]): void {
     this.emit('commitsLost', timeline, voters);
-    timeline.hasLostCommits = true;
-    timeline.compute = undefined;
+    timeline.hasLostCommits = timeline.hasEverForked = true;
+  }
+
+  /** From now on only this counts as acknowledged. */
+  acceptLoss(timeline: Timeline, kept: Log): void {
+    timeline.goOnWith(kept);
+    Object.assign(timeline, { replaced: [], hasLostCommits: false });
+    this.emit('lossAccepted', timeline);
   }
 
   advance(): void {
@@ -168,13 +187,17 @@ export class Neon extends EventEmitter<Events> {
   }
 
   /** `record_safekeeper_info` takes a horizon from anybody, whatever history that has. */
-  private gossip(timeline: Timeline): void {
-    const online = () =>
-      this.safekeepers.flatMap((each) => (each.process && each.partition !== 'All' && each.replica(timeline)) || []);
-    const sent = online().map(({ horizon, commit, log }) => ({ horizon, commit, term: lastTermOf(log) }));
-    this.time.after(BROKER_DELAY_MS, () => {
-      for (const replica of online().filter(({ log }) => log.history.length > 0))
-        for (const { horizon, commit, term } of sent) {
+  private gossip(senders: readonly Safekeeper[], delayMs: number): void {
+    const isOnline = ({ process, partition }: Safekeeper) => process !== undefined && partition !== 'All';
+    const sent: Array<readonly [Timeline, horizon: number, commit: number, term: number]> = [];
+    for (const { disk } of senders.filter(isOnline))
+      for (const [timeline, { horizon, commit, log, isCorrupt }] of disk)
+        if (!isCorrupt) sent.push([timeline, horizon, commit, lastTermOf(log)]);
+    this.time.after(delayMs, () => {
+      for (const safekeeper of this.safekeepers.filter(isOnline))
+        for (const [timeline, horizon, commit, term] of sent) {
+          const replica = safekeeper.replica(timeline);
+          if (replica === undefined || replica.log.history.length === 0) continue;
           replica.horizon = Math.max(replica.horizon, horizon);
           delete replica.savedHorizon;
           if (term === lastTermOf(replica.log))
@@ -187,8 +210,8 @@ export class Neon extends EventEmitter<Events> {
     for (const timeline of this.timelines) {
       this.deliverRemovals(timeline);
       timeline.compute?.reconnect();
-      if (this.options.gossips) this.gossip(timeline);
     }
+    if (this.options.gossips && !this.options.brokerMs) this.gossip(this.safekeepers, BROKER_DELAY_MS);
     this.advance();
   }
 }

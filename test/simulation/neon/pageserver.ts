@@ -1,4 +1,4 @@
-import { json, type Network, NO_ROUTE, type Server } from '../machine/network.ts';
+import { json, NO_ROUTE, type Server } from '../machine/network.ts';
 import { type Author, authorAt, type Log } from './log.ts';
 import type { Neon } from './neon.ts';
 import type { Replica } from './safekeeper.ts';
@@ -13,9 +13,11 @@ const HOUSEKEEPING_MS = 20_000;
 interface Position {
   memory: number;
   uploaded: number;
+  /** From which it has last taken WAL. */
+  log: Log;
   /** For each record up to `memory`, the first at index 1. */
   readonly authors: Array<object | undefined>;
-  /** When each of them was taken. */
+  /** When each of them was first taken. */
   readonly timesMs: number[];
 }
 
@@ -41,13 +43,12 @@ export class Pageserver {
   private readonly positions = new Map<Timeline, Position>();
 
   /** It responds at {@link PAGESERVER_URL}. */
-  constructor({ neon, network }: { readonly neon: Neon; readonly network: Network }) {
+  constructor({ neon }: { readonly neon: Neon }) {
     this.neon = neon;
     this.startedMs = neon.time.wallMs;
-    network.proxyOf = (origin) =>
-      origin === PAGESERVER_URL ? { serve: async (request) => await this.serve(request) } : undefined;
+    neon.pageserver = this;
     neon.time.every(500, () => this.ingest());
-    neon.time.every(HOUSEKEEPING_MS, () => this.checkpointTimeout?.startsWith('1s') && this.upload());
+    neon.time.every(HOUSEKEEPING_MS, () => !this.isDown && this.checkpointTimeout?.startsWith('1s') && this.upload());
   }
 
   of(timeline: Timeline): Position {
@@ -55,10 +56,11 @@ export class Pageserver {
       this.positions.set(timeline, {
         memory: 1,
         uploaded: 1,
+        log: timeline.acknowledged,
         timesMs: [],
         authors: [undefined, authorAt(timeline.acknowledged, 1)],
       });
-      timeline.ingested = (position) => this.of(timeline).authors[position];
+      timeline.remoteEnd ??= 0;
     }
     return this.positions.get(timeline)!;
   }
@@ -76,18 +78,29 @@ export class Pageserver {
     this.ancestors.set(timeline, [ancestor, memory, authors[memory]]);
   }
 
+  /** The timeline and its ancestors. */
+  lineOf(timeline: Timeline): Timeline[] {
+    const [ancestor] = this.ancestors.get(timeline) ?? [];
+    return [timeline, ...(ancestor ? this.lineOf(ancestor) : [])];
+  }
+
   /** Whether it was deleted, or lacks its own record at the branch point. */
   cannotServe(timeline: Timeline): boolean {
     const [ancestor, at = 0, author] = this.ancestors.get(timeline) ?? [];
     const position = ancestor && this.of(ancestor);
     return (
       this.deleted.has(timeline) ||
-      (position !== undefined && (position.memory < at || position.authors[at] !== author))
+      (position !== undefined && (position.memory < at || position.authors[at] !== author || this.cannotServe(ancestor!)))
     );
   }
 
   upload(): void {
     for (const position of this.positions.values()) position.uploaded = position.memory;
+  }
+
+  start(): void {
+    this.crash();
+    this.isDown = false;
   }
 
   crash(): void {
@@ -180,9 +193,11 @@ export class Pageserver {
     const next = authorAt(log, memory + 1) as Partial<Author>;
     if (next !== authors[memory] && 'previous' in next && next.previous !== authors[memory])
       this.corrupted.add(timeline);
+    position.log = log;
     while (position.memory + 1 <= commit) {
-      authors[++position.memory] = authorAt(log, position.memory);
-      position.timesMs[position.memory] = this.neon.time.wallMs;
+      const author = authorAt(log, ++position.memory);
+      if (authors[position.memory] !== author) position.timesMs[position.memory] = this.neon.time.wallMs;
+      authors[position.memory] = author;
     }
   }
 }

@@ -14,11 +14,20 @@ export class Postgres extends Compute {
   private startedAt: number | undefined;
   private lastElected: number | undefined;
 
-  protected override takeOver(term: number, voters: readonly Replica[]): Log | undefined {
-    const best = voters
+  hasWalFrom(position: number): boolean {
+    return this.startedAt !== undefined && this.startedAt <= position;
+  }
+
+  protected override takeOver(term: number, voters: readonly Replica[], ids: readonly number[]): Log | undefined {
+    const { neon, timeline } = this;
+    // It starts from a base backup.
+    if (this.startedAt === undefined && neon.pageserver?.isDown) return undefined;
+    const ingested = neon.pageserver?.of(timeline);
+    const voted = voters
       .map(({ log }) => log)
       .sort(compareLogs)
       .at(-1)!;
+    const best = voted.history.length > 0 ? voted : prefixOf(voted, ingested?.memory ?? 0);
     if (this.lastElected !== undefined && lastTermOf(best) !== this.lastElected) {
       this.hasPanicked = true;
       this.timeline.compute = undefined;
@@ -26,15 +35,18 @@ export class Postgres extends Compute {
     }
     this.startedAt ??= best.end;
     // Without WAL on its voters it has only the pageserver's base backup.
-    this.author ??= { previous: authorAt(best, best.end) ?? this.timeline.ingested?.(best.end) };
+    this.author ??= { previous: authorAt(best, best.end) ?? ingested?.authors[best.end] };
     this.lastElected = term;
     this.end = Math.max(this.end, best.end);
-    return prefixOf(continueIn(term, best, this.author), this.end);
+    const log = prefixOf(continueIn(term, best, this.author), this.end);
+    if (timeline.heldIn(log) < timeline.acknowledged.end) neon.loseCommits(timeline, ids);
+    if (best !== voted) timeline.hasEverForked = true;
+    return log;
   }
 
   /** By the terms' numbers, as the walproposer compares them. A safekeeper never cuts committed WAL. */
   protected override streamFrom(replica: Replica, log: Log): number | undefined {
-    this.end = Math.max(this.end, log.end);
+    this.end = Math.max(this.end, this.leader!.log.end);
     const own = replica.log.history.filter(({ start }) => start <= replica.log.end);
     let shared = 0;
     while (shared < own.length && own[shared]!.term === log.history[shared]?.term) shared++;
@@ -42,6 +54,7 @@ export class Postgres extends Compute {
     const ends = [log.history[shared]?.start ?? Infinity, own[shared]?.start ?? replica.log.end];
     const from = shared === 0 ? log.history[0]!.start : Math.min(...ends);
     if (from < replica.commit) return undefined;
+    if (replica.log.history.length === 0 && from > 0) Object.assign(replica, { start: from, commit: from });
     const hasPeer = [...this.connections.values()].some(
       (other) => other.status === 'Streaming' && (other.replica.start ?? 0) <= from,
     );

@@ -1,5 +1,5 @@
 import type { Response, Server } from '../machine/network.ts';
-import { compareLogs, EMPTY_LOG, type Log } from './log.ts';
+import { compareLogs, EMPTY_LOG, type Log, prefixOf } from './log.ts';
 import { type Membership, NO_MEMBERSHIP } from './membership.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -61,6 +61,10 @@ export function seedReplica(term: number, start: number, end: number, membership
     membership,
     isUnmet: true,
   };
+}
+
+export function committedOf({ log, commit }: Replica): Log {
+  return prefixOf(log, Math.min(commit, log.end));
 }
 
 export function snapshotOf(disk: Disk): Disk {

@@ -22,19 +22,23 @@ export class Timeline {
   deadConnections = new Map<number, Connection>();
   /** What clients were told is committed. */
   acknowledged: Log = { history: [{ term: 1, start: 0 }], end: 1 };
+  /** The same, in histories that another has replaced, until a person accepts that. */
+  replaced: Log[] = [];
+  /** In any history, also one that was given up. */
+  furthestCommit = 1;
   /** For each safekeeper: how much of that was counted as stored there, and the last term in which it has voted. */
   readonly promises = new Map<number, { stored: number; term: number }>();
   /** End of the whole segments in remote storage; undefined without one. */
   remoteEnd: number | undefined;
   /** Whose bytes these segments have. */
   remoteLog: Log | undefined;
-  /** The author of the pageserver's record that ends there, if there is a pageserver. */
-  ingested: ((position: number) => object | undefined) | undefined;
   deletedAtMs: number | undefined;
   /** Safekeepers on which the control plane still has to delete or exclude it. */
   readonly pendingRemovals = new Set<number>();
   /** A leader was elected without acknowledged commits. */
   hasLostCommits = false;
+  /** It stays set when a person accepts the loss. */
+  hasEverForked = false;
   /** No pageserver can serve it, and its status says so. */
   isGivenUp = false;
 
@@ -62,6 +66,23 @@ export class Timeline {
   promiseOf(id: number): { stored: number; term: number } {
     if (!this.promises.has(id)) this.promises.set(id, { stored: 0, term: 0 });
     return this.promises.get(id)!;
+  }
+
+  acknowledge(log: Log): void {
+    if (this.heldIn(log) === log.end) return;
+    if (this.heldIn(log) < this.acknowledged.end) {
+      this.replaced.push(this.acknowledged);
+      this.hasLostCommits = this.hasEverForked = true;
+    }
+    this.goOnWith(log);
+  }
+
+  /** Members owe only what this log has, too. */
+  goOnWith(log: Log): void {
+    const shared = this.heldIn(log);
+    for (const promise of this.promises.values()) promise.stored = Math.min(promise.stored, shared);
+    this.acknowledged = log;
+    this.furthestCommit = Math.max(this.furthestCommit, log.end);
   }
 
   /** How many acknowledged records the log has. */

@@ -56,8 +56,10 @@ export class Protection {
   changeTemplate(): void {
     const metadata = { labels: POD_LABELS, annotations: { revision: `${++this.revision}` } };
     const template = { metadata, spec: { containers: [CONTAINER] } };
+    const { nodes, safekeepers } = this.world.setup;
     const spec = {
-      replicas: 5,
+      replicas: nodes === 'None' ? 5 : safekeepers,
+      ...(nodes === 'OrderedReady' && { podManagementPolicy: nodes }),
       ordinals: { start: 1 },
       template,
       volumeClaimTemplates: [{ metadata: { name: 'data' } }],
@@ -220,6 +222,7 @@ export class Protection {
   private recreate(safekeeper: Safekeeper, keepsDisk: boolean): void {
     const { world } = this;
     world.neon.emit('disruption', safekeeper);
+    if (world.nodes) return world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());
     world.deletePod(safekeeper);
     world.time.after(this.recreateS * 1_000, () => {
       if (safekeeper.podUrl === undefined) world.restart(safekeeper, keepsDisk ? safekeeper.disk : new Map());

@@ -33,8 +33,9 @@ export const DECISION_ACTIONS = {
   },
 } satisfies Actions;
 
-/** Timelines that only force-donor can heal. */
+/** Timelines that only force-donor can heal. Beside a pageserver people use a rescue. */
 export function withLostQuorum(world: World): Timeline[] {
+  if (world.pageserver) return [];
   return withLosses(world).filter(
     (each) => !each.hasLostCommits && !hasEnoughWitnesses(world, each) && witnessesOf(world, each).length > 0,
   );
@@ -50,8 +51,7 @@ export async function acceptLoss(world: World, timeline: Timeline): Promise<stri
   timeline.compute = undefined;
   const logs = witnessesOf(world, timeline).map((id) => neon.safekeeper(id).replica(timeline)!.log);
   const kept = timeline.heldIn(logs.sort(compareLogs).at(-1)!);
-  timeline.acknowledged = prefixOf(timeline.acknowledged, kept);
-  for (const promise of timeline.promises.values()) promise.stored = Math.min(promise.stored, kept);
+  neon.acceptLoss(timeline, prefixOf(timeline.acknowledged, kept));
   agree(world, timeline, annotations.forceDonor, proposal);
   return `a person accepts the loss of ${timeline.name}: from ${proposal.donor} to ${proposal.recipient}`;
 }

@@ -1,10 +1,51 @@
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
-import type { Actions } from './action.ts';
+import type { Actions, Target } from './action.ts';
+
+/** Something that has died with a machine. */
+interface Victim {
+  readonly name: string;
+  readonly start: () => void;
+}
 
 /** Machines die with all that runs on them, and close no socket. */
 export const MACHINE_ACTIONS = {
+  /** Any parts die at once. Some safekeepers return on other disks, and all parts in any order. */
+  async machineFails(world, { pick }) {
+    const all = shuffle(world.inService, pick);
+    const majority = (all.length >> 1) + 1;
+    const struck = all.slice(0, pick([1, majority, majority, majority, all.length, all.length]));
+    const spared = all.slice(struck.length);
+    const fate = pick(['empty', 'empty', 'empty', 'old', 'old', 'recent', 'recent', 'mixed']);
+    if (fate === 'recent') world.backUp();
+    const lagging = pick([[], spared.map(({ id }) => id)]);
+    const computes = world.neon.liveTimelines.flatMap(({ compute }) => compute ?? []);
+    if (fate === 'recent') await world.pass(pick([3, 10]));
+    for (const compute of computes) compute.delayedTo = lagging;
+    await world.pass(pick([2, 5]));
+    const victims = killNeighbours(world, pick);
+    for (const compute of computes) compute.delayedTo = [];
+    const kill = (group: readonly Safekeeper[], disks: string, start: (each: Safekeeper) => void) => {
+      for (const each of group) world.deletePod(each);
+      const name = `safekeepers ${group.map(({ id }) => id).join()} with ${disks} disks`;
+      if (group.length > 0) victims.push({ name, start: () => group.forEach(start) });
+    };
+    const isEmpty = () => fate === 'empty' || (fate === 'mixed' && pick([true, false]));
+    kill(struck, fate, (each) => (isEmpty() ? world.wipe(each) : world.rollBack(each)));
+    kill(pick([[], spared]), 'their', (each) => world.restart(each));
+    const returns: string[] = [];
+    for (const { name, start } of shuffle(victims, pick)) {
+      const seconds = pick([0, 3, 15, 30]);
+      world.neon.emit('fault');
+      await world.pass(seconds);
+      world.trace?.(`>>> back: ${name}`);
+      start();
+      returns.push(`after ${seconds} s ${name}`);
+    }
+    return `a machine has died${lagging.length > 0 ? ` while ${lagging.join()} lagged` : ''}; back are ${returns.join(', ')}`;
+  },
+
   computeMachineDies({ neon }, { timeline, pick }) {
     if (timeline.compute === undefined) return;
     neon.killComputeSilently(timeline);
@@ -13,7 +54,7 @@ export const MACHINE_ACTIONS = {
   },
 
   async machineDies(world, { safekeeper, timeline, pick }) {
-    await killMachine(world, [safekeeper], pick([0, 20]));
+    await killMachine(world, [safekeeper], pick);
     if (pick([true, false])) world.neon.startCompute(timeline);
     return `the machine of safekeeper ${safekeeper.id} and of all computes has died, and its pod has a new disk`;
   },
@@ -25,7 +66,7 @@ export const MACHINE_ACTIONS = {
     if (compute === undefined || others.length !== 2) return;
     compute.delayedTo = [safekeeper.id];
     await world.pass(pick([2, 10]));
-    await killMachine(world, others, pick([0, 20]));
+    await killMachine(world, others, pick);
     return `safekeeper ${safekeeper.id} lags; the machine of the others and of all computes has died, and they have new disks`;
   },
 
@@ -61,9 +102,39 @@ export async function leaveTail(world: World, timeline: Timeline, safekeeper: Sa
   world.deletePod(safekeeper);
 }
 
-async function killMachine(world: World, safekeepers: readonly Safekeeper[], seconds: number): Promise<void> {
+/** The operator, the pageserver and the computes may each have run on the machine. */
+export function killNeighbours(world: World, pick: Target['pick']): Victim[] {
+  const { operator, pageserver, neon } = world;
+  const victims: Victim[] = [];
+  if (pick([true, false]) && operator.isRunning) {
+    operator.kill();
+    victims.push({ name: 'the operator', start: () => operator.isRunning || operator.start() });
+  }
+  if (pick([true, false]) && pageserver?.isDown === false) {
+    pageserver.isDown = true;
+    pageserver.crash();
+    victims.push({ name: 'the pageserver', start: () => pageserver.isDown && pageserver.start() });
+  }
+  const successors = pick([undefined, 'no', 'waiting', 'new']);
+  const busy = successors === undefined ? [] : neon.liveTimelines.filter(({ compute }) => compute);
+  const start = () => busy.forEach((each) => successors === 'no' || each.compute || neon.startCompute(each));
+  for (const timeline of busy) neon.killComputeSilently(timeline);
+  if (successors === 'waiting') start();
+  if (busy.length > 0) victims.push({ name: `${successors} computes`, start });
+  return victims;
+}
+
+async function killMachine(world: World, safekeepers: readonly Safekeeper[], pick: Target['pick']): Promise<void> {
   for (const timeline of world.neon.liveTimelines) if (timeline.compute) world.neon.killComputeSilently(timeline);
+  const neighbours = killNeighbours(world, pick);
   for (const each of safekeepers) world.deletePod(each);
-  await world.pass(seconds);
+  world.neon.emit('fault');
+  await world.pass(pick([0, 20]));
+  for (const { start } of neighbours) start();
   for (const each of safekeepers) world.wipe(each);
+}
+
+function shuffle<Item>(items: readonly Item[], pick: Target['pick']): Item[] {
+  const left = [...items];
+  return items.flatMap(() => left.splice(left.indexOf(pick(left)), 1));
 }

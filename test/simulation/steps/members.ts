@@ -100,8 +100,8 @@ export const MEMBER_ACTIONS = {
   },
 } satisfies Actions;
 
-function canGrow({ neon }: World): boolean {
-  return neon.safekeepers.length < SAFEKEEPERS_MAX;
+function canGrow({ neon, nodes }: World): boolean {
+  return nodes === undefined && neon.safekeepers.length < SAFEKEEPERS_MAX;
 }
 
 function canMigrate({ setup }: World): boolean {

@@ -12,6 +12,8 @@ const NOISES = [
 ];
 
 export function bringBack(world: World, safekeeper: Safekeeper): void {
+  const node = world.nodes?.hostOf(safekeeper);
+  if (node && world.nodes!.down.includes(node)) world.nodes!.bringBack(node);
   safekeeper.partition = 'None';
   safekeeper.noise = undefined;
   safekeeper.refusesWrites = false;
@@ -111,6 +113,11 @@ export const OUTAGE_ACTIONS = {
     return `the API server ${kubernetes.isUp ? 'is back' : 'stops'}`;
   },
 
+  cutWatches({ kubernetes }) {
+    kubernetes.cutWatches();
+    return 'the watches are cut';
+  },
+
   silenceWatches({ kubernetes }) {
     kubernetes.silenceWatches();
     return 'the open watches deliver nothing more';
@@ -130,6 +137,14 @@ export const OUTAGE_ACTIONS = {
   restartOperator({ operator }) {
     operator.start();
     return 'the operator restarts';
+  },
+
+  async operatorCrashLoop(world, { pick }) {
+    for (let count = 0; count < 6; count++) {
+      world.operator.start();
+      await world.pass(pick([0.2, 1, 3, 8, 20]));
+    }
+    return 'the operator has restarted six times';
   },
 
   operatorOutage({ operator }) {

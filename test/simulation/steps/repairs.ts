@@ -1,14 +1,17 @@
-import { hasGoneBack, hasPersonsObject, waitsForCompute } from '../checks/truth.ts';
+import { hasEnoughWitnesses, hasGoneBack, hasPersonsObject, waitsForCompute } from '../checks/truth.ts';
 import type { World } from '../world.ts';
 import { withLostQuorum } from './decisions.ts';
 import { bringBack } from './outages.ts';
 
 /** Everything runs and is reachable again. What has happened to the data stays. */
 export function endOutages(world: World): void {
-  const { neon, operator } = world;
+  const { neon, operator, nodes, pageserver } = world;
   world.kubernetes.isUp = true;
   world.kubernetes.refusesWrites = false;
   world.storageController.isUp = true;
+  if (pageserver) Object.assign(pageserver, { isDown: false, takesNoWal: false });
+  for (const node of nodes?.down ?? []) nodes!.bringBack(node);
+  for (const node of nodes?.names ?? []) nodes!.cordon(node, false);
   Object.assign(world.network.faults, { lost: 0, late: 0 });
   Object.assign(world.clockErrorsMs, { operator: 0, restore: 0 });
   world.resources.edit({ paused: false, auth: null, recovery: { mode: 'Automatic' } });
@@ -65,7 +68,8 @@ export function* followAdvice(world: World): Generator<string> {
     const strays = world.inService.filter(
       ({ id, disk }) => disk.has(timeline) && !timeline.computeList.includes(id) && !timeline.members.includes(id),
     );
-    const broken = world.inService.filter(({ id, disk }) => disk.has(timeline) && hasGoneBack(world, timeline, id));
+    const isRescued = world.pageserver !== undefined && !hasEnoughWitnesses(world, timeline);
+    const broken = world.inService.filter(({ id, disk }) => !isRescued && disk.has(timeline) && hasGoneBack(world, timeline, id));
     for (const safekeeper of new Set([...strays, ...broken])) {
       safekeeper.lose(timeline);
       world.restart(safekeeper);

@@ -1,0 +1,54 @@
+import type { RescueEntry } from '../../../src/api/rescue.ts';
+import { storyOf } from '../../../src/status/model/rescue-story.ts';
+import { commonLength, EMPTY_LOG, prefixOf } from '../neon/log.ts';
+import { Postgres } from '../neon/postgres.ts';
+import { committedOf, marksOf } from '../neon/safekeeper.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import { bytesAt, parsePosition } from '../neon/wire.ts';
+import type { World } from '../world.ts';
+import type { Finding } from './findings.ts';
+import type { Knowledge } from './knowledge.ts';
+
+/** Compares what a plan says of its loss with the truth, at the moment at which it is decided. */
+export function* checkPlan(
+  world: World,
+  knowledge: Knowledge,
+  timeline: Timeline,
+  plan: RescueEntry,
+  isAutomatic: boolean,
+): Generator<Finding> {
+  const { acknowledged, replaced, name, compute } = timeline;
+  const stated = Math.max(parsePosition(plan.lsn), parsePosition(plan.remoteLsn ?? plan.lsn));
+  const stored = Math.max(stated, storedEnd(world, timeline, plan));
+  const kept = compute instanceof Postgres && compute.hasWalFrom(stored) ? acknowledged.end : stored;
+  const words = storyOf(plan, world.time.wallMs)
+    .filter(({ label }) => label === 'Lost' || label === 'Unknown')
+    .map(({ label, texts }) => `${label}: ${texts.join('; ')}`)
+    .join('. ');
+  const detail = `${name} had ${acknowledged.end} commits, and keeps ${kept}. ${words}. ${JSON.stringify(plan)}`;
+  const known = [...knowledge.of(timeline).commits.stored.values()];
+  const losesEnd = kept < acknowledged.end;
+  if (losesEnd || replaced.length > 0) {
+    const assuming = { 'A rollback shows': losesEnd || known.some((log) => timeline.heldIn(log) < log.end) };
+    const isAnnounced = !words.startsWith('Lost: no commit') || /Unknown: .*(commits|may have)/.test(words);
+    if (isAutomatic) yield { kind: 'autoRescue gives up commits', detail, assuming };
+    else if (!isAnnounced) yield { kind: 'a plan hides a loss', detail, assuming };
+  }
+  if (known.some(({ end }) => bytesAt(end) - bytesAt(stated) > plan.walLostBytes))
+    yield { kind: 'a plan understates a known loss', detail };
+  if (parsePosition(plan.committedLsn) > Math.max(timeline.furthestCommit, stated))
+    yield { kind: 'a plan counts commits that never were', detail };
+}
+
+/** How far the pageserver's upload, remote storage and the members that the plan does not give up have the acknowledged WAL. */
+export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { absent }: RescueEntry): number {
+  const { log, uploaded } = pageserver!.of(timeline);
+  const remote = prefixOf(timeline.remoteLog ?? EMPTY_LOG, Math.floor(timeline.remoteEnd ?? 0));
+  const replicas = timeline.members
+    .filter((id) => !absent.includes(id))
+    .map((id) => neon.safekeeper(id))
+    .flatMap(({ disk, seals }) => (seals.has(timeline) ? marksOf(disk).quarantine : disk).get(timeline) ?? [])
+    .filter((each) => !each.damage && !each.isCorrupt && !each.isUnmet);
+  const logs = [prefixOf(log, uploaded), remote, ...replicas.map(committedOf)];
+  return Math.max(0, ...logs.map((each) => (commonLength(each, timeline.acknowledged) < each.end ? 0 : Math.floor(each.end))));
+}
