@@ -104,5 +104,5 @@ export function historyOf(seed: number): History {
   if (setup.pageserver && random.chance(0.5)) chosen.splice(chosen.indexOf('machineFails') + 1, 0, 'rescue');
   if (random.chance(0.4)) chosen.unshift('calm');
   const pauseAfter = (kind: Kind) => (kind in NODE_ACTIONS && random.chance(0.6) ? 'volume' : random.pick(PAUSES));
-  return { seed, setup, steps: chosen.map((kind) => [kind, random.between(0, 999), pauseAfter(kind)]) };
+  return { seed, setup, steps: chosen.map((kind) => [kind, random.between(0, 999_999), pauseAfter(kind)]) };
 }

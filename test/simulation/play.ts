@@ -113,6 +113,7 @@ class Game {
       this.tell('the connections of dead computes time out');
       await this.expectHealing();
     }
+    if (this.hasFailed) return;
     await world.within(HEALING_S, () => this.referee.isWatching);
     await this.expectRest();
     const toldCount = this.story.length;
@@ -140,7 +141,7 @@ class Game {
       if (agreed) this.tell(agreed);
       return this.hasFailed || referee.unfinishedRescues().every(brokenAssumption);
     });
-    referee.findings.add(referee.unfinishedRescues());
+    if (!this.hasFailed) referee.findings.add(referee.unfinishedRescues());
     if (!this.hasFailed) await this.expectHealing();
   }
 

@@ -7,6 +7,8 @@ import type { Actions, Target } from './action.ts';
 interface Victim {
   readonly name: string;
   readonly start: () => void;
+  /** Whether it tends to return late, like the operator, which waits for its lease. */
+  readonly isSlow?: boolean;
 }
 
 /** Machines die with all that runs on them, and close no socket. */
@@ -24,19 +26,22 @@ export const MACHINE_ACTIONS = {
     if (fate === 'recent') await world.pass(pick([3, 10]));
     for (const compute of computes) compute.delayedTo = lagging;
     await world.pass(pick([2, 5]));
-    const victims = killNeighbours(world, pick);
+    const takesAll = pick([true, false, false]);
+    const victims = killNeighbours(world, pick, takesAll);
     for (const compute of computes) compute.delayedTo = [];
     const kill = (group: readonly Safekeeper[], disks: string, start: (each: Safekeeper) => void) => {
       for (const each of group) world.deletePod(each);
       const name = `safekeepers ${group.map(({ id }) => id).join()} with ${disks} disks`;
-      if (group.length > 0) victims.push({ name, start: () => group.forEach(start) });
+      if (group.length > 0) victims.push({ name, start: () => group.forEach(start), isSlow: group === spared });
     };
     const isEmpty = () => fate === 'empty' || (fate === 'mixed' && pick([true, false]));
     kill(struck, fate, (each) => (isEmpty() ? world.wipe(each) : world.rollBack(each)));
-    kill(pick([[], spared]), 'their', (each) => world.restart(each));
+    kill(takesAll ? spared : pick([[], [], spared]), 'their', (each) => world.restart(each));
     const returns: string[] = [];
-    for (const { name, start } of shuffle(victims, pick)) {
-      const seconds = pick([0, 3, 15, 30]);
+    const late = shuffle(victims, pick).filter(({ isSlow }) => pick([true, false, isSlow, isSlow]));
+    const early = shuffle(victims, pick).filter((each) => !late.includes(each));
+    for (const { name, start } of [...early, ...late]) {
+      const seconds = pick(name === late[0]?.name ? [20, 45] : [0, 0, 3, 15]);
       world.neon.emit('fault');
       await world.pass(seconds);
       world.trace?.(`>>> back: ${name}`);
@@ -103,19 +108,19 @@ export async function leaveTail(world: World, timeline: Timeline, safekeeper: Sa
 }
 
 /** The operator, the pageserver and the computes may each have run on the machine. */
-export function killNeighbours(world: World, pick: Target['pick']): Victim[] {
+export function killNeighbours(world: World, pick: Target['pick'], takesAll = false): Victim[] {
   const { operator, pageserver, neon } = world;
   const victims: Victim[] = [];
-  if (pick([true, false]) && operator.isRunning) {
+  if (pick([true, takesAll, takesAll]) && operator.isRunning) {
     operator.kill();
-    victims.push({ name: 'the operator', start: () => operator.isRunning || operator.start() });
+    victims.push({ name: 'the operator', start: () => operator.isRunning || operator.start(), isSlow: true });
   }
-  if (pick([true, false]) && pageserver?.isDown === false) {
+  if (pick([true, takesAll, takesAll]) && pageserver?.isDown === false) {
     pageserver.isDown = true;
     pageserver.crash();
     victims.push({ name: 'the pageserver', start: () => pageserver.isDown && pageserver.start() });
   }
-  const successors = pick([undefined, 'no', 'waiting', 'new']);
+  const successors = pick([...(takesAll ? [] : [undefined, undefined]), 'no', 'waiting', 'new']);
   const busy = successors === undefined ? [] : neon.liveTimelines.filter(({ compute }) => compute);
   const start = () => busy.forEach((each) => successors === 'no' || each.compute || neon.startCompute(each));
   for (const timeline of busy) neon.killComputeSilently(timeline);
