@@ -61,7 +61,7 @@ const INGREDIENTS: Readonly<Record<string, Ingredient>> = {
     suits: ({ safekeepers }) => safekeepers >= 3,
     setup: (random) => ({ pageserver: true, remoteWal: random.chance(0.6), autoRescue: random.chance(0.35) }),
     kinds: [...kindsOf(RESCUE_ACTIONS), 'branch', 'branch', 'burst', 'operatorCrashLoop'],
-    leads: ['machineFails'],
+    leads: ['machineFails', 'machineFails', 'powerFails'],
   },
   nodes: {
     chance: 0.22,
@@ -73,9 +73,9 @@ const INGREDIENTS: Readonly<Record<string, Ingredient>> = {
     kinds: [...kindsOf(NODE_ACTIONS), 'restartOperator'],
     leads: ['nodeFails', 'nodeFails', 'nodeFails', 'drainNode'],
   },
-  broker: { chance: 0.5, setup: (random) => ({ gossips: true, brokerMs: random.pick([5, 400, 900, 1_500, 4_000]) }) },
+  broker: { chance: 0.65, setup: (random) => ({ gossips: true, brokerMs: random.pick([5, 400, 900, 2_500, 4_000, 8_000]) }) },
   limits: { chance: 0.25, setup: () => ({ tinyLimits: true, timelines: 3 }) },
-  machines: { chance: 0.35, leads: [...kindsOf(MACHINE_ACTIONS), 'machineFails', 'machineFails'] },
+  machines: { chance: 0.45, leads: [...kindsOf(MACHINE_ACTIONS), 'machineWithTwoDisksDies', 'machineWithTwoDisksDies', 'rollBackAllLater'] },
   losses: { chance: 0.5, leads: ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'] },
   disks: { chance: 0.55, kinds: kindsOf(DISK_ACTIONS) },
   outages: { chance: 0.7, kinds: kindsOf(OUTAGE_ACTIONS) },
@@ -98,11 +98,12 @@ export function historyOf(seed: number): History {
     if (each.kinds) kinds.push(...Array.from({ length: random.between(1, 3) }, () => random.pick(each.kinds!)));
   }
   const pool = [...kinds, ...leads, random.pick(kindsOf(ACTIONS))];
-  const chosen = Array.from({ length: random.between(1, 8) }, () => random.pick(pool));
-  for (const lead of leads) chosen.splice(random.between(0, chosen.length), 0, lead);
+  const chosen = Array.from({ length: random.between(1, 7) }, () => random.pick(pool));
+  // Often at the front: after a lost quorum most faults change little.
+  for (const lead of leads.toReversed()) chosen.splice(random.pick([0, random.between(0, chosen.length)]), 0, lead);
   // Later faults then meet a rescue that is under way.
-  if (setup.pageserver && random.chance(0.5)) chosen.splice(chosen.indexOf('machineFails') + 1, 0, 'rescue');
-  if (random.chance(0.4)) chosen.unshift('calm');
+  if (setup.pageserver && random.chance(0.5)) chosen.splice(chosen.indexOf(leads[0]!) + 1, 0, 'rescue');
+  if (random.chance(0.35)) chosen.unshift('calm');
   const pauseAfter = (kind: Kind) => (kind in NODE_ACTIONS && random.chance(0.6) ? 'volume' : random.pick(PAUSES));
   return { seed, setup, steps: chosen.map((kind) => [kind, random.between(0, 999_999), pauseAfter(kind)]) };
 }

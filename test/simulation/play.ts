@@ -3,7 +3,7 @@ import { SCAN_S } from './checks/knowledge.ts';
 import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
-import { hasAllData, isAbsent, isHealthy } from './checks/truth.ts';
+import { hasAllData, isAbsent, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import type { Pageserver } from './neon/pageserver.ts';
@@ -136,11 +136,13 @@ class Game {
   private async expectRescues(): Promise<void> {
     const { world, referee } = this;
     if (referee.unfinishedRescues().length === 0) return;
-    await world.within(RESCUES_S, () => {
-      const agreed = agreeTo(world, withPlans(world));
+    const isOver = () => this.hasFailed || referee.unfinishedRescues().every(brokenAssumption);
+    for (let seconds = 1; seconds <= RESCUES_S && !isOver(); seconds++) {
+      const agreed = seconds % 10 === 1 && agreeTo(world, withPlans(world));
       if (agreed) this.tell(agreed);
-      return this.hasFailed || referee.unfinishedRescues().every(brokenAssumption);
-    });
+      if (seconds % 120 === 0) for (const repair of followAdvice(world)) this.tell(`a person ${repair}`);
+      await world.pass(1);
+    }
     if (!this.hasFailed) referee.findings.add(referee.unfinishedRescues());
     if (!this.hasFailed) await this.expectHealing();
   }
@@ -194,7 +196,9 @@ class Game {
     await world.within(HEALING_S, () => {
       if (updateComputeLists(world)) this.tell('computes get their new lists');
       const isForcing = withLostQuorum(world).some((each) => world.resources.isForcing(each));
-      return this.hasFailed || (!isForcing && referee.unfinishedWork().every(brokenAssumption));
+      const rescues = world.neon.liveTimelines.map((each) => rescueOf(world, each));
+      const isRescuing = rescues.some((each) => isUnderWay(each) && each?.problem === undefined);
+      return this.hasFailed || (!isForcing && !isRescuing && referee.unfinishedWork().every(brokenAssumption));
     });
     if (this.hasFailed) return;
     referee.findings.add(referee.unfinishedWork());

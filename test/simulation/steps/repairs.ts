@@ -1,4 +1,4 @@
-import { hasEnoughWitnesses, hasGoneBack, hasPersonsObject, waitsForCompute } from '../checks/truth.ts';
+import { hasEnoughWitnesses, hasGoneBack, hasPersonsObject, rescueOf, waitsForCompute } from '../checks/truth.ts';
 import type { World } from '../world.ts';
 import { withLostQuorum } from './decisions.ts';
 import { bringBack } from './outages.ts';
@@ -69,7 +69,9 @@ export function* followAdvice(world: World): Generator<string> {
       ({ id, disk }) => disk.has(timeline) && !timeline.computeList.includes(id) && !timeline.members.includes(id),
     );
     const isRescued = world.pageserver !== undefined && !hasEnoughWitnesses(world, timeline);
-    const broken = world.inService.filter(({ id, disk }) => !isRescued && disk.has(timeline) && hasGoneBack(world, timeline, id));
+    const { phase, survivor, problem } = rescueOf(world, timeline) ?? {};
+    const mayGo = (id: number) => !isRescued || (phase === 'Copying' && problem !== undefined && id !== survivor);
+    const broken = world.inService.filter(({ id, disk }) => mayGo(id) && disk.has(timeline) && hasGoneBack(world, timeline, id));
     for (const safekeeper of new Set([...strays, ...broken])) {
       safekeeper.lose(timeline);
       world.restart(safekeeper);
