@@ -41,7 +41,8 @@ export async function substituting(edits: readonly Edit[]): Promise<Plugin> {
   for (const [file, from, to] of edits) {
     const path = join(SOURCE, file);
     const text = edited.get(path) ?? (await readFile(path, 'utf8'));
-    if (!text.includes(from)) throw new Error(`src/${file} no longer has "${from}": update mutants.ts, limits.ts or found.txt`);
+    if (!text.includes(from))
+      throw new Error(`src/${file} no longer has "${from}": update mutants.ts, limits.ts or found.txt`);
     edited.set(path, text.replaceAll(from, to));
   }
   return {

@@ -36,6 +36,13 @@ export async function runCampaign(seeds: readonly number[], shrunkMax: number, p
   return failing;
 }
 
+/** Empty unless one of the seeds fails. */
+export async function reportOf(first: number, count: number): Promise<string> {
+  const lines: string[] = [];
+  const seeds = Array.from({ length: count }, (_, offset) => first + offset);
+  return (await runCampaign(seeds, 1, (line) => lines.push(line))).size === 0 ? '' : lines.join('\n');
+}
+
 /** Plays a history as a failure has printed it, with everything that the product logs and writes. */
 export async function replay(text: string, print: Print): Promise<boolean> {
   return (await play(parseHistory(text), print)).failures.size === 0;
@@ -46,7 +53,7 @@ export async function failuresOf(history: number | string): Promise<string[]> {
   return [...(await attempt(parseHistory(String(history)))).failures.keys()];
 }
 
-export function parseHistory(text: string): History {
+function parseHistory(text: string): History {
   if (/^\d+$/.test(text)) return historyOf(Number(text));
   const history = JSON.parse(text) as History;
   return { ...history, setup: { ...PLAIN_SETUP, ...history.setup } };
@@ -67,7 +74,7 @@ export async function hunt({
   return undefined;
 }
 
-export async function explain(seed: number, kind: string): Promise<string> {
+async function explain(seed: number, kind: string): Promise<string> {
   const history = await shrink(historyOf(seed), async (simpler) => (await attempt(simpler)).failures.has(kind));
   const { story, failures } = await attempt(history);
   const plain = new Map(Object.entries(PLAIN_SETUP));
@@ -77,7 +84,7 @@ export async function explain(seed: number, kind: string): Promise<string> {
 }
 
 /** A history that cannot be played to its end is a failure like any other. */
-export async function attempt(history: History): Promise<Outcome> {
+async function attempt(history: History): Promise<Outcome> {
   // Only a turn of the event loop frees what weak references have kept, and lets signals in.
   await new Promise(setImmediate);
   return await play(history).catch((error: Error) => ({

@@ -73,9 +73,15 @@ const INGREDIENTS: Readonly<Record<string, Ingredient>> = {
     kinds: [...kindsOf(NODE_ACTIONS), 'restartOperator'],
     leads: ['nodeFails', 'nodeFails', 'nodeFails', 'drainNode'],
   },
-  broker: { chance: 0.65, setup: (random) => ({ gossips: true, brokerMs: random.pick([5, 400, 900, 2_500, 4_000, 8_000]) }) },
+  broker: {
+    chance: 0.65,
+    setup: (random) => ({ gossips: true, brokerMs: random.pick([5, 400, 900, 2_500, 4_000, 8_000]) }),
+  },
   limits: { chance: 0.25, setup: () => ({ tinyLimits: true, timelines: 3 }) },
-  machines: { chance: 0.45, leads: [...kindsOf(MACHINE_ACTIONS), 'machineWithTwoDisksDies', 'machineWithTwoDisksDies', 'rollBackAllLater'] },
+  machines: {
+    chance: 0.45,
+    leads: [...kindsOf(MACHINE_ACTIONS), 'machineWithTwoDisksDies', 'machineWithTwoDisksDies', 'rollBackAllLater'],
+  },
   losses: { chance: 0.5, leads: ['wipe', 'wipe', 'wipeAndRestore', 'wipeAhead', 'wipeWhileOneLags', 'loseReplica'] },
   disks: { chance: 0.55, kinds: kindsOf(DISK_ACTIONS) },
   outages: { chance: 0.7, kinds: kindsOf(OUTAGE_ACTIONS) },

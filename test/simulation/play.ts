@@ -164,7 +164,8 @@ class Game {
     referee.checkRescues();
     referee.findings.add(stuck().map(({ name }) => ({ kind: 'a safe timeline does not go on', detail: name })));
     // So long an untrue "Safe" has to last, to be one.
-    if (neon.liveTimelines.some((each) => pageserver.cannotServe(each) && !each.isGivenUp)) await world.pass(ROUND_S + 5);
+    if (neon.liveTimelines.some((each) => pageserver.cannotServe(each) && !each.isGivenUp))
+      await world.pass(ROUND_S + 5);
   }
 
   /** With five members one decision may not be enough. */
@@ -255,7 +256,9 @@ class Game {
     if (pause === 'volume') {
       const { nodes } = world;
       if (!nodes?.down.length) return world.pass(5);
-      const write = new Promise((resolve) => (nodes.onWrite = (each) => world.neon.random.chance(0.4) && resolve(each)));
+      const write = new Promise(
+        (resolve) => (nodes.onWrite = (each) => world.neon.random.chance(0.4) && resolve(each)),
+      );
       return Promise.race([write, world.pass(NEW_VOLUME_S)]);
     }
     if (pause !== 'write' && world.neon.liveTimelines.every((timeline) => hasAllData(world, timeline)))

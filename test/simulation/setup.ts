@@ -75,7 +75,7 @@ export function randomSetup(random: Random): Setup {
     oldSafekeepers: generations === 'None' && random.chance(0.2),
     inventory: random.pick(INVENTORIES),
     source,
- isProtected: source === 'Pods' && random.chance(0.6),
+    isProtected: source === 'Pods' && random.chance(0.6),
     witnesses: random.chance(0.2) ? 'Quorum' : 'All',
     fencing: random.chance(0.2) ? 'WhenIdle' : 'Always',
     installedLate: random.chance(0.08),

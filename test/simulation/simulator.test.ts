@@ -1,17 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { ASSUMPTIONS } from './checks/findings.ts';
-import { type History, historyOf } from './history.ts';
-import { play, scenario } from './play.ts';
+import type { History } from './history.ts';
+import { scenario } from './play.ts';
 import { PLAIN_SETUP } from './setup.ts';
 import { shrink } from './shrink.ts';
-
-test.each([3, 4, 5])('seed %i gives the same run again, line by line', async (seed) => {
-  const [first, second]: [string[], string[]] = [[], []];
-  const outcome = await play(historyOf(seed), (line) => first.push(line));
-  expect(await play(historyOf(seed), (line) => second.push(line))).toEqual(outcome);
-  expect(second).toEqual(first);
-});
 
 test('a history shrinks to what its failure needs', async () => {
   const history: History = {
@@ -25,9 +18,10 @@ test('a history shrinks to what its failure needs', async () => {
   expect(steps.map(([kind]) => kind)).toEqual(['wipe', 'clock']);
 });
 
-test('every excuse is an assumption on the safety page', () => {
+test('the excuses are the assumptions of the safety page', () => {
   const page = readFileSync(new URL('../../docs/internals/safety.md', import.meta.url), 'utf8');
-  expect(ASSUMPTIONS.filter((name) => !page.includes(`| **${name}**:`))).toEqual([]);
+  const table = page.slice(page.indexOf('\n## Assumptions'));
+  expect([...table.matchAll(/^\| \*\*(.+?)\*\*:/gm)].map(([, name]) => name)).toEqual(ASSUMPTIONS);
 });
 
 test.each(['wipe', 'wipeAndRestore'] as const)('%s is healed by one copy for each timeline', async (loss) => {

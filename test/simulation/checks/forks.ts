@@ -12,7 +12,9 @@ export function* checkForks(world: World, knowledge: Knowledge): Generator<Findi
   const { neon, resources } = world;
   for (const timeline of neon.liveTimelines) {
     const isHushed = timeline.replaced.length > 0 && resources.saysSafe && !timeline.isGivenUp;
-    const replicas = timeline.members.filter(neon.isReachable).flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
+    const replicas = timeline.members
+      .filter(neon.isReachable)
+      .flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
     const evidence = isHushed ? [...knowledge.of(timeline).commits.read.values(), ...replicas.map(committedOf)] : [];
     const shows = evidence.some((log) => replicas.some((each) => differ(log, committedOf(each), commonLengthByTerms)));
     const shownS = knowledge.watched(`${timeline.name} shows a fork`, shows);
@@ -35,7 +37,7 @@ export function* checkCopyOverFork({ by, timeline, donor, recipient, replica }: 
   yield {
     kind: 'one of two committed histories is replaced without a person',
     detail: `${by} copies ${timeline.name} from ${donor.id} to ${recipient.id}`,
-    assuming: { 'A rollback shows': differ(own, other, commonLengthByTerms) },
+    assuming: { 'No vote without history': differ(own, other, commonLengthByTerms) },
   };
 }
 

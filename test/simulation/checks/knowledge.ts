@@ -25,7 +25,7 @@ export interface Known {
   storedGeneration: number;
   /** Members that went back, and have not had all data for a scan since. */
   suspects: readonly number[];
-  /** Members that were out of the list before they were ever seen, and have not caught up since. */
+  /** Members that were out of the list, or had no pod, before they were ever seen, and have not caught up since. */
   overlooked: readonly number[];
   holderCount: number;
   highestFence: number;
@@ -63,8 +63,8 @@ export class Knowledge {
         exists: false,
         deletion: false,
         members: [],
-commits: new CommitRecord(this.world.time),
-storedGeneration: 0,
+        commits: new CommitRecord(this.world.time),
+        storedGeneration: 0,
         generation: 0,
         suspects: [],
         overlooked: [],
@@ -96,7 +96,11 @@ storedGeneration: 0,
   }
 
   private forgetPositions(timeline: Timeline): void {
-    Object.assign(this.of(timeline), { commits: new CommitRecord(this.world.time), generation: 0, storedGeneration: 0 });
+    Object.assign(this.of(timeline), {
+      commits: new CommitRecord(this.world.time),
+      generation: 0,
+      storedGeneration: 0,
+    });
   }
 
   noteFence(timeline: Timeline, term: number): void {
@@ -153,17 +157,14 @@ storedGeneration: 0,
     for (const timeline of neon.timelines) {
       const known = this.of(timeline);
       if (hasRestarted || !operator.isRunning) {
-known.commits.endProcess();
-known.generation = known.storedGeneration;
-}
+        known.commits.endProcess();
+        known.generation = known.storedGeneration;
+      }
       const acceptedMsAgo = neon.time.nowMs - (resources.acceptedAtMs.get(timeline) ?? -Infinity);
-      // The object was their only store.
-      if (acceptedMsAgo <= SCAN_S * 1_000 && !this.isWatching) known.members = [];
-      if (acceptedMsAgo === 0)
-        {
-Object.assign(known, { exists: false, deletion: false });
-this.forgetPositions(timeline);
-}
+      if (acceptedMsAgo === 0) {
+        Object.assign(known, { exists: false, deletion: false });
+        this.forgetPositions(timeline);
+      }
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);
       known.holderCount = neon.holdersOf(timeline).length;
@@ -204,8 +205,10 @@ this.forgetPositions(timeline);
     // What the others have committed meanwhile is expected of it, too.
     const lags = (id: number) =>
       (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
+    const isOut = (id: number) =>
+      world.unlisted.has(id) || (world.setup.installedLate && world.nodes !== undefined && !neon.safekeeper(id).podUrl);
     known.overlooked = members.filter(
-      (id) => (world.unlisted.has(id) && !this.identified.has(id)) || (known.overlooked.includes(id) && lags(id)),
+      (id) => (isOut(id) && !this.identified.has(id)) || (known.overlooked.includes(id) && lags(id)),
     );
     const areGiven = this.areMembersGiven(timeline) && known.overlooked.length === 0;
     if (!areGiven) this.inDoubt.add(timeline);
@@ -226,7 +229,11 @@ this.forgetPositions(timeline);
     if (timeline.hasLostCommits || !this.knowsMembers(timeline)) return shown;
     for (const id of witnessesOf(world, timeline))
       if (!suspects.includes(id)) shown.set(id, committedOf(world.neon.safekeeper(id).replica(timeline)!));
-    if (isWhole && suspects.length === 0) shown.set(ALL_MEMBERS, [...shown.values()].reduce((a, b) => (b.end < a.end ? b : a)));
+    if (isWhole && suspects.length === 0)
+      shown.set(
+        ALL_MEMBERS,
+        [...shown.values()].reduce((a, b) => (b.end < a.end ? b : a)),
+      );
     return shown;
   }
 

@@ -50,5 +50,8 @@ export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { abs
     .flatMap(({ disk, seals }) => (seals.has(timeline) ? marksOf(disk).quarantine : disk).get(timeline) ?? [])
     .filter((each) => !each.damage && !each.isCorrupt && !each.isUnmet);
   const logs = [prefixOf(log, uploaded), remote, ...replicas.map(committedOf)];
-  return Math.max(0, ...logs.map((each) => (commonLength(each, timeline.acknowledged) < each.end ? 0 : Math.floor(each.end))));
+  return Math.max(
+    0,
+    ...logs.map((each) => (commonLength(each, timeline.acknowledged) < each.end ? 0 : Math.floor(each.end))),
+  );
 }

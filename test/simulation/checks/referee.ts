@@ -76,7 +76,8 @@ export class Referee {
     this.safety.update();
     this.findings.add(this.rescues?.check() ?? []);
     if (this.rescues) this.findings.add(checkForks(this.world, this.knowledge));
-    for (const detail of this.world.nodes?.violations.splice(0) ?? []) this.findings.add([{ kind: 'a volume is replaced unsafely', detail }]);
+    for (const detail of this.world.nodes?.violations.splice(0) ?? [])
+      this.findings.add([{ kind: 'a volume is replaced unsafely', detail }]);
     this.findings.add(this.reports.check());
     this.findings.add(this.world.bugs.splice(0).map((detail) => ({ kind: 'an unexpected error', detail })));
   }
@@ -95,10 +96,12 @@ export class Referee {
     neon.on('copy', (copy) => {
       counts.copies++;
       findings.add(safety.ofCopy(copy));
- findings.add(checkCopyOverFork(copy));
+      findings.add(checkCopyOverFork(copy));
     });
     neon.on('exclusion', (timeline, safekeeper) =>
-      findings.add(((isUnderWay(rescueOf(this.world, timeline)) && this.rescues) || safety).ofExclusion(timeline, safekeeper)),
+      findings.add(
+        ((isUnderWay(rescueOf(this.world, timeline)) && this.rescues) || safety).ofExclusion(timeline, safekeeper),
+      ),
     );
     neon.on('restored', (safekeeper, heard) => findings.add(safety.ofRestoredStart(safekeeper, heard)));
     neon.on('commitsLost', (timeline, voters) => findings.add(safety.ofLostCommits(timeline, voters)));

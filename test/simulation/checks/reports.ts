@@ -105,7 +105,8 @@ export class Reports {
   /** Whether the operator has to know that it lacks WAL. */
   lacksWal({ id }: Safekeeper): boolean {
     const { world } = this;
-    const isKnown = (each: Timeline) => this.isOverdue(each, id) && Object.values(this.premisesOf(each, [id])).every(Boolean);
+    const isKnown = (each: Timeline) =>
+      this.isOverdue(each, id) && Object.values(this.premisesOf(each, [id])).every(Boolean);
     return world.neon.liveTimelines.some((each) => !each.isGivenUp && !world.isIntact(each, id) && isKnown(each));
   }
 
@@ -207,7 +208,9 @@ export class Reports {
     const horizons = timeline.members
       .filter(neon.isReachable)
       .map((peer) => neon.safekeeper(peer).replica(timeline)?.horizon ?? 0);
-    return replica.log.end >= Math.max(0, ...horizons) && !exposes(this.knowledge.of(timeline).commits.read, id, replica.log);
+    return (
+      replica.log.end >= Math.max(0, ...horizons) && !exposes(this.knowledge.of(timeline).commits.read, id, replica.log)
+    );
   }
 }
 

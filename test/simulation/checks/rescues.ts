@@ -148,16 +148,23 @@ export class RescueChecks {
       decided.set(timeline, { plan, stage: 'Begun', ...this.whatIsLeft(timeline, entry) });
     }
     const rescue = decided.get(timeline);
-    if (rescue === undefined || rescue.stage === 'Done' || !FINAL.has(entry.phase)) return;
+    if (rescue === undefined || rescue.stage === 'Done') return;
+    // A replica from quarantine may have more than the seeds, so that the rescue begins again.
+    if (!FINAL.has(entry.phase)) return void (rescue.stage = 'Begun');
     if (rescue.stage === 'Begun') this.accept(timeline, entry);
     rescue.stage = entry.phase === 'Done' ? 'Done' : 'Final';
     if (entry.phase !== 'Done') return;
     const detail = `${describeReplicas(world, timeline)}: ${JSON.stringify(entry)}`;
-    const isUndisturbed = this.faultAtMs < Math.min(Date.parse(entry.startedAt!) - world.time.wallMs, 0) + world.time.nowMs;
+    const isUndisturbed =
+      this.faultAtMs < Math.min(Date.parse(entry.startedAt!) - world.time.wallMs, 0) + world.time.nowMs;
     if (parsePosition(entry.lsn) < parsePosition(isUndisturbed ? rescue.plan.lsn : rescue.plan.keepLsn!))
       yield { kind: 'a rescue keeps less than its plan', detail };
     if (!this.hasQuorum(timeline) && world.time.nowMs - this.faultAtMs > SCAN_S * 1_000)
-      yield { kind: 'a rescue ends without a quorum', detail, assuming: { 'No vote without history': !timeline.hasLostCommits } };
+      yield {
+        kind: 'a rescue ends without a quorum',
+        detail,
+        assuming: { 'No vote without history': !timeline.hasLostCommits },
+      };
   }
 
   private whatIsLeft(timeline: Timeline, plan: RescueEntry): Omit<Decided, 'plan' | 'stage'> {

@@ -52,7 +52,9 @@ export class Safety {
         const isAgreed = agreed.get(timeline) === id;
         const isDone = isAgreed && isReachable && disk.has(timeline);
         if (this.knowledge.watched(`${timeline.name} has come to ${id}`, isDone) > SCAN_S) agreed.delete(timeline);
-        const isAllowed = recovery?.mode === 'Automatic' || (recovery?.mode === 'Propose' && (isAgreed || isUnderWay(rescueOf(world, timeline))));
+        const isAllowed =
+          recovery?.mode === 'Automatic' ||
+          (recovery?.mode === 'Propose' && (isAgreed || isUnderWay(rescueOf(world, timeline))));
         spells.track(`${timeline.name} may not go to ${id}`, isPaused || !isAllowed);
       }
       const isStuck = spells.track(`${timeline.name} is cut`, Boolean(timeline.compute?.cutOffFrom.length)) >= STUCK_S;

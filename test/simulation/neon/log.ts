@@ -49,7 +49,10 @@ export function commonLength(a: Log, b: Log): number {
 
 /** The same, as far as anybody can tell: old disks may elect a second leader in the same term, at the same position. */
 export function commonLengthByTerms(a: Log, b: Log): number {
-  return Math.max(commonLength(a, b), lastShared(a, b, (one, other) => one.term === other.term && one.start === other.start));
+  return Math.max(
+    commonLength(a, b),
+    lastShared(a, b, (one, other) => one.term === other.term && one.start === other.start),
+  );
 }
 
 /** Histories that have parted never meet again. */

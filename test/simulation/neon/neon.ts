@@ -103,7 +103,9 @@ export class Neon extends EventEmitter<Events> {
     this.safekeepers.push(safekeeper);
     const { gossips, brokerMs } = this.options;
     if (gossips && brokerMs)
-      this.time.after(this.random.between(0, 999), () => this.time.every(1_000, () => this.gossip([safekeeper], brokerMs)));
+      this.time.after(this.random.between(0, 999), () =>
+        this.time.every(1_000, () => this.gossip([safekeeper], brokerMs)),
+      );
     return safekeeper;
   }
 

@@ -90,7 +90,8 @@ export class Pageserver {
     const position = ancestor && this.of(ancestor);
     return (
       this.deleted.has(timeline) ||
-      (position !== undefined && (position.memory < at || position.authors[at] !== author || this.cannotServe(ancestor!)))
+      (position !== undefined &&
+        (position.memory < at || position.authors[at] !== author || this.cannotServe(ancestor!)))
     );
   }
 

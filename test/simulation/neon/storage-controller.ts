@@ -125,9 +125,9 @@ export class StorageController {
     if (!isMajority(members, (id) => current.has(id))) return NO_QUORUM;
     const best = { ...[...current.values()].sort((a, b) => compareLogs(b.log, a.log))[0]! };
     if (timeline.heldIn(best.log) < timeline.acknowledged.end) {
-this.neon.loseCommits(timeline, [...current.keys()]);
-timeline.compute = undefined;
-}
+      this.neon.loseCommits(timeline, [...current.keys()]);
+      timeline.compute = undefined;
+    }
     yield;
     for (const id of target.filter((each) => !members.includes(each))) {
       const added = this.neon.safekeeper(id);

@@ -17,7 +17,12 @@ interface Victim {
 /** Machines die with all that runs on them, and close no socket. */
 export const MACHINE_ACTIONS = {
   machineFails: (world, { pick }) =>
-    failAtOnce(world, pick, pick(['empty', 'empty', 'empty', 'old', 'old', 'recent', 'mixed']), pick([true, false, false, false])),
+    failAtOnce(
+      world,
+      pick,
+      pick(['empty', 'empty', 'empty', 'old', 'old', 'recent', 'mixed']),
+      pick([true, false, false, false]),
+    ),
 
   /** Some disks had not written what they had confirmed. */
   powerFails: (world, { pick }) => failAtOnce(world, pick, 'recent', true),
@@ -66,7 +71,9 @@ export const MACHINE_ACTIONS = {
     const neighbours = killNeighbours(world, pick, pick([true, false]));
     for (const { start } of neighbours) start();
     for (const safekeeper of world.inService) world.rollBack(safekeeper);
-    return ['all safekeepers start from backups of three minutes ago', ...neighbours.map(({ name }) => name)].join(', with ');
+    return ['all safekeepers start from backups of three minutes ago', ...neighbours.map(({ name }) => name)].join(
+      ', with ',
+    );
   },
 } satisfies Actions;
 
@@ -80,41 +87,41 @@ export async function leaveTail(world: World, timeline: Timeline, safekeeper: Sa
   world.deletePod(safekeeper);
 }
 
-  /** Any parts die at once. Some safekeepers return on other disks, and all parts in any order. */
-  async function failAtOnce(world: World, pick: Target['pick'], fate: Fate, takesAll: boolean): Promise<string> {
-    const all = shuffle(world.inService, pick);
-    const majority = (all.length >> 1) + 1;
-    const struck = all.slice(0, pick([1, majority, majority, majority, all.length, all.length]));
-    const spared = all.slice(struck.length);
-    if (fate === 'recent') world.backUp();
-    const lagging = pick([[], spared.map(({ id }) => id)]);
-    const computes = world.neon.liveTimelines.flatMap(({ compute }) => compute ?? []);
-    if (fate === 'recent') await world.pass(pick([3, 10]));
-    for (const compute of computes) compute.delayedTo = lagging;
-    await world.pass(pick([2, 5]));
-        const victims = killNeighbours(world, pick, takesAll);
-    for (const compute of computes) compute.delayedTo = [];
-    const kill = (group: readonly Safekeeper[], disks: string, start: (each: Safekeeper) => void) => {
-      for (const each of group) world.deletePod(each);
-      const name = `safekeepers ${group.map(({ id }) => id).join()} with ${disks} disks`;
-      if (group.length > 0) victims.push({ name, start: () => group.forEach(start), isSlow: group === spared });
-    };
-    const isEmpty = () => fate === 'empty' || (fate === 'mixed' && pick([true, false]));
-    kill(struck, fate, (each) => (isEmpty() ? world.wipe(each) : world.rollBack(each)));
-    kill(takesAll ? spared : pick([[], [], spared]), 'their', (each) => world.restart(each));
-    const returns: string[] = [];
-    const late = shuffle(victims, pick).filter(({ isSlow }) => pick([true, false, isSlow, isSlow]));
-    const early = shuffle(victims, pick).filter((each) => !late.includes(each));
-    for (const { name, start } of [...early, ...late]) {
-      const seconds = pick(name === late[0]?.name ? [20, 45] : [0, 0, 3, 15]);
-      world.neon.emit('fault');
-      await world.pass(seconds);
-      world.trace?.(`>>> back: ${name}`);
-      start();
-      returns.push(`after ${seconds} s ${name}`);
-    }
-    return `a machine has died${lagging.length > 0 ? ` while ${lagging.join()} lagged` : ''}; back are ${returns.join(', ')}`;
+/** Any parts die at once. Some safekeepers return on other disks, and all parts in any order. */
+async function failAtOnce(world: World, pick: Target['pick'], fate: Fate, takesAll: boolean): Promise<string> {
+  const all = shuffle(world.inService, pick);
+  const majority = (all.length >> 1) + 1;
+  const struck = all.slice(0, pick([1, majority, majority, majority, all.length, all.length]));
+  const spared = all.slice(struck.length);
+  if (fate === 'recent') world.backUp();
+  const lagging = pick([[], spared.map(({ id }) => id)]);
+  const computes = world.neon.liveTimelines.flatMap(({ compute }) => compute ?? []);
+  if (fate === 'recent') await world.pass(pick([3, 10]));
+  for (const compute of computes) compute.delayedTo = lagging;
+  await world.pass(pick([2, 5]));
+  const victims = killNeighbours(world, pick, takesAll);
+  for (const compute of computes) compute.delayedTo = [];
+  const kill = (group: readonly Safekeeper[], disks: string, start: (each: Safekeeper) => void) => {
+    for (const each of group) world.deletePod(each);
+    const name = `safekeepers ${group.map(({ id }) => id).join()} with ${disks} disks`;
+    if (group.length > 0) victims.push({ name, start: () => group.forEach(start), isSlow: group === spared });
+  };
+  const isEmpty = () => fate === 'empty' || (fate === 'mixed' && pick([true, false]));
+  kill(struck, fate, (each) => (isEmpty() ? world.wipe(each) : world.rollBack(each)));
+  kill(takesAll ? spared : pick([[], [], spared]), 'their', (each) => world.restart(each));
+  const returns: string[] = [];
+  const late = shuffle(victims, pick).filter(({ isSlow }) => pick([true, false, isSlow, isSlow]));
+  const early = shuffle(victims, pick).filter((each) => !late.includes(each));
+  for (const { name, start } of [...early, ...late]) {
+    const seconds = pick(name === late[0]?.name ? [20, 45] : [0, 0, 3, 15]);
+    world.neon.emit('fault');
+    await world.pass(seconds);
+    world.trace?.(`>>> back: ${name}`);
+    start();
+    returns.push(`after ${seconds} s ${name}`);
   }
+  return `a machine has died${lagging.length > 0 ? ` while ${lagging.join()} lagged` : ''}; back are ${returns.join(', ')}`;
+}
 
 /** The operator, the pageserver and the computes may each have run on the machine. */
 export function killNeighbours(world: World, pick: Target['pick'], takesAll = false): Victim[] {

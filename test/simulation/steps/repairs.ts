@@ -71,7 +71,9 @@ export function* followAdvice(world: World): Generator<string> {
     const isRescued = world.pageserver !== undefined && !hasEnoughWitnesses(world, timeline);
     const { phase, survivor, problem } = rescueOf(world, timeline) ?? {};
     const mayGo = (id: number) => !isRescued || (phase === 'Copying' && problem !== undefined && id !== survivor);
-    const broken = world.inService.filter(({ id, disk }) => mayGo(id) && disk.has(timeline) && hasGoneBack(world, timeline, id));
+    const broken = world.inService.filter(
+      ({ id, disk }) => mayGo(id) && disk.has(timeline) && hasGoneBack(world, timeline, id),
+    );
     for (const safekeeper of new Set([...strays, ...broken])) {
       safekeeper.lose(timeline);
       world.restart(safekeeper);

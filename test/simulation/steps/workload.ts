@@ -41,7 +41,7 @@ export const WORKLOAD_ACTIONS = {
   /** Only those that are reachable now get it, unless its compute runs on. */
   async branch(world, { safekeeper, timeline: ancestor, pick }) {
     const { neon, pageserver } = world;
- if (pageserver?.isDown || pageserver?.cannotServe(ancestor)) return;
+    if (pageserver?.isDown || pageserver?.cannotServe(ancestor)) return;
     const members = world.placement(safekeeper.id);
     if (neon.timelines.length === TIMELINES_MAX || !isMajority(members, neon.isReachable)) return;
     const timeline = neon.createTimeline(members);
@@ -53,7 +53,7 @@ export const WORKLOAD_ACTIONS = {
   },
 
   delete(world, { timeline }) {
-const { neon } = world;
+    const { neon } = world;
     if (!mayDelete(world, timeline)) return;
     neon.deleteTimeline(timeline, [...timeline.members, ...timeline.computeList]);
     return `${timeline.name} is deleted`;
@@ -61,7 +61,7 @@ const { neon } = world;
 
   /** By a control plane for which a majority is enough. */
   deleteWithLeftover(world, { timeline, safekeeper }) {
-const { neon } = world;
+    const { neon } = world;
     const told = timeline.members.filter((id) => id !== safekeeper.id && neon.isReachable(id));
     if (!mayDelete(world, timeline) || !isMajority(timeline.members, (id) => told.includes(id))) return;
     neon.deleteTimeline(timeline, told);
@@ -70,7 +70,7 @@ const { neon } = world;
 
   /** By a control plane that crashes after the first safekeeper. */
   beginDeletion(world, { timeline, pick }) {
-const { neon } = world;
+    const { neon } = world;
     const first = pick(timeline.members.filter(neon.isReachable));
     if (!mayDelete(world, timeline) || first === undefined) return;
     neon.deleteTimeline(timeline, [first]);
