@@ -25,7 +25,7 @@ export interface Known {
   storedGeneration: number;
   /** Members that went back, and have not had all data for a scan since. */
   suspects: readonly number[];
-  /** Members that were out of the list, or had no pod, before they were ever seen, and have not caught up since. */
+  /** Members that were out of the list before they were ever seen, and have not caught up since. */
   overlooked: readonly number[];
   holderCount: number;
   highestFence: number;
@@ -48,6 +48,8 @@ export class Knowledge {
   /** Timelines whose members were unknown, and have not been given for a whole scan since. */
   private readonly inDoubt = new Set<Timeline>();
   private readonly returned = new Set<Timeline>();
+  /** The first operator found fewer pods than there are safekeepers. */
+  private hasMissedPod = false;
   private reconnectedAtMs = 0;
   private operatorStarts = 0;
 
@@ -126,7 +128,7 @@ export class Knowledge {
 
   private areMembersGiven(timeline: Timeline): boolean {
     const { resources, neon, moves } = this.world;
-    if (neon.safekeepers.length === 3 && timeline.members.length === 3) return true;
+    if (neon.safekeepers.length === 3 && timeline.members.length === 3 && !this.hasMissedPod) return true;
     if (timeline.membership.generation > 0) {
       const replicas = neon.safekeepers.flatMap((each) => each.replica(timeline) ?? []);
       return replicas.length === 0 || replicas.some(({ membership }) => membership.generation > 0);
@@ -146,6 +148,8 @@ export class Knowledge {
       (errorMs) => 2 * Math.abs(errorMs) < GRACE_S * 1_000,
     );
     const hasRestarted = operator.starts !== this.operatorStarts;
+    if (hasRestarted && this.operatorStarts === 0 && this.world.nodes)
+      this.hasMissedPod = neon.safekeepers.some(({ podUrl }) => podUrl === undefined);
     this.operatorStarts = operator.starts;
     const isSilent = neon.time.nowMs - kubernetes.silencedAtMs < SILENCE_S * 1_000;
     if (!kubernetes.isUp || kubernetes.refusesWrites || isSilent || !network.isReliable)
@@ -205,10 +209,8 @@ export class Knowledge {
     // What the others have committed meanwhile is expected of it, too.
     const lags = (id: number) =>
       (neon.safekeeper(id).replica(timeline)?.log.end ?? Infinity) < timeline.acknowledged.end;
-    const isOut = (id: number) =>
-      world.unlisted.has(id) || (world.setup.installedLate && world.nodes !== undefined && !neon.safekeeper(id).podUrl);
     known.overlooked = members.filter(
-      (id) => (isOut(id) && !this.identified.has(id)) || (known.overlooked.includes(id) && lags(id)),
+      (id) => (world.unlisted.has(id) && !this.identified.has(id)) || (known.overlooked.includes(id) && lags(id)),
     );
     const areGiven = this.areMembersGiven(timeline) && known.overlooked.length === 0;
     if (!areGiven) this.inDoubt.add(timeline);
