@@ -11,9 +11,11 @@ export function isAbsent({ neon }: World, timeline: Timeline, id: number): boole
   return !neon.safekeeper(id).disk.has(timeline);
 }
 
-/** The replica is there, but has lost WAL, a vote or its control file. */
+/** The replica is there, but has lost WAL, a vote or its control file, or has commits that a rescue has given up. */
 export function hasGoneBack(world: World, timeline: Timeline, id: number): boolean {
   if (isAbsent(world, timeline, id)) return false;
+  const { log, commit } = world.neon.safekeeper(id).disk.get(timeline)!;
+  if (world.pageserver && !timeline.hasLostCommits && timeline.heldIn(log) < Math.floor(commit)) return true;
   return !world.isIntact(timeline, id) || world.neon.safekeeper(id).isRolledBack(timeline);
 }
 
