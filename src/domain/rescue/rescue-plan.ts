@@ -172,20 +172,36 @@ export function planRescue(input: RescueInput, salt = '', earlier?: EarlierPlan)
 type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;
 
 /** The id binds the timeline, the least that it keeps, and all that is given up. It stays while a plan only gains WAL. */
-function identify({ timeline, members, decision }: RescueInput, plan: Draft, salt: string, earlier?: EarlierPlan) {
+function identify(
+  { timeline, members, replicas, decision }: RescueInput,
+  plan: Draft,
+  salt: string,
+  earlier?: EarlierPlan,
+) {
   const { survivor, absent, deletes, pageserverLsn, lostBranches } = plan;
   const given = [members.sets.join('|'), members.membership.generation, absent.join('+'), deletes.join('+')];
-  const boundAt = (lsn: Lsn) => [salt, survivor, ...given, lostBytesOf({ ...plan, lsn }), pageserverLsn === undefined];
+  const boundAt = (lsn: Lsn, from = survivor) => [
+    salt,
+    from,
+    ...given,
+    lostBytesOf({ ...plan, lsn }),
+    pageserverLsn === undefined,
+  ];
   const hash = (parts: readonly unknown[]) =>
     createHash('sha256').update(parts.join(' ')).digest('hex').slice(0, ID_HEX_DIGITS);
-  const idOf = (keepLsn: Lsn, lsn = plan.lsn) =>
-    hash([...boundAt(lsn), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
+  const idOf = (keepLsn: Lsn, lsn = plan.lsn, from = survivor) =>
+    hash([...boundAt(lsn, from), formatTenantTimelineId(timeline), keepLsn, ...lostBranches]);
   if (earlier === undefined || earlier.keepLsn > plan.lsn) return { id: idOf(plan.lsn), keepLsn: plan.lsn };
   // Release 0.1.1 bound less. A decision that was given for the plan that it has stored still counts.
   const isOfRelease =
     decision?.id === earlier.id && earlier.id === hash(boundAt(plan.lsn)) && lostBranches.length === 0;
+  // Under a writing compute, its replicas take turns in being the most advanced.
+  const writerOf = (id: SafekeeperId | undefined) => replicas.find((each) => each.id === id)?.status?.lastLogTerm;
+  const equals = survivor === undefined ? [survivor] : members.all.filter((id) => writerOf(id) === writerOf(survivor));
   // The gain is either new commits, or a part of the loss.
-  const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) => earlier.id === idOf(earlier.keepLsn, lsn));
+  const hasOnlyGained = [plan.lsn, earlier.keepLsn].some((lsn) =>
+    equals.some((from) => earlier.id === idOf(earlier.keepLsn, lsn, from)),
+  );
   return isOfRelease || hasOnlyGained
     ? { id: earlier.id, keepLsn: earlier.keepLsn }
     : { id: idOf(plan.lsn), keepLsn: plan.lsn };

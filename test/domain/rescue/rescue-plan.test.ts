@@ -205,6 +205,13 @@ test('a decision fits one timeline and the least that it keeps, and lasts while 
   expect(verdicts).toEqual(['Decided', 'Void', 'Void', 'Void']);
 });
 
+test('a decision lasts when another replica of the same compute gets ahead', () => {
+  const planWith = (second: number, earlier?: ReturnType<typeof planRescue>) =>
+    planRescue(situation({ 1: at(2_000), 2: at(second), 3: LOST }).input, '', earlier);
+  const first = planWith(1_900);
+  expect(planWith(2_100, first)).toMatchObject({ id: first.id, survivor: 2n });
+});
+
 test('a decision lasts while its loss shrinks, and not when it grows', () => {
   const { input, plan } = situation(ALL_LOST, { committedLsn: 5_000n });
   const idWith = (committedLsn: bigint) =>
