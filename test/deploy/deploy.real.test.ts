@@ -129,6 +129,8 @@ describe.skipIf(!hasKubectl)('deploy/', () => {
       ['delete', 'safekeeperclusters.safekeeper.dev'],
       ['list', 'secrets'],
       ['create', 'secrets'],
+      ['create', 'configmaps'],
+      ['patch', 'configmaps/coredns'],
       ['delete', 'pods'],
       ['create', 'pods'],
       ['get', 'leases'],
@@ -160,6 +162,8 @@ describe.skipIf(!hasKubectl)('deploy/', () => {
     await expect.poll(found).toBe(TIMELINES.length);
     await kubectl('wait', '-n', 'neon', '--for=condition=Ready', 'skt', '--all', '--timeout=30s');
     await kubectl('wait', '-n', 'neon', '--for=condition=Ready', 'skc/main', '--timeout=30s');
+
+    await expect.poll(() => output('get', 'configmaps', '-n', 'neon')).toContain('safekeeper-operator-ledger-0');
 
     await wipe(1);
     await kubectl('wait', '-n', 'neon', '--for=condition=Ready=False', 'skt', '--all', '--timeout=30s');

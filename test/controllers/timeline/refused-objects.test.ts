@@ -104,3 +104,19 @@ test('a lost disk heals although the API server refuses statuses, events say so,
   expect(healed.status?.history).toMatchObject([{ outcome: 'Recovered', recipient: 2 }]);
   expect(world.pulls()).toHaveLength(1);
 });
+
+test('a lost disk heals although the ledger is refused, and the cluster says so', async () => {
+  const world = new Stage({ timelines: 2 });
+  refuse(world, 'PATCH', /configmaps/, QUOTA);
+  world.createCluster();
+  world.startOperator();
+  await world.untilCluster(
+    'it says why',
+    (skc) => conditionOf(skc, 'RecordsIncomplete')?.message.includes(QUOTA) === true,
+  );
+  world.wipe(2);
+  await world.until('both are pulled', () => world.pulls().length === 2);
+  world.api.react = () => undefined;
+  await world.untilCluster('stored', (skc) => isReady(skc) && conditionOf(skc, 'RecordsIncomplete') === undefined);
+  expect(world.kubernetes.list('configmaps')).toHaveLength(1);
+});
