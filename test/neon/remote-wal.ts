@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseLsn } from '../../src/domain/lsn.ts';
+import { SEGMENT_BYTES } from '../../src/domain/rescue/seed.ts';
 import type { Branch } from './branch.ts';
 import type { History } from './histories.ts';
 import { sleep, until } from './machine.ts';
@@ -13,6 +14,7 @@ import type { Site } from './site.ts';
 
 const A_SEGMENT_OF_WAL =
   "select count(pg_logical_emit_message(true, 'fill', repeat('x', 65536))) from generate_series(1, 260)";
+const A_LONG_RECORD = "select pg_logical_emit_message(true, 'fill', repeat('x', 36 << 20))";
 
 const BEFORE_SEEDS = new Set(['Planned', 'Uploading', 'Probing', 'Replaying']);
 
@@ -53,6 +55,26 @@ async function rescueAll(site: Site): Promise<void> {
 }
 
 export const REMOTE_WAL_HISTORIES: Readonly<Record<string, History>> = {
+  'rescue: remote WAL ends within a long record, whose segments then lie beside a newer partial one': {
+    isRescue: true,
+    needsOperator: true,
+    async play(site) {
+      const { main } = site;
+      main.isWriting = false;
+      await sleep(1);
+      await main.untilIngested();
+      await site.neon.upload();
+      const end = parseLsn(await main.sql(A_LONG_RECORD))!;
+      await until('the uploads', async () => end - parseLsn((await main.replica(1)).backup_lsn)! < SEGMENT_BYTES);
+      for (const id of IDS) site.safekeeper(id).flags = ['--partial-backup-timeout=3s'];
+      await rescueAll(site);
+      main.isWriting = true;
+      await main.start();
+      await commitAndUpload(site, main);
+      await rescueAll(site);
+    },
+  },
+
   'rescue: the node reboots twice, and only partial segments have the newest rows': {
     isRescue: true,
     needsOperator: true,
