@@ -335,6 +335,14 @@ describe('a repair', () => {
       expect([resultWith(new Map()), resultWith(wanted)]).toEqual(['Succeeded', 'Failed']);
     });
 
+    test('has not failed when a rescue takes its next step', () => {
+      const resultAfter = (restarts: number) => {
+        const ofRescue = backoffs!.map((each) => ({ ...each, cause: 'Rescuing', restarts }));
+        return planRepair(recorded(ended, undefined, ofRescue), wanted, 0).backoffs?.[0]?.result;
+      };
+      expect([resultAfter(1), resultAfter(4)]).toEqual([undefined, 'Failed']);
+    });
+
     test('delays no other replica, here or elsewhere', () => {
       expect([next(0, new Map([[1, ['a/b', 'a/c']]])), next(0, new Map([[2, ['a/b']]]))]).toEqual([1, 1]);
     });

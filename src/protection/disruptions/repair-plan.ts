@@ -112,12 +112,16 @@ function backoffAfter({ safekeeper, timelines, cause, restarts }: Repair, nowMs:
   return { safekeeper, timelines: timelines.slice(0, BAD_REPLICAS_MAX), cause, restarts, until };
 }
 
+function isStepOfRescue({ cause, restarts }: RepairBackoff): boolean {
+  return cause === RESCUING && restarts < RESCUE_RESTARTS;
+}
+
 /** A repair has succeeded once its pod is verified. If the same replicas are bad before that, it has not. */
 function withResult(view: ClusterView, backoff: RepairBackoff, wanted: WantedRepairs, nowMs: number): RepairBackoff {
   const { safekeeper, result, until } = backoff;
   const again = wanted.get(safekeeper);
   if (again !== undefined && isSameTrouble(backoff, again)) {
-    if (result === 'Succeeded') return backoff;
+    if (result === 'Succeeded' || isStepOfRescue(backoff)) return backoff;
     if (!GUESSES.has(again.cause) || again.cause !== backoff.cause)
       return { ...backoff, result: 'Failed', until: until ?? formatTimestamp(nowMs) };
     // The pause gives a compute the time to come back.
