@@ -14,6 +14,8 @@ export const GRACE_PERIOD_MIN_MS = 15_000;
 interface Position extends LogPosition {
   /** Monotonic time in ms since when its WAL has ended there. */
   readonly unmovedSinceMs: number;
+  /** Since when it has known a compute, in its present term; undefined while it knows none. */
+  readonly metSinceMs: number | undefined;
   /** Since when a probe has been waiting for the compute's next message; undefined without one. */
   readonly probedSinceMs: number | undefined;
   /** Probes in a row that have not heard the compute. */
@@ -89,7 +91,13 @@ function positionOf(status: ReplicaStatus, earlier: Position | undefined, isBehi
   const probedSinceMs = isProbed(status) ? (earlier?.probedSinceMs ?? nowMs) : undefined;
   const failedProbes = earlier?.failedProbes ?? 0;
   const heard = earlier?.commitLsn === commitLsn && earlier.term === term ? earlier.heard : undefined;
-  return { term, lastLogTerm, flushLsn, commitLsn, unmovedSinceMs, stuckSinceMs, probedSinceMs, failedProbes, heard };
+  const times = { unmovedSinceMs, stuckSinceMs, probedSinceMs, metSinceMs: metSince(status, earlier, nowMs) };
+  return { term, lastLogTerm, flushLsn, commitLsn, ...times, failedProbes, heard };
+}
+
+function metSince({ hasMetCompute, term }: ReplicaStatus, earlier: Position | undefined, nowMs: number) {
+  if (hasMetCompute !== true) return undefined;
+  return (earlier?.term === term ? earlier.metSinceMs : undefined) ?? nowMs;
 }
 
 export function rememberProbe(

@@ -41,6 +41,8 @@ export function resume(input: RescueInput, rescue: Rescue): RescueStep {
   if (elected.length > 0) return awaitWal(input, rescue, elected);
   if (rescue.compute === 'Found') return nameOnAll(input, rescue, present);
   const waitedMs = msInPhase(input, rescue);
+  if (rescue.compute === undefined && mayBeElecting(input, rescue) && waitedMs < RESUME_MS_MAX)
+    return { kind: 'Wait', on: 'Compute' };
   if (rescue.compute === undefined || rescue.compute === 'Foreign')
     return waitedMs < COMPUTE_RECONNECT_MS ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, rescue.compute);
   // Once a member has the fence the election begins, and a second raise would end the compute.
@@ -65,8 +67,10 @@ function awaitWal(input: RescueInput, rescue: Rescue, elected: readonly Present[
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
   const isKnown = rescue.compute === 'Found' || rescue.compute === 'Fenced';
+  // A new compute never sends the lost WAL.
+  const goalLsn = isKnown ? maxLsn(rescue.committedLsn, rescue.lsn) : rescue.lsn;
   const sent = elected.flatMap(({ id, status }) =>
-    status?.compute === 'Streaming' && status.commitLsn >= maxLsn(rescue.committedLsn, rescue.lsn) ? id : [],
+    status?.compute === 'Streaming' && status.commitLsn >= goalLsn ? id : [],
   );
   if (waitedMs >= COMPUTE_RECONNECT_MS && areMajority(sent, members.sets))
     return endWith(input, rescue, isKnown ? 'Resumed' : 'Started');
@@ -143,7 +147,7 @@ export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue>
   )
     return undefined;
   const foreignTerm = rescue.foreignTerm ?? foreignTermOf(input);
-  const found = findCompute(input, rescue);
+  const found = mayBeElecting(input, rescue) ? undefined : findCompute(input, rescue);
   const compute = found === undefined ? rescue.compute : found === foreignTerm ? 'Foreign' : 'Found';
   const writers = [
     ...statuses.map(({ termHistory, lastLogTerm }) => termHistory?.at(-1)?.term ?? lastLogTerm),
@@ -168,6 +172,14 @@ export function findCompute({ observation }: RescueInput, { lsn }: Rescue): Term
   );
   if (met.length === 0 || statuses.some((status) => hasGoneOn(status, { lsn }))) return undefined;
   return met.map(({ term }) => term).reduce(maxTerm);
+}
+
+/** Between its greeting and its election, a new compute looks like the old one. But it needs a majority, and then gets further. */
+function mayBeElecting(input: RescueInput, rescue: Rescue): boolean {
+  const { memory, members, nowMs } = input;
+  const ids = seededOf(input, rescue).map(({ id }) => id);
+  const ages = ids.flatMap((id) => memory.positions.get(id)?.metSinceMs ?? []).map((sinceMs) => nowMs - sinceMs);
+  return areMajority(ids, members.sets) && ages.some((ageMs) => ageMs < COMPUTE_RECONNECT_MS);
 }
 
 /** Undefined when the seed names the writer. One that completes a majority first gets time for an election, whose result must stay. */

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { rescueEntry } from '../../../src/api/rescue.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
+import { EMPTY_MEMORY, remember } from '../../../src/domain/recovery/recovery-memory.ts';
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
 import { beginRescue } from '../../../src/domain/rescue/rescue.ts';
-import { LOST, NOW_MS, SILENT, WALL_MS } from '../../support/domain/observations.ts';
+import { LOST, NOW_MS, observe, SILENT, WALL_MS } from '../../support/domain/observations.ts';
 import { ALL_LOST, type Answers, changed, position, situation, written } from '../../support/domain/rescues.ts';
 
 const SEGMENT = 16 << 20;
@@ -77,6 +78,19 @@ test('only a compute that was taken over makes up for a known loss', () => {
     rescueEntry(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute })!.rescue);
   expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Resumed', walLostBytes: 0 });
   expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
+});
+
+test('a new compute in the middle of its election is not taken for the old one', () => {
+  const voted = changed(written(1_000, [3, 1_000]), { term: 4n, hasMetCompute: true });
+  const answers = { 1: voted, 2: voted, 3: voted };
+  const stored = { phase: 'Resuming', term: 3n, sinceMs: WALL_MS - 5_000 };
+  const stepAfter = (ms: number) =>
+    stepAt(answers, stored, { memory: remember(EMPTY_MEMORY, observe(answers), NOW_MS + 60_000 - ms) });
+  expect(stepAfter(500)).toEqual({ kind: 'Wait', on: 'Compute' });
+  expect(stepAfter(3_000)).toMatchObject({ rescue: { compute: 'Found', term: 4n } });
+  const elected = changed(written(1_100, [3, 1_000], [4, 1_000]), { compute: 'Streaming' });
+  const step = stepAt({ 1: elected, 2: elected, 3: elected }, stored);
+  expect(rescueEntry(step!.rescue)).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
 });
 
 test('a rescue whose compute is stuck ends only where the next one can start', () => {
