@@ -61,7 +61,10 @@ export class RescueChecks {
         yield { kind: 'the pageserver takes another history', detail: name, assuming };
       }
       const isDead = pageserver.cannotServe(timeline);
-      const isRetired = rescueOf(world, timeline)?.phase === 'Retired';
+      // Without an object only the cluster's message counts it.
+      const isRetired = resources.objectOf(timeline)
+        ? rescueOf(world, timeline)?.phase === 'Retired'
+        : isDead && this.areAllDeadRetired();
       if (isRetired && !isDead && !timeline.isGivenUp)
         yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
       timeline.isGivenUp = isRetired;
@@ -84,6 +87,11 @@ export class RescueChecks {
           },
         };
     }
+  }
+
+  private areAllDeadRetired(): boolean {
+    const dead = this.world.neon.liveTimelines.filter((each) => this.pageserver.cannotServe(each));
+    return this.world.resources.describe().includes(` ${dead.length} retired`);
   }
 
   /** A fault may have taken some of what a rescue had to keep. */

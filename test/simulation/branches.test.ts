@@ -1,0 +1,241 @@
+import { beforeEach, expect, test } from 'vitest';
+import { annotations } from '../../src/api/names.ts';
+import { type Hour, hour, TYPICAL } from './hour.ts';
+import { NO_MEMBERSHIP } from './neon/membership.ts';
+import { Postgres } from './neon/postgres.ts';
+import { Timeline } from './neon/timeline.ts';
+
+// "Branches" in docs/internals/safety.md. The first timeline is the ancestor, whose last WAL is given up.
+
+const ONE = { ...TYPICAL, timelines: 1 } as const;
+const UNPROTECTED = { ...ONE, isProtected: false } as const;
+const ALL = [1, 2, 3];
+
+let branchCount = 0;
+beforeEach(() => void (branchCount = 0));
+
+const mainOf = (it: Hour) => it.timelines[0]!;
+
+async function until(it: Hour, holds: () => unknown): Promise<void> {
+  expect(await it.world.within(300, () => Boolean(holds())), it.describe()).toBe(true);
+}
+
+/** Only the pageserver has it, as before its first compute. `start` puts it on the safekeepers. */
+function branchOf({ world, pageserver }: Hour, ancestor: Timeline) {
+  const timeline = new Timeline(100 + branchCount++, ancestor.membership);
+  pageserver.branch(timeline, ancestor);
+  const start = () => {
+    world.neon.timelines.push(timeline);
+    for (const each of world.inService)
+      each.install(timeline, { term: 1, log: timeline.acknowledged, commit: 1, horizon: 1, membership: NO_MEMBERSHIP });
+  };
+  return { timeline, start };
+}
+
+/** A branch in WAL that neither the pageserver's upload nor the backups of the disks have. */
+async function exposedBranch(it: Hour) {
+  it.pageserver.hasRemoteStorage = false;
+  it.pageserver.upload();
+  it.world.backUp();
+  await it.world.pass(40);
+  return branchOf(it, mainOf(it));
+}
+
+async function crash(it: Hour, how: 'Empty' | 'Snapshot' = 'Empty', ids = ALL): Promise<void> {
+  await it.stopComputes();
+  it.strike(ids, how, () => it.pageserver.crash());
+}
+
+async function planned(it: Hour): Promise<void> {
+  await until(it, () => it.entryOf(mainOf(it))?.phase === 'Planned');
+  await it.world.pass(35);
+}
+
+async function rescue(it: Hour): Promise<void> {
+  await planned(it);
+  it.decide([mainOf(it)]);
+  await until(it, () => it.entryOf(mainOf(it))?.phase === 'Done');
+}
+
+/** A new compute writes for longer than the lost WAL was. */
+async function writeOn(it: Hour, seconds = 150): Promise<void> {
+  mainOf(it).compute = new Postgres(it.world.neon, mainOf(it));
+  await it.world.pass(seconds);
+  mainOf(it).compute!.uncommittedMax = 0;
+  await it.world.pass(10);
+  await it.stopComputes();
+}
+
+async function restartWithoutObjects({ world, timelines }: Hour): Promise<void> {
+  await world.pass(60);
+  world.operator.kill();
+  for (const each of timelines) if (world.resources.objectOf(each)) world.resources.deleteObject(each);
+  world.operator.start();
+}
+
+/** The cluster ends as safe, and never counts more than the sound timelines as that. */
+async function expectRetired(it: Hour, count: number): Promise<void> {
+  const { resources } = it.world;
+  const counted = new Set<number>();
+  await it.world.within(150, () => {
+    if (resources.saysSafe) counted.add(resources.status.timelines!.redundant);
+    return false;
+  });
+  expect(resources.status.message, it.describe()).toMatch(new RegExp(`^Safe.* ${count} retired`));
+  expect(Math.max(...counted)).toBe(it.timelines.length - count);
+}
+
+test.each(['All', 'UnderReplicated', 'None'] as const)(
+  'lost branches need no object (inventory.timelines: %s)',
+  (timelines) =>
+    hour(ONE, async (it) => {
+      it.world.resources.edit({ inventory: { timelines } });
+      if (timelines === 'None') it.world.resources.editObject(mainOf(it), {});
+      const earlier = branchOf(it, mainOf(it));
+      it.world.operator.kill();
+      const lost = await exposedBranch(it);
+      const descendant = branchOf(it, lost.timeline);
+      it.world.operator.start();
+      await it.world.pass(20);
+      await crash(it);
+      await rescue(it);
+      await writeOn(it);
+      await restartWithoutObjects(it);
+      await it.world.pass(40);
+      for (const each of [earlier, lost, descendant, branchOf(it, descendant.timeline), branchOf(it, mainOf(it))])
+        each.start();
+      await expectRetired(it, 3);
+    }),
+);
+
+test('a second rescue does not bring back the branch that the first has cut off', () =>
+  hour(ONE, async (it) => {
+    const lost = await exposedBranch(it);
+    await crash(it);
+    await rescue(it);
+    await writeOn(it);
+    it.strike(ALL);
+    await rescue(it);
+    lost.start();
+    await expectRetired(it, 1);
+  }));
+
+test('a branch that is archived during the rescue is in its plan', () =>
+  hour(ONE, async (it) => {
+    const lost = await exposedBranch(it);
+    it.pageserver.archived.add(lost.timeline);
+    await crash(it);
+    await rescue(it);
+    expect(it.entryOf(mainOf(it))!.lostBranches).toEqual([lost.timeline.id]);
+    await writeOn(it);
+    it.pageserver.archived.clear();
+    lost.start();
+    await expectRetired(it, 1);
+  }));
+
+test('a branch that is made between plan and decision is lost in a crash of the pageserver', () =>
+  hour(ONE, async (it) => {
+    const first = await exposedBranch(it);
+    await it.stopComputes();
+    it.strike(ALL);
+    await planned(it);
+    const second = branchOf(it, mainOf(it));
+    it.pageserver.crash();
+    it.decide();
+    await it.world.pass(30);
+    await rescue(it);
+    await writeOn(it);
+    for (const each of [first, second]) each.start();
+    await expectRetired(it, 2);
+  }));
+
+test('the next operator knows a lost branch while the pageserver is down', () =>
+  hour(ONE, async (it) => {
+    const lost = await exposedBranch(it);
+    await crash(it);
+    await rescue(it);
+    it.pageserver.isDown = true;
+    it.world.operator.start();
+    lost.start();
+    await until(it, () => it.entryOf(lost.timeline)?.phase === 'Retired');
+  }));
+
+test.each(['up', 'down'])('force-donor cuts a branch off while the pageserver is %s', (state) =>
+  hour(ONE, async (it) => {
+    const { neon, resources } = it.world;
+    resources.edit({ recovery: { maxLost: '100%', maxUnavailable: '100%' } });
+    mainOf(it).compute!.cutOffFrom = [1];
+    const lost = await exposedBranch(it);
+    it.pageserver.isDown = state === 'down';
+    await crash(it, 'Empty', [2, 3]);
+    await planned(it);
+    const { id, recipient } = resources.objectOf(mainOf(it))!.status!.proposal!;
+    neon.acceptLoss(mainOf(it), neon.safekeeper(1).replica(mainOf(it))!.log);
+    resources.agreed.set(mainOf(it), recipient);
+    resources.annotate(mainOf(it), annotations.forceDonor, id);
+    await until(it, () => neon.holdersOf(mainOf(it)).length === 3);
+    it.world.operator.kill();
+    it.pageserver.isDown = false;
+    await writeOn(it);
+    lost.start();
+    it.world.operator.start();
+    await expectRetired(it, 1);
+  }),
+);
+
+test('a compute begins the ancestor again and writes past the branch point while no operator runs', () =>
+  hour(UNPROTECTED, async (it) => {
+    it.world.operator.kill();
+    const lost = await exposedBranch(it);
+    const point = it.pageserver.of(mainOf(it)).memory;
+    await crash(it);
+    await writeOn(it);
+    expect(it.pageserver.of(mainOf(it)).memory).toBeGreaterThan(point);
+    it.world.operator.start();
+    await rescue(it);
+    lost.start();
+    await expectRetired(it, 1);
+  }));
+
+test.each(['is rescued', 'goes on before the operator', 'goes on after the operator'])(
+  'only a branch point shows that the ancestor went back, which then %s',
+  (what) =>
+    hour(UNPROTECTED, async (it) => {
+      it.world.operator.kill();
+      await it.world.pass(10);
+      const lost = await exposedBranch(it);
+      await crash(it, 'Snapshot');
+      if (what === 'goes on before the operator') await writeOn(it, 8);
+      it.world.operator.start();
+      await planned(it);
+      if (what !== 'is rescued') await writeOn(it);
+      await rescue(it);
+      await writeOn(it);
+      lost.start();
+      await expectRetired(it, 1);
+    }),
+);
+
+test.each([[ALL], [[1, 2]]])(
+  'snapshots of %j take the pageserver past the branch point while no operator runs',
+  (ids) =>
+    hour(UNPROTECTED, async (it) => {
+      const { world, pageserver } = it;
+      const lost = await exposedBranch(it);
+      const point = pageserver.of(mainOf(it)).memory;
+      await world.pass(70);
+      world.operator.kill();
+      await crash(it, 'Snapshot', ids);
+      const intact = world.inService.filter(({ id }) => !ids.includes(id));
+      for (const each of intact) world.deletePod(each);
+      await writeOn(it, 300);
+      expect(pageserver.of(mainOf(it)).memory).toBeGreaterThan(point);
+      for (const each of intact) world.restart(each);
+      world.operator.start();
+      await planned(it);
+      it.decide();
+      await world.pass(60);
+      lost.start();
+      await until(it, () => it.entryOf(lost.timeline)?.phase === 'Retired');
+    }),
+);
