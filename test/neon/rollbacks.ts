@@ -47,7 +47,9 @@ async function rollBack(site: Site, operator: 'Runs' | 'Restarts'): Promise<void
 
   const { rescue } = (await kubernetes.timelineObject(main.timeline)).status;
   say(JSON.stringify(rescue));
-  site.check(rescue.walLostBytes > 0, 'the result states no loss');
+  // A safekeeper uploads its first partial segment at a random time, which may bring all known commits back.
+  const lostBytes = Number(parseLsn(plan.committedLsn)! - parseLsn(rescue.lsn)!);
+  site.check(rescue.walLostBytes >= lostBytes, `the result does not state the loss of ${lostBytes} bytes`);
   for (const id of IDS) site.check(await main.replica(id), `the rescue has ended without safekeeper ${id}`);
   await neon.killPageserver();
   await neon.startPageserver();
