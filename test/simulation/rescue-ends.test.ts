@@ -70,9 +70,9 @@ test('a rescue whose seeds are lost does not end, and asks again', () =>
   }));
 
 /** Its WAL gets past the pageserver's segment. Returns a plan that is a minute old. */
-async function writeAnotherHistory(it: Hour, how: 'Empty' | 'Snapshot') {
+async function writeAnotherHistory(it: Hour) {
   await it.stopComputes();
-  it.strike(ALL, how);
+  it.strike(ALL, 'Snapshot');
   await it.untilPlanned();
   await it.restartComputes(120);
   const plan = entryOf(it)!;
@@ -83,7 +83,11 @@ async function writeAnotherHistory(it: Hour, how: 'Empty' | 'Snapshot') {
 
 test('a decision takes effect under a compute that writes another history, whose segments are not replayed', () =>
   hour({ ...ONE, isProtected: false }, async (it) => {
-    const { decision, lsn } = await writeAnotherHistory(it, 'Empty');
+    // A snapshot within a term, so that the next compute's term shows the fork.
+    it.world.backUp();
+    await it.world.pass(70);
+    const { decision, lsn, foreignTerm } = await writeAnotherHistory(it);
+    expect(foreignTerm).toBeDefined();
     it.world.resources.annotate(it.timelines[0]!, annotations.rescue, decision!);
     await untilPhase(it, 'Done');
     expect(entryOf(it)?.lsn).toBe(lsn);
@@ -91,5 +95,5 @@ test('a decision takes effect under a compute that writes another history, whose
 
 test('a refused plan keeps its id while a compute writes WAL that the pageserver does not take', () =>
   hour({ ...ONE, isProtected: false }, async (it) => {
-    expect((await writeAnotherHistory(it, 'Snapshot')).refusal).toBe('WalBehindGap');
+    expect((await writeAnotherHistory(it)).refusal).toBe('WalBehindGap');
   }));
