@@ -113,7 +113,7 @@ export const rescueSchema = z
       .optional(),
     wasAtRest: flag()
       .describe(
-        'Set in a plan if the operator has read a quorum shortly before the loss, and a pageserver that has run since has no later WAL.',
+        'Set in a plan if the operator has read an idle quorum shortly before the loss, and a pageserver that has run since has no later WAL.',
       )
       .optional(),
     restarts: ids().describe('Members whose pod the plan restarts.').optional(),

@@ -10,7 +10,7 @@ import {
   type Positions,
   type MemberFacts,
 } from '../../domain/replicas/timeline-facts.ts';
-import type { QuorumRead } from '../../domain/rescue/last-commits.ts';
+import type { Rest } from '../../domain/rescue/last-commits.ts';
 import type { TimelineName } from '../../recovery/access/timeline-names.ts';
 import { type Losses, NO_LOSSES } from './losses.ts';
 import type { LedgerEntry } from '../../api/ledger.ts';
@@ -58,7 +58,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   private lastCutAtMs: number | undefined;
   private lastVerdict: TimelineVerdict | undefined;
   private lastReadAtMs = Number.NEGATIVE_INFINITY;
-  private quorumReadAtMs: number | undefined;
+  private restedAtMs: number | undefined;
   private voidedAtMs: number | undefined;
 
   constructor(name: TimelineName, isInherited: boolean, observer: RecordObserver) {
@@ -111,9 +111,9 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
     return this.lastReadAtMs;
   }
 
-  /** Undefined once fewer replicas have shown a later commit. */
-  get quorumRead(): QuorumRead | undefined {
-    const [atMs, endLsn] = [this.quorumReadAtMs, this.positions.baseline?.endLsn];
+  /** Undefined once a replica has shown a later commit. */
+  get lastRest(): Rest | undefined {
+    const [atMs, endLsn] = [this.restedAtMs, this.positions.baseline?.endLsn];
     return atMs === undefined || endLsn === undefined ? undefined : { atMs, endLsn };
   }
 
@@ -182,8 +182,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   /** `atMs` is wall time. */
-  noteQuorumRead(atMs: number | undefined): void {
-    this.quorumReadAtMs = atMs;
+  noteRest(atMs: number | undefined): void {
+    this.restedAtMs = atMs;
   }
 
   judge(verdict: TimelineVerdict, readAtMs: number): void {

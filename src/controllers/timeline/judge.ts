@@ -28,6 +28,7 @@ import type { Acted, Judged, Observed } from './steps.ts';
 
 /** In a larger cluster an object for every idle timeline with unknown members would be too much. */
 const UNKNOWN_SHOWN_MAX = 1_000;
+const IDLE_MS_MIN = 30_000;
 
 /** Puts what a reconcile has found into the table, before anything is written: no decision waits for the API server. */
 export function judge(observed: Observed, acted: Acted): Judged {
@@ -42,7 +43,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
   const memberFacts = { ...learned, holders, ...replacement };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
-  followQuorum(observed, planned);
+  followRest(observed, planned);
   const { positions } = record;
   record.learn({ memberFacts, losses, positions: learnPositions(positions, planned, clock.wallTimeMs()) });
   if (rescuing?.baseline !== undefined) record.beginAnew(rescuing.baseline);
@@ -65,10 +66,13 @@ export function judge(observed: Observed, acted: Acted): Judged {
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
 }
 
-function followQuorum({ record, clock }: Observed, { members, replicas, baseline }: Planned): void {
-  if (members !== undefined && hasWitnessBound(members, witnessesOf(replicas)))
-    record.noteQuorumRead(clock.wallTimeMs());
-  else if (baseline?.endLsn !== record.quorumRead?.endLsn) record.noteQuorumRead(undefined);
+/** A quorum shows rest if it has no compute, or one that has written nothing for a while. Any later commit ends that. */
+function followRest({ record, clock, readAtMs }: Observed, { members, replicas, baseline }: Planned): void {
+  const witnesses = witnessesOf(replicas);
+  const hasQuorum = members !== undefined && hasWitnessBound(members, witnesses);
+  if (hasQuorum && !witnesses.some(isConnected)) return record.noteRest(clock.wallTimeMs());
+  if (baseline?.endLsn !== record.positions.baseline?.endLsn) return record.noteRest(undefined);
+  if (hasQuorum && readAtMs - record.readAtMs >= IDLE_MS_MIN) record.noteRest(clock.wallTimeMs());
 }
 
 /** Sound replicas do not make a timeline safe while a branch point is in doubt. */

@@ -94,7 +94,9 @@ export function historyOf(log: Log, termCount = TERMS_MAX): History {
   const writers = termHistory.filter(({ lsn }, at) => lsn < endLsn && termHistory[at + 1]?.lsn !== lsn);
   // A replica that lags may have learned the commit from a leader whose term begins behind its end.
   const term = termHistory.at(-1)?.term ?? lastLogTerm;
-  return { startLsn: timelineStartLsn, endLsn, term, terms: writers.slice(-termCount) };
+  // An old replica keeps its start when a compute that was elected on a seed takes it over.
+  const startLsn = beginsLater(log, { startLsn: timelineStartLsn }) ? beginOf(log) : timelineStartLsn;
+  return { startLsn, endLsn, term, terms: writers.slice(-termCount) };
 }
 
 /** Of logs that contradict each other the pageserver follows the one that began last. Then Raft's order counts. */
@@ -105,7 +107,7 @@ export function latestOf<Each extends Log>(logs: readonly Each[]): Each | undefi
 }
 
 /** Whether a compute has begun the timeline again, at the position that the pageserver had then. */
-export function beginsLater(log: Log, { startLsn }: History): boolean {
+export function beginsLater(log: Log, { startLsn }: Pick<History, 'startLsn'>): boolean {
   return startLsn !== INVALID_LSN && beginOf(log) > startLsn + PAGE_HEADER_BYTES_MAX;
 }
 

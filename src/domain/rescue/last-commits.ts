@@ -5,8 +5,8 @@ import { type RescueInput, type RescuePlan, showsCompute } from './rescue-plan.t
 // "The last commits" in docs/internals/safety.md. The record is always older than the loss, so a plan that keeps all of it may
 // still give commits up.
 
-/** The last read of enough witnesses to show every commit. */
-export interface QuorumRead {
+/** The last read of a quorum that nobody was writing to. */
+export interface Rest {
   /** Wall time. */
   readonly atMs: number;
   readonly endLsn: Lsn;
@@ -14,7 +14,7 @@ export interface QuorumRead {
 
 export interface Watch {
   /** By this process: a stored time does not show that anybody has watched since. */
-  readonly lastRead: QuorumRead | undefined;
+  readonly lastRead: Rest | undefined;
   /** Time in ms in which every timeline is read once. */
   readonly roundMs: number;
   readonly pageserverStartedMs: number;

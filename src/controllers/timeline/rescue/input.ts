@@ -134,7 +134,7 @@ export function judgeRest(
   const restedAt = rescue?.wasAtRest === true ? parseLsn(rescue.committedLsn) : undefined;
   if (restedAt !== undefined) return showsNothingAfter(plan, restedAt);
   return wasAtRest(plan, {
-    lastRead: record.quorumRead,
+    lastRead: record.lastRest,
     roundMs: cluster.schedule.intervalMs,
     pageserverStartedMs: Date.parse(pageserverStarted),
     wallTimeMs: clock.wallTimeMs(),
