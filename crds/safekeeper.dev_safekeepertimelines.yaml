@@ -1046,8 +1046,8 @@ spec:
                       minimum: 0
                       type: integer
                     wasAtRest:
-                      description: Set in a plan if the operator has read a quorum shortly before the loss, and a pageserver that has run
-                        since has no later WAL.
+                      description: Set in a plan if the operator has read an idle quorum shortly before the loss, and a pageserver that has
+                        run since has no later WAL.
                       type: boolean
                   required:
                     - id
