@@ -87,7 +87,11 @@ export function* unfinishedRescues(world: World, knowledge: Knowledge): Generato
       timeline.members.some((id) => world.retired.has(id));
     if (isBeyondHelp) continue;
     if (isUnderWay(entry)) yield found('a rescue does not end');
-    else if (entry?.phase === 'Planned') yield found('a plan is not carried out');
+    else if (
+      entry?.phase === 'Planned' ||
+      (entry?.phase === 'Abandoned' && resources.describe(timeline).startsWith('Rescuing'))
+    )
+      yield found('a plan is not carried out');
     else if (/^(QuorumLost|AllReplicasLost)/.test(resources.objectOf(timeline)?.status?.state ?? ''))
       yield found('a lost quorum gets no plan');
   }

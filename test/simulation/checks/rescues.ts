@@ -37,6 +37,7 @@ export class RescueChecks {
   private readonly knowledge: Knowledge;
   private readonly shown = new Map<Timeline, RescueEntry>();
   private readonly decided = new Map<Timeline, Decided>();
+  private readonly corrupted = new Set<Timeline>();
   private readonly failures: Finding[] = [];
   private faultAtMs = -Infinity;
 
@@ -56,8 +57,11 @@ export class RescueChecks {
     yield* this.failures.splice(0);
     for (const timeline of neon.liveTimelines) {
       const { name } = timeline;
-      if (pageserver.corrupted.has(timeline)) {
-        const assuming = { 'No vote without history': !timeline.hasEverForked };
+      if (pageserver.corrupted.has(timeline) && !this.corrupted.has(timeline)) {
+        this.corrupted.add(timeline);
+        const assuming = {
+          'No vote without history': !timeline.hasEverForked || isUnderWay(rescueOf(world, timeline)),
+        };
         yield { kind: 'the pageserver takes another history', detail: name, assuming };
       }
       const isDead = pageserver.cannotServe(timeline);
