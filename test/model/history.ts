@@ -78,7 +78,7 @@ function check(bounds: Bounds, { record, hasRolledBack }: State, member: Member)
   const committed = record.records.slice(0, record.commit);
   const differing = committed.findIndex((writer, at) => member.records[at] !== writer);
   const shared = differing < 0 ? committed.length : differing;
-  // The assumption "A term has one leader" in docs/internals/safety.md.
+  // The assumption "No vote without history" in docs/internals/safety.md.
   const writerOf = ({ terms }: Member) => terms.findLast(([, start]) => start <= shared)?.join();
   if (shared < Math.min(member.records.length, committed.length) && writerOf(member) === writerOf(record))
     return undefined;

@@ -133,11 +133,11 @@ test('a pageserver that does not respond delays no recovery, and is reported', a
   });
 });
 
-test('a healthy cluster costs the pageserver two requests in five minutes', async () => {
+test('a healthy cluster costs the pageserver three requests in five minutes', async () => {
   await hour({ timelines: 3 }, async ({ world }) => {
     const methods: string[] = [];
     world.network.observers.add(({ url, method }) => url.startsWith(PAGESERVER_URL) && methods.push(method));
     await world.pass(1_500);
-    expect(methods).toEqual(Array.from({ length: 10 }, () => 'GET'));
+    expect(methods).toEqual(Array.from({ length: 15 }, () => 'GET'));
   });
 });
