@@ -168,7 +168,7 @@ export const MUTANTS: Readonly<Record<string, Mutant>> = {
   'An empty disk waits': {
     edits: [
       stub('start/start-rule', 'knowsWhatIsOwed', 'true'),
-      ['restore/placement.ts', 'roster.timelines ?? []', '[]'],
+      ['restore/told.ts', 'if (id === undefined) return;', 'return;'],
     ],
     fails: VOTES,
     needs: ['stop', 'wipeTwo'],
