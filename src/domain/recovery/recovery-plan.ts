@@ -91,12 +91,7 @@ export function planRecovery(given: PlanInput): Planned {
   const { members } = resolution;
   const byRecord = judgeMembers(input, members);
   const logs = byRecord.flatMap(({ status }) => status ?? []);
-  const conflict = findConflict(
-    input.baseline,
-    logs,
-    hasWitnessBound(members, witnessesOf(byRecord)),
-    input.wallTimeMs,
-  );
+  const conflict = findConflict(input.baseline, logs, hasWitnessBound(members, witnessesOf(byRecord)), input);
   if (conflict !== undefined) return planRecovery({ ...input, baseline: conflict });
   const judged = extendBaseline(input.baseline, byRecord, input.wallTimeMs);
   const replicas = nameNotArrived(members, judged.replicas);

@@ -11,12 +11,13 @@ import { type Fork, forkBetween, forkFrom, hasWal, type Log, relate, writerAt } 
 /**
  * The record cut back to a conflict that these logs show, if nobody has decided it. A later history that the record exposes by
  * itself is only hollow: its electors leave no quorum. Should there be one all the same, `mayRepair` makes that a conflict too.
+ * So does a pageserver that stands at its end, short of the other's.
  */
 export function findConflict(
   known: Baseline | undefined,
   all: readonly Log[],
   mayRepair: boolean,
-  wallTimeMs: number,
+  { wallTimeMs, ingested }: { readonly wallTimeMs: number; readonly ingested?: Ingested | undefined },
 ): Baseline | undefined {
   if (known?.conflict !== undefined || known?.replacedBytes !== undefined) return undefined;
   const logs = all.filter(hasWal);
@@ -26,10 +27,23 @@ export function findConflict(
     const fork =
       fitting.flatMap((each) => forkBetween(each, log) ?? [])[0] ?? (isExposed ? exactFork(known, log) : undefined);
     if (fork === undefined || isDecided(known, fork, isExposed)) continue;
-    if (isExposed && fork.other.term > fork.own.term && !mayRepair) continue;
+    if (isExposed && fork.other.term > fork.own.term && !mayRepair && !isFollowed(log, fork, ingested)) continue;
     return cutBack({ ...(known ?? baselineFrom(log, 0)), readAtMs: wallTimeMs }, fork, [log, ...logs]);
   }
   return undefined;
+}
+
+function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Ingested | undefined): boolean {
+  const position = ingested?.highestLsn ?? INVALID_LSN;
+  return commitLsn <= position && position <= flushLsn && position < own.lsn;
+}
+
+/** Whether a pageserver that has not taken all commits of the survivor may have those of another of these logs instead. */
+export function mayFollowAnother(survivor: Log, logs: readonly Log[], { highestLsn }: Ingested): boolean {
+  return (
+    highestLsn < survivor.commitLsn &&
+    logs.some((log) => highestLsn <= log.flushLsn && (forkBetween(survivor, log)?.lsn ?? highestLsn) < highestLsn)
+  );
 }
 
 /** Before its first term, a record does not know where a log has left it. */

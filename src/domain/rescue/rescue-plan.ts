@@ -9,6 +9,7 @@ import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
+import { mayFollowAnother } from '../replicas/conflict.ts';
 import { beginsEarlier, hasWal, relate, soundEnd } from '../replicas/history.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
@@ -278,7 +279,10 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
       pageserver.kind === 'Position' ? reachesPageserver({ ...status, flushLsn }, pageserver) : isWitness(replica);
     return fits && status.flushLsn !== INVALID_LSN ? [{ ...status, id }] : [];
   });
-  return mostAdvanced(usable)[0];
+  const [best] = mostAdvanced(usable);
+  if (best === undefined || pageserver.kind !== 'Position' || baseline?.replacedBytes !== undefined) return best;
+  const logs = replicas.flatMap(({ status }) => status ?? []);
+  return mayFollowAnother(best, logs, pageserver) ? undefined : best;
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   written,
   TIMELINE,
 } from '../../support/domain/rescues.ts';
+import { proposeHistory } from '../../../src/domain/replicas/conflict.ts';
 
 const isDecided = (plan, text: string) => judgeDecision(TIMELINE, plan, parseDecision(text)) === 'Decided';
 
@@ -302,4 +303,18 @@ test('no donor behind the pageserver is proposed, though a replica that does not
   const { planned, plan } = situation({ 1: at(800), 2: at(1_200), 3: LOST }, { recorded });
   expect(planned.plan).toMatchObject({ reason: 'QuorumLost', proposal: undefined });
   expect(plan.survivor).toBe(2n);
+});
+
+test.each([
+  ['at the end of the recorded one', 2_000n, 3n],
+  ['at the end of the other', 1_500n, 1n],
+  ['within both', 1_000n, undefined],
+])('the survivor of two histories, when the pageserver stands %s', (_, lsn, survivor) => {
+  const [recorded, other] = [written(2_000, [3, 1]), written(1_500, [3, 1], [4, 800])];
+  const { input } = situation(
+    { 1: other, 2: other, 3: recorded },
+    { pageserver: position(lsn), baseline: recordOf(recorded) },
+  );
+  const baseline = proposeHistory(input.baseline, [other.status, recorded.status], position(lsn));
+  expect(planRescue({ ...input, baseline }).survivor).toBe(survivor);
 });
