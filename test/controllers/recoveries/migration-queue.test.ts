@@ -7,6 +7,7 @@ import { Executor } from '../../../src/controllers/timeline/executor.ts';
 import { type Migration, MIGRATIONS_MAX } from '../../../src/domain/members/migration.ts';
 import type { ObjectKey } from '../../../src/kube/object.ts';
 import { id, ids } from '../../support/domain/observations.ts';
+import { NO_BRANCH_FACTS } from '../../../src/domain/rescue/branch-facts.ts';
 
 const TIMELINE = { tenantId: 'a', timelineId: 'b' } as never;
 const MIGRATION: Migration = {
@@ -79,11 +80,18 @@ test('a timeline that needs no migration any more leaves the queue, even if its 
   const { migrations } = newMigrations();
   for (let each = 0; each < MIGRATIONS_MAX; each++) expect(migrations.mayStart(key(each), false)).toBe(true);
   expect(migrations.mayStart(key('next'), false)).toBe(false);
-  const cluster = { migrations, admission: { withdraw: () => undefined } };
+  const cluster = { migrations, admission: { withdraw: () => undefined }, timelines: { withBranchFacts: () => [] } };
   const executor = new Executor({} as never);
   for (let each = 0; each < MIGRATIONS_MAX; each++)
     await executor.act(
-      { key: key(each), cluster, timeline: TIMELINE, tracking: {}, status: {} } as never,
+      {
+        key: key(each),
+        cluster,
+        timeline: TIMELINE,
+        record: { branches: NO_BRANCH_FACTS },
+        tracking: {},
+        status: {},
+      } as never,
       { actions: [], planned: { plan: { kind: 'Settled' }, replicas: [] } } as never,
       new AbortController().signal,
     );

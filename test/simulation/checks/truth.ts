@@ -16,6 +16,8 @@ export function hasGoneBack(world: World, timeline: Timeline, id: number): boole
   if (isAbsent(world, timeline, id)) return false;
   const { log, commit } = world.neon.safekeeper(id).disk.get(timeline)!;
   if (world.pageserver && !timeline.hasLostCommits && timeline.heldIn(log) < Math.floor(commit)) return true;
+  // Only a pageserver has what lies before the start of a log.
+  if (!world.pageserver && (log.history[0]?.start ?? 0) > 0) return true;
   return !world.isIntact(timeline, id) || world.neon.safekeeper(id).isRolledBack(timeline);
 }
 
