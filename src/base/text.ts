@@ -73,7 +73,7 @@ export function escapeControls(text: string): string {
 
 /** Quotes a word for a shell if necessary, so that a printed command works as it is. */
 export function shellWord(text: string): string {
-  return /^[\w./:@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
+  return /^[\w./:@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** The words of a printed command. Quoted ones stay whole. */

@@ -1,0 +1,165 @@
+import { shellWord } from '../base/text.ts';
+import type { TenantTimelineId } from './ids.ts';
+
+// Every command that the product advises is written here.
+
+/** What a person should do. */
+export interface Advice {
+  /** One or more sentences, without the last full stop. */
+  readonly text: string;
+  /** The command for the last sentence. */
+  readonly action?: Action | undefined;
+}
+
+/** A command, without the names that its {@link Address} has. */
+export type Action = Verb | KubectlAction | OtherAction;
+
+type Verb =
+  /** Advise a restart only where `blockersOf` allows it. `safekeeper` is an id, or the name of a pod. */
+  | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
+  | { readonly kind: 'Replace'; readonly safekeeper: number; readonly by: number }
+  | { readonly kind: 'Rescue'; readonly gone?: readonly number[] }
+  | { readonly kind: 'Resume'; readonly of: 'Cluster' | 'Timeline' }
+  | { readonly kind: 'ApproveAll'; readonly selector: string }
+  | { readonly kind: 'RescueTimeline' | 'CancelRescue' | 'Approve' | 'ForceDonor' | 'ShowTimeline' }
+  | { readonly kind: 'Status' | 'Watch' | 'Check' | 'PrintPatches' };
+
+type KubectlAction =
+  | { readonly kind: 'SetCluster' | 'SetTimeline'; readonly spec: object }
+  | { readonly kind: 'AnnotateTimeline'; readonly key: string; readonly value: string }
+  | { readonly kind: 'DeleteObject' | 'DescribeCluster' | 'DescribeWorkloads' | 'ListPods' }
+  | { readonly kind: 'DeleteObjects'; readonly selector: string }
+  | { readonly kind: 'ShowSetting'; readonly field: string }
+  | { readonly kind: 'DeletePod'; readonly pod: string }
+  | { readonly kind: 'Logs'; readonly pod: string; readonly container?: string }
+  | { readonly kind: 'CreateToken'; readonly secret: string };
+
+type OtherAction =
+  | { readonly kind: 'Protect' | 'ListOperators' }
+  | { readonly kind: 'Uncordon'; readonly nodes: readonly string[] }
+  | { readonly kind: 'DeleteVolume'; readonly volume: string }
+  | { readonly kind: 'Exec'; readonly pod: string; readonly container: string; readonly words: readonly string[] }
+  | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
+  /** To Neon's API, below the path of the timeline. The advice's text says who gets it. */
+  | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
+
+/** What a command is about, and how its reader reaches the API server. */
+export interface Address {
+  /** Undefined for the namespace of the reader's context. */
+  readonly namespace: string | undefined;
+  /** Name of the SafekeeperCluster. */
+  readonly cluster?: string | undefined;
+  /** Name of the SafekeeperTimeline. */
+  readonly object?: string | undefined;
+  readonly timeline?: TenantTimelineId | undefined;
+  /** By default `kubectl safekeepers`. */
+  readonly program?: string | undefined;
+  /** ` --context prod` */
+  readonly connectionArguments?: string | undefined;
+}
+
+/** For messages: "Uncordon the node: `kubectl uncordon node-3`." */
+export function describeAdvice({ text, action }: Advice, address: Address): string {
+  return action === undefined ? `${text}.` : `${text}: \`${commandOf(action, address)}\`.`;
+}
+
+/** One line for a shell. */
+// oxlint-disable-next-line complexity
+export function commandOf(action: Action, address: Address): string {
+  const { namespace, cluster, object, timeline, program = 'kubectl safekeepers', connectionArguments = '' } = address;
+  const line = (start: string, words: Words) => `${start} ${quote(words)}${connectionArguments}`;
+  const own = (...words: Words) => line(program, words);
+  const kubectl = (...words: Words) => line('kubectl', words);
+  const inNamespace = flag('-n', namespace);
+  const inCluster = [...inNamespace, ...flag('--cluster', cluster)];
+  const patch = (spec: object) => [...inNamespace, '--type=merge', '-p', JSON.stringify({ spec })];
+  switch (action.kind) {
+    case 'Repair':
+      return own('repair', action.safekeeper, action.newDisk === true ? '--new-disk' : undefined, ...inCluster);
+    case 'Replace':
+      return own('replace', action.safekeeper, '--by', action.by, ...inCluster);
+    case 'Rescue':
+      return own('rescue', ...inNamespace, ...(action.gone ?? []).flatMap((id) => ['--gone', id]));
+    case 'RescueTimeline':
+      return own('rescue', object, ...inNamespace);
+    case 'CancelRescue':
+      return own('rescue', `skt/${object}`, ...inNamespace, '--cancel');
+    case 'Approve':
+      return own('approve', object, ...inNamespace);
+    case 'ApproveAll':
+      return own('approve', '-l', action.selector, ...inNamespace);
+    case 'ForceDonor':
+      return own('force-donor', object, ...inNamespace);
+    case 'Resume':
+      return own('resume', action.of === 'Cluster' ? `skc/${cluster}` : `skt/${object}`, ...inNamespace);
+    case 'ShowTimeline':
+      return own('status', `skt/${object}`, ...inNamespace);
+    case 'Status':
+      return own('status', ...inNamespace);
+    case 'Watch':
+      return own(...inNamespace, '--watch');
+    case 'Check':
+      return own('check', ...inNamespace);
+    case 'PrintPatches':
+      return own('check', ...inNamespace, '--patch');
+    case 'Protect':
+      return `${own('check', ...inNamespace)} | ${kubectl('apply', '-f', '-')}`;
+    case 'SetCluster':
+      return kubectl('patch', 'skc', cluster, ...patch(action.spec));
+    case 'SetTimeline':
+      return kubectl('patch', 'skt', object, ...patch(action.spec));
+    case 'AnnotateTimeline':
+      return kubectl('annotate', '--overwrite', 'skt', object, ...inNamespace, `${action.key}=${action.value}`);
+    case 'DeleteObject':
+      return kubectl('delete', ...inNamespace, 'skt', object);
+    case 'DeleteObjects':
+      return kubectl('delete', ...inNamespace, 'skt', '-l', action.selector);
+    case 'DescribeCluster':
+      return kubectl('describe', 'skc', cluster, ...inNamespace);
+    case 'ShowSetting':
+      return kubectl('get', 'skc', cluster, ...inNamespace, '-o', `jsonpath={.spec.${action.field}}`);
+    case 'DescribeWorkloads':
+      return kubectl('describe', 'deployments,pods', ...inNamespace);
+    case 'ListPods':
+      return kubectl('get', 'pods', '-o', 'wide', ...inNamespace);
+    case 'ListOperators':
+      return kubectl('get', 'pods', '-A', '-l', 'app.kubernetes.io/name=safekeeper-operator');
+    case 'DeletePod':
+      return kubectl('delete', 'pod', action.pod, ...inNamespace);
+    case 'Logs':
+      return kubectl('logs', action.pod, ...flag('-c', action.container), ...inNamespace);
+    case 'Exec':
+      return `${kubectl('exec', ...inNamespace, action.pod, '-c', action.container)} -- ${quote(action.words)}`;
+    case 'Uncordon':
+      return kubectl('uncordon', ...action.nodes);
+    case 'DeleteVolume':
+      return kubectl('delete', 'pv', action.volume);
+    case 'CreateToken':
+      return kubectl('create', 'secret', 'generic', action.secret, ...inNamespace, '--from-file=token');
+    case 'CopyPullSecret':
+      return [
+        kubectl('get', 'secret', action.secret, '-n', action.from, '-o', 'jsonpath={.data.\\.dockerconfigjson}'),
+        'base64 -d',
+        kubectl(
+          'create',
+          'secret',
+          'docker-registry',
+          action.secret,
+          ...inNamespace,
+          '--from-file=.dockerconfigjson=/dev/stdin',
+        ),
+      ].join(' | ');
+    case 'Request':
+      return `${action.method} /v1/tenant/${timeline?.tenantId}/timeline/${timeline?.timelineId}${action.rest}`;
+  }
+}
+
+type Words = ReadonlyArray<string | number | undefined>;
+
+function quote(words: Words): string {
+  return words.flatMap((word) => (word === undefined ? [] : shellWord(String(word)))).join(' ');
+}
+
+function flag(name: string, value: string | undefined): string[] {
+  return value === undefined ? [] : [name, value];
+}
