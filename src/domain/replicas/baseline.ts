@@ -135,7 +135,12 @@ export function extendBaseline(
   replicas: readonly Replica[],
   wallTimeMs: number,
 ): { readonly baseline: Baseline | undefined; readonly replicas: readonly Replica[] } {
-  const logs = replicas.flatMap((replica) => (isWitness(replica) ? replica.status : []));
+  // A history that waits to be accepted has no witness, but its commits can be lost like any others.
+  const isFollowed = (log: Log) =>
+    known?.replacedBytes !== undefined && hasWal(log) && relate(known, log).kind === 'Extension';
+  const logs = replicas.flatMap(({ state, status }) =>
+    status !== undefined && (state === 'Present' || isFollowed(status)) ? status : [],
+  );
   const latest = latestOf(logs);
   if (latest === undefined) return { baseline: known, replicas };
   const agreed = historyOf(latest);
@@ -201,12 +206,12 @@ export function acceptLog(known: Baseline | undefined, log: Log, wallTimeMs: num
 
 /**
  * Safekeepers take each other's `peer_horizon_lsn` from the broker, also that of a disk from before a rescue. Where no replica of
- * the new history reaches it, it is one of the old history.
+ * the new history has committed that far, it is one of the old history.
  */
 export function withoutOldHorizons(baseline: Baseline | undefined, observation: Observation): Observation {
   if (baseline?.rescue === undefined) return observation;
   const ends = [...observation.values()].flatMap(({ answer }) =>
-    answer.kind === 'Status' && relate(baseline, answer.status).kind !== 'Other' ? answer.status.flushLsn : [],
+    answer.kind === 'Status' && relate(baseline, answer.status).kind !== 'Other' ? answer.status.commitLsn : [],
   );
   const furthest = ends.reduce(maxLsn, baseline.endLsn);
   const clean = (status: ReplicaStatus) =>

@@ -104,7 +104,8 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
   const mayReach = ({ state, status }: Replica) =>
     status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
   const isAnyLeft = replicas.some(mayReach);
-  if (isAnyLeft && replicas.filter(isBehind).length < witnessBound(replicas.length)) return replicas;
+  // One that is hollow already may have been of that majority, and then says nothing against the others.
+  if (isAnyLeft && replicas.filter(isWitness).filter(isBehind).length < witnessBound(replicas.length)) return replicas;
   return replicas.map((replica) => {
     const message = isWitness(replica) ? describeMisfit(replica.status, ingested) : undefined;
     return message === undefined || (isAnyLeft && !isBehind(replica))

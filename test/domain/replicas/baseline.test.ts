@@ -165,3 +165,27 @@ test.each([
 ])('a decision at %i gives up only what had left the history by then', (decidedLsn, states) => {
   expect(statesOf({ 1: LEVEL, 2: LEVEL, 3: written(850, [3, 1]) }, { ...RECORD, decidedLsn })).toBe(states);
 });
+
+test('beside a disk that went back, a replica behind the pageserver may merely lag', () => {
+  const statesWith = (endLsn: number) => {
+    const answers = { 1: written(endLsn, [3, 1]), 2: written(990, [3, 1]), 3: written(1_000, [3, 1]) };
+    const { replicas } = planRecovery(planInput(answers, { baseline, ingested: position(1_000n) }));
+    return replicas.map(({ state }) => state).join();
+  };
+  expect(statesWith(700)).toBe('Hollow,Present,Present');
+  expect(statesWith(990)).toBe('Hollow,Hollow,Present');
+});
+
+test('an uncommitted tail does not make a horizon from before a rescue count', () => {
+  const tail = changed(written(5_000, [3, 1]), { commitLsn: 800n, peerHorizonLsn: 2_000n });
+  const answers = { 1: written(900, [3, 1], [4, 800]), 2: tail, 3: LOST };
+  expect(statesOf(answers, { ...baseline, rescue: 'a'.repeat(12) })).toBe('Present,Present,Lost');
+});
+
+test('the record follows the commits of a history that nobody has accepted yet', () => {
+  const further = written(2_000, [3, 1]);
+  const planned = planRecovery(
+    planInput({ 1: further, 2: further, 3: further }, { baseline: { ...baseline, replacedBytes: 5n } }),
+  );
+  expect(planned).toMatchObject({ plan: { reason: 'QuorumLost' }, baseline: { endLsn: 2_000n, replacedBytes: 5n } });
+});
