@@ -74,8 +74,18 @@ const reportSchema = z.object({
   restored: count(),
   bytes: count(),
   quarantine: z.object({ entries: count(), bytes: count() }).optional(),
-  /** `timelines` has the ids of the first ones. `isManaged`: the container reads a roster, so the operator may restart it. */
-  sealed: z.object({ count: count(), timelines: z.array(z.string()), isManaged: z.boolean() }).optional(),
+  /**
+   * `timelines` has the ids of the first ones, and `ends` the LSNs at which their replicas in quarantine end. `isManaged`: the container
+   * reads a roster, so the operator may restart it.
+   */
+  sealed: z
+    .object({
+      count: count(),
+      timelines: z.array(z.string()),
+      ends: z.array(z.string()).optional(),
+      isManaged: z.boolean(),
+    })
+    .optional(),
   /** Why it has left `count` timelines incomplete, or has ended with an error. `timelines` has the ids of the first ones. */
   failure: z
     .object({ reason: z.string(), message: message(), count: count(), timelines: z.array(z.string()) })

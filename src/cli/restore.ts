@@ -116,7 +116,7 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
       hasDisk: claims?.hasDisk,
       ownAddress: ownUrl === undefined ? undefined : { url: ownUrl, ...(await openIncoming(ownTls, log)).server },
       onPartial: flags.onPartial,
-      onSealed: (ids) => report.setSealed(ids, placement.options.readTold !== undefined),
+      onSealed: (seals) => report.setSealed(seals, placement.options.readTold !== undefined),
       onFailure: report.setFailure,
       startCommand: startCommand(dataDirectory, process.env),
       storageController:

@@ -16,6 +16,7 @@ import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { PeerServerAddress } from './peer-server.ts';
 import type { FindRemoteTail } from './remote-tail.ts';
 import type { Tally } from './tally.ts';
+import type { SealReport } from './seal-report.ts';
 
 /** What the operator knows of one timeline. */
 export interface ToldTimeline {
@@ -63,8 +64,8 @@ export interface RestoreOptions {
   readonly holdsUpPeers?: boolean;
   /** What an operator knows of the timelines now. */
   readonly readTold?: () => Promise<Told>;
-  /** Gets all timelines that are sealed when the safekeeper starts. */
-  readonly onSealed?: (ids: readonly TenantTimelineId[]) => void;
+  /** Gets what is sealed when the safekeeper starts. */
+  readonly onSealed?: (seals: SealReport) => void;
   /** Gets the outcome of each run: undefined if nothing is left. */
   readonly onFailure?: (failure: RestoreFailure | undefined) => void;
   /** Command by which a user starts the safekeeper without waiting any longer. */

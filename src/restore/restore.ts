@@ -13,6 +13,7 @@ import { NOTHING_TOLD, type RestoreOptions } from './restore-options.ts';
 import { RESCAN_MAX_MS, Run, type RunOptions } from './run.ts';
 import { awaitStartOrder } from './start-order.ts';
 import { type StoppedSafekeeper, stoppedSafekeeper } from './stopped-safekeeper.ts';
+import { reportSeals } from './seal-report.ts';
 
 export type RestoreResult =
   | { readonly kind: 'Done'; readonly summary: RestoreSummary }
@@ -81,7 +82,7 @@ async function completeUsedDisk(
   });
   if (signal.aborted) return summary;
   const sealed = await debts.seal(own, { isManaged: start.isManaged === true, isOrdered: false }, log);
-  onSealed?.(sealed);
+  onSealed?.(await reportSeals(own, sealed, signal));
   if (summary === undefined || isComplete(summary)) return summary;
   return { ...summary, keepingFromStart: 0, sealed: sealed.length, starts: 'Unrepaired' };
 }
@@ -159,7 +160,7 @@ async function refill(start: Start, contents: Contents, signal: AbortSignal): Pr
   const seal = async (): Promise<RestoreSummary> => {
     if (debts.countUnsealed({ isManaged, isOrdered: order.isGiven }) > 0) await own.claim(safekeeperId);
     const sealed = await debts.seal(own, { isManaged, isOrdered: order.isGiven }, log);
-    start.onSealed?.(sealed);
+    start.onSealed?.(await reportSeals(own, sealed, signal));
     return { ...summary, keepingFromStart: 0, ...(sealed.length === 0 ? {} : { sealed: sealed.length }) };
   };
   if (!order.isGiven && !isComplete(summary) && !mayStart(start, summary)) return summary;

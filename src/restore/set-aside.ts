@@ -22,7 +22,7 @@ import { replaceReplica } from './quarantine.ts';
 export interface SetAside {
   readonly status: ReplicaStatus;
   /** Puts it in the place of the seal. False, and nothing is changed, if one of its committed records is damaged. */
-  putBack(): Promise<boolean>;
+  putBack(map: TimelineMap): Promise<boolean>;
 }
 
 /** Undefined when it cannot be read. */
@@ -53,11 +53,10 @@ export async function readReplica(
 
 /** The replica of the timeline that went into quarantine last. */
 export async function findSetAside(
-  map: TimelineMap,
+  { files, dataDirectory }: Pick<TimelineMap, 'files' | 'dataDirectory'>,
   id: TenantTimelineId,
   signal: AbortSignal,
 ): Promise<SetAside | undefined> {
-  const { files, dataDirectory } = map;
   const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
   const entries = await files.list(parent).catch(() => []);
   const names = entries.map(({ name }) => name).filter((name) => name.startsWith(`${id.tenantId}_${id.timelineId}_`));
@@ -66,7 +65,7 @@ export async function findSetAside(
   const replica = last === undefined ? undefined : await readReplica(files, path, undefined, signal);
   if (replica === undefined || formatTenantTimelineId(replica.controlFile) !== formatTenantTimelineId(id))
     return undefined;
-  const moveBack = async () => {
+  const moveBack = async (map: TimelineMap) => {
     const claim = map.markCreation(id, { generation: replica.controlFile.membership.generation, ignore: false });
     if (claim.kind !== 'Marked') return;
     using mark = claim.mark;
@@ -74,10 +73,10 @@ export async function findSetAside(
   };
   return {
     status: ownStatus(replica),
-    async putBack() {
+    async putBack(map) {
       if (!(await isIntact(files, id, path, signal))) return false;
       await explainDiskFailures('a replica cannot be put back from quarantine', () =>
-        replaceReplica(map, id, moveBack),
+        replaceReplica(map, id, () => moveBack(map)),
       );
       return true;
     },

@@ -70,7 +70,7 @@ export interface StoppedSafekeeper {
   /** What is there goes to quarantine; returns its path. */
   plant(map: TimelineMap, id: TenantTimelineId, seed: Seed, lastSegment?: SegmentFile): Promise<string | undefined>;
   /** The timeline's replica that went to quarantine last, if that can be read. */
-  findSetAside(map: TimelineMap, id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
+  findSetAside(id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
   /** Moves a replica to quarantine, and returns its new path. */
   setAside(id: TenantTimelineId): Promise<string>;
   /** What is there goes to quarantine. */
@@ -117,7 +117,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
       const replica = await readReplica(files, directoryOf(id), reachedLsn, signal);
       return replica === undefined ? undefined : ownStatus(replica);
     },
-    findSetAside,
+    findSetAside: (id, signal) => findSetAside(options, id, signal),
     findFaults: async (peers, signal) => await checkDisk(options, await timelineIds(), peers, signal),
     load: async (safekeeperId, signal) => ({
       map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),

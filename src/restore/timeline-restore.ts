@@ -124,10 +124,10 @@ export class TimelineRestore implements AsyncDisposable {
     const told = this.context.told.timelines.get(formatTenantTimelineId(id));
     const baseline = told?.positions().baseline;
     if (told?.acceptedLoss === undefined || baseline === undefined) return undefined;
-    const setAside = await own.findSetAside(map, id, signal);
+    const setAside = await own.findSetAside(id, signal);
     if (setAside === undefined) return undefined;
     if (!hasMoreThanIsLeft(setAside.status, baseline, told.seed, await this.recovery.read(signal))) return undefined;
-    if (!(await setAside.putBack())) return undefined;
+    if (!(await setAside.putBack(map))) return undefined;
     log.warn(
       { tenant: id.tenantId, timeline: id.timelineId },
       'an outdated replica has the most that is left: it is put back',

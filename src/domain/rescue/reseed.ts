@@ -132,7 +132,7 @@ function phase(step: (scene: Scene) => RescueStep) {
     if (news !== undefined) return save(rescue, news);
     if (position.kind !== 'Position') return { kind: 'Wait', on: 'Pageserver' };
     if (membership === undefined) return { kind: 'Refuse', refusal: 'ConfigurationUnknown' };
-    const present = presentOf(input, rescue);
+    const present = inPlantingOrder(input, rescue);
     const silent = present.find(isSilent);
     if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
     const replicas = answersOf(observation).filter(({ id }) => present.some((each) => each.id === id));
@@ -142,6 +142,16 @@ function phase(step: (scene: Scene) => RescueStep) {
     const scene = { input, rescue, position, present, replicas, seed: planted };
     return followCompute(scene) ?? followNewWal(scene) ?? step(scene);
   };
+}
+
+/**
+ * A waiting compute is elected by any majority. So replicas go first, which would make one with the first seed. Next is the
+ * furthest snapshot under a seal, which `restore` then puts back while no other member can vote.
+ */
+function inPlantingOrder(input: RescueInput, rescue: Rescue): Present[] {
+  const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
+  const endOf = ({ id }: Present) => maxLsn(input.quarantined?.get(id) ?? INVALID_LSN, rescue.lsn);
+  return presentOf(input, rescue).sort((a, b) => votes(b) - votes(a) || Number(endOf(b) - endOf(a)));
 }
 
 /** Before each phase that plants seeds. One replica is no majority, so no compute starts while only `first` has one. */

@@ -66,7 +66,9 @@ function nameOnAll(input: RescueInput, rescue: Rescue, present: readonly Present
 function awaitWal(input: RescueInput, rescue: Rescue, elected: readonly Present[]): RescueStep {
   const { members, memory, nowMs } = input;
   const waitedMs = msInPhase(input, rescue);
-  const isKnown = rescue.compute === 'Found' || rescue.compute === 'Fenced';
+  // A new compute that waits for a majority greets the first seed too. The old one is elected again only after the fence, or after
+  // the generation that a member without `restore` has borrowed.
+  const isKnown = rescue.compute === 'Fenced' || (rescue.compute === 'Found' && input.managed.length === 0);
   // A new compute never sends the lost WAL.
   const goalLsn = isKnown ? maxLsn(rescue.committedLsn, rescue.lsn) : rescue.lsn;
   const sent = elected.flatMap(({ id, status }) =>

@@ -2,15 +2,15 @@ import { writeFile } from 'node:fs/promises';
 import { CONTAINER_REVISION, type RestoreReport } from '../../api/roster.ts';
 import type { Logger } from '../../base/log.ts';
 import { nodeFileSystem } from '../../disk/node-file-system.ts';
-import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
+import type { SafekeeperId } from '../../domain/ids.ts';
 import { isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { measureQuarantine } from '../quarantine.ts';
 import { readSafekeeperId } from '../../transfer/timelines/safekeeper-identity.ts';
 import { type ProofOptions, RefillProof } from './pod-proof.ts';
+import type { SealReport } from '../seal-report.ts';
 
 /** The kubelet cuts a termination message at 4 KiB, or earlier in pods with many containers. */
 const PROBLEM_LENGTH_MAX = 500;
-const SEALS_NAMED_MAX = 16;
 const FAILURE_LENGTH_MAX = 300;
 const FAILURES_NAMED_MAX = 8;
 
@@ -37,9 +37,8 @@ export class PodReport {
     return { [Symbol.asyncDispose]: async () => void (this.proof = (await proof.finish()) ?? this.proof) };
   }
 
-  setSealed(ids: readonly TenantTimelineId[], isManaged: boolean): void {
-    const timelines = ids.slice(0, SEALS_NAMED_MAX).map(({ timelineId }) => timelineId);
-    this.sealed = ids.length === 0 ? undefined : { count: ids.length, timelines, isManaged };
+  setSealed(seals: SealReport, isManaged: boolean): void {
+    this.sealed = seals.count === 0 ? undefined : { ...seals, isManaged };
   }
 
   readonly setFailure = (failure: RestoreFailure | undefined): void => {

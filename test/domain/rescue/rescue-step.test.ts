@@ -77,6 +77,7 @@ test('only a compute that was taken over makes up for a known loss', () => {
   const ended = (compute?: string) =>
     rescueEntry(stepAt({ 1: elected, 2: elected, 3: elected }, { phase: 'Resuming', compute })!.rescue);
   expect(ended('Fenced')).toMatchObject({ phase: 'Done', compute: 'Resumed', walLostBytes: 0 });
+  expect(ended('Found')).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
   expect(ended()).toMatchObject({ phase: 'Done', compute: 'Started', walLostBytes: 4_000 });
 });
 
@@ -158,4 +159,15 @@ test('records without data are dropped only after the decision has given them up
   expect(step('Droppable', { keepLsn: 950n })).toEqual({ kind: 'ForceUpload', dropsEmptyRecords: true });
   expect(step('Needed')).toMatchObject({ rescue: { keepsEmptyRecords: true, lsn: 1_000n } });
   expect(step('Needed', { keepsEmptyRecords: true })).toMatchObject({ rescue: { phase: 'Probing', lsn: 1_000n } });
+});
+
+test('the first seed replaces a replica that could vote beside it, or else the seal over the furthest snapshot', () => {
+  const quarantined = new Map([
+    [1n, 1_100n],
+    [2n, 1_200n],
+  ]);
+  const step = (third: Answer) =>
+    stepAt({ 1: SEALED, 2: SEALED, 3: third }, { phase: 'Probing', term: 3n }, { quarantined });
+  expect(step(written(900, [3, 100]))).toMatchObject({ kind: 'Restart', id: 3n });
+  expect(step(SEALED)).toMatchObject({ kind: 'Restart', id: 2n });
 });

@@ -161,14 +161,7 @@ export class Restore {
       peerUrls,
       declared: members?.map((id) => BigInt(id) as SafekeeperId),
       storageController: url === undefined ? undefined : new StorageControllerClient({ http, url }),
-      onSealed: (ids) => {
-        const sealed = {
-          count: ids.length,
-          timelines: ids.map(({ timelineId }) => timelineId),
-          isManaged: pod !== undefined,
-        };
-        this.report = { ...this.report, sealed };
-      },
+      onSealed: (seals) => (this.report = { ...this.report, sealed: { ...seals, isManaged: pod !== undefined } }),
       onFailure: (failure) => (this.report = { ...this.report, failure: failure as RestoreReport['failure'] }),
       files: undefined as never,
       transfers: new TransferRegistry(clock),
@@ -206,7 +199,7 @@ export class Restore {
       membershipOf: async (id) => safekeeper.replica(timelineOf(id)) && statusOf(timelineOf(id), safekeeper).membership,
       statusOf: async (id) =>
         safekeeper.replica(timelineOf(id)) && toReplicaStatus(statusOf(timelineOf(id), safekeeper)),
-      findSetAside: async (_map, id) => {
+      findSetAside: async (id) => {
         const [timeline, replica] = [timelineOf(id), marks.quarantine.get(timelineOf(id))];
         if (replica === undefined || replica.isCorrupt) return undefined;
         const putBack = async () => {

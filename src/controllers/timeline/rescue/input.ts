@@ -65,6 +65,7 @@ export async function gatherInput(
     managed,
     unrestartable: managed.filter((id) => cluster.repairOutlooks.of(id).stranding !== undefined),
     readers: findReaders(observed, managed, hasLastingTombstones),
+    quarantined: new Map(managed.map((id) => [id, findQuarantinedEnd(observed, id)])),
     hasLastingTombstones,
     emptyRecords,
     isNextRecordCut,
@@ -139,6 +140,11 @@ export function judgeRest(
     pageserverStartedMs: Date.parse(pageserverStarted),
     wallTimeMs: clock.wallTimeMs(),
   });
+}
+
+function findQuarantinedEnd({ cluster, timeline }: Observed, id: SafekeeperId) {
+  const { timelines = [], ends = [] } = cluster.podOf(id)?.sealed ?? {};
+  return parseLsn(ends[timelines.indexOf(timeline.timelineId)] ?? '');
 }
 
 /** Protected members are excluded only where they have neither a replica nor a seal. */

@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest';
+import { type Hour, hour, TYPICAL } from './hour.ts';
+import { snapshotOf } from './neon/safekeeper.ts';
+
+// A new compute waits during a rescue, and is elected as soon as a majority has any replicas.
+
+const ONE = { ...TYPICAL, timelines: 1 } as const;
+
+/** After one decision the pageserver has the old history up to `kept`, and every commit of the new compute. */
+async function expectRescue(it: Hour, kept: number): Promise<void> {
+  const timeline = it.timelines[0]!;
+  await it.restartComputes(1);
+  await it.untilPlanned();
+  it.decide();
+  await it.untilSafe(200);
+  await it.world.pass(10);
+  const { log, memory } = it.pageserver.of(timeline);
+  expect(timeline.replaced).toEqual([]);
+  expect(memory).toBeGreaterThan(timeline.acknowledged.end - 10);
+  expect(timeline.heldIn(log)).toBeGreaterThanOrEqual(memory);
+  await it.expectToGoOn(new Map([[timeline, kept]]));
+}
+
+test.each([
+  { order: [1, 2, 3], isOfLastTerm: true },
+  { order: [2], isOfLastTerm: false },
+  { order: [3], isOfLastTerm: false },
+])('snapshots that are put back elect no compute: %j', ({ order, isOfLastTerm }) =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    pageserver.hasRemoteStorage = false;
+    timeline.remoteEnd = 0;
+    pageserver.upload();
+    for (const safekeeper of world.inService) world.backups.set(safekeeper, new Map());
+    let newest = 0;
+    for (const safekeeper of order.map((id) => world.neon.safekeeper(id))) {
+      await world.pass(5);
+      world.backups.set(safekeeper, snapshotOf(safekeeper.disk));
+      newest = safekeeper.replica(timeline)!.commit;
+    }
+    await world.pass(5);
+    if (!isOfLastTerm) await it.restartComputes(1);
+    await world.pass(150);
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot', () => pageserver.crash());
+    await expectRescue(it, newest);
+    expect(it.entryOf(timeline)!.walLostBytes).toBeGreaterThan(0);
+  }),
+);
+
+test('the first seed makes no majority with a replica that lags', () =>
+  hour(ONE, async (it) => {
+    const timeline = it.timelines[0]!;
+    timeline.compute!.delayedTo = [3];
+    await it.world.pass(5);
+    await it.stopComputes();
+    it.strike([1, 2]);
+    await expectRescue(it, it.pageserver.of(timeline).memory);
+  }));
