@@ -218,6 +218,20 @@ spec:
                 observedGeneration: -1
               description: What the operator observed and did. Only the operator writes it.
               properties:
+                advice:
+                  description: The advice of the message. Absent without any.
+                  properties:
+                    command:
+                      description: The command for that, if there is one.
+                      maxLength: 2048
+                      type: string
+                    text:
+                      description: What to do.
+                      maxLength: 2048
+                      type: string
+                  required:
+                    - text
+                  type: object
                 baseline:
                   description: The record of the timeline's history, which outlives its replicas. A replica that contradicts it is hollow.
                     Growing WAL alone updates it once an hour at most.

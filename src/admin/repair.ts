@@ -1,10 +1,16 @@
 import { parseClusterSpec } from '../api/parse.ts';
 import { podMarks } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
-import { objectionTo } from '../protection/disruptions/may-go.ts';
-import { doubtAboutSuccessor } from '../protection/nodes/successor-problem.ts';
+import { commandOf, describeAdvice } from '../domain/advice.ts';
+import { isApiError } from '../kube/api-error.ts';
+import { blockersOf, type GateView } from '../protection/disruptions/gate.ts';
+import { obstaclesAt } from '../protection/disruptions/stranding.ts';
+import { doubtAboutSuccessor } from '../protection/disruptions/successor-rules.ts';
+import { takeTurn } from '../protection/disruptions/turn.ts';
+import { readOwners } from '../protection/pods/workloads.ts';
+import { readSites } from '../protection/proofs/site.ts';
 import { findRestore, isPersistent, readsRoster } from '../protection/pods/layout.ts';
-import { hasEnded, isReady, isTerminating, PODS, workloadOf } from '../protection/pods/pod.ts';
+import { hasEnded, isReady, isTerminating, type Pod, PODS } from '../protection/pods/pod.ts';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId } from '../domain/ids.ts';
 import { refused } from '../base/failure.ts';
 import { findCluster } from './find.ts';
@@ -25,8 +31,8 @@ const REQUEST_TIMEOUT_MS = 60_000;
 
 /** Acts with the user's own permissions. */
 export async function repair(session: Session, id: SafekeeperId, flags: RepairOptions): Promise<void> {
-  const { namespace, console, connectionArguments = '' } = session;
-  const follow = `follow the repair with kubectl safekeepers${connectionArguments} -n ${namespace} --watch`;
+  const { console } = session;
+  const follow = `follow the repair with ${commandOf({ kind: 'Watch' }, session)}`;
   if (flags.newDisk !== true) return console.print(`pod/${await restart(session, id, flags)} deleted: ${follow}`);
   await giveNewDisk(session, Number(id), flags);
   console.print(`Safekeeper ${id} has an empty claim: ${follow}`);
@@ -34,24 +40,25 @@ export async function repair(session: Session, id: SafekeeperId, flags: RepairOp
 
 /** Returns the name of the pod. */
 async function restart(session: Session, id: SafekeeperId, flags: RepairOptions): Promise<string> {
-  const { client, console, signal } = session;
-  const { found, warnings } = await check(session, id, flags);
-  const { name, uid = '' } = found.pod.metadata;
-  for (const line of warnings) console.warn(line);
+  const { client, console, clock, signal } = session;
+  const first = await check(session, id, flags);
+  const { name, uid = '' } = first.pod.metadata;
+  for (const line of first.warnings) console.warn(line);
   console.warn(`Pod ${name} will be deleted. Its successor copies from the others, and commits pause for a moment.`);
-  if (flags.yes !== true) {
-    await confirm(console, 'the id of the safekeeper to repair', String(id));
-    // A person may take long to respond.
-    const again = await check(session, id, flags);
-    if (again.found.pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
-  }
-  if (flags.timeline !== undefined) await requestRepair(session, id, found, flags);
-  await client.delete(PODS, found.pod.metadata, { preconditions: { uid } }, signal);
+  if (flags.yes !== true) await confirm(console, 'the id of the safekeeper to repair', String(id));
+  if (flags.timeline !== undefined) await requestRepair(session, id, first.pod, flags);
+  // A person may take long to respond, and somebody else may be restarting another pod.
+  await poll(session, REQUEST_TIMEOUT_MS, `pod ${name} stays, because the pods keep changing`, async () => {
+    const { pod, pods } = await check(session, id, flags);
+    if (pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
+    return await unlessForbidden(takeTurn(client, pods, pod, clock.wallTimeMs(), signal), pod);
+  });
+  await client.delete(PODS, first.pod.metadata, { preconditions: { uid } }, signal);
   return name;
 }
 
 /** Ends when the operator has stored the request, which it passes on to the pod's successor. */
-async function requestRepair(session: Session, id: SafekeeperId, { pod }: SafekeeperPod, flags: RepairOptions) {
+async function requestRepair(session: Session, id: SafekeeperId, pod: Pod, flags: RepairOptions) {
   const { name, uid } = pod.metadata;
   if (findRestore(pod) !== undefined && !readsRoster(pod))
     throw refused(`the restore container of pod ${name} reads no roster: set SAFEKEEPER_REPAIR in its env instead`);
@@ -63,39 +70,52 @@ async function requestRepair(session: Session, id: SafekeeperId, { pod }: Safeke
     const stored = status?.protection?.identities.find((each) => each.id === Number(id))?.badReplicas ?? [];
     return names.every((each) => stored.includes(each)) || undefined;
   });
-  // The wait may have been long.
-  await check(session, id, flags);
 }
 
+/** Throws a Failure `Refused` unless the pod may go. */
 async function check(session: Session, id: SafekeeperId, flags: RepairOptions) {
   const cluster = await findCluster(session, flags.cluster);
   const found = await findSafekeeperPod(session, cluster, id);
   const { pod, layout } = found;
   const what = `pod ${pod.metadata.name}`;
-  if (workloadOf(pod) === undefined) throw refused(`nothing would create ${what} again`);
   if (isTerminating(pod)) throw refused(`${what} is terminating: if its node is gone for good, add --new-disk`);
-  if (findRestore(pod) === undefined && cluster.spec.protection?.injectRestore !== true)
-    throw refused(`${what} has no restore container: set spec.protection.injectRestore`);
+  const view = await readGateView(session, cluster, found);
   const isRunning =
-    cluster.status?.safekeepers?.find((each) => each.id === Number(id))?.reachable === true || isReady(pod);
-  const warnings = isPersistent({ ok: true, value: layout }) ? [] : [`The data of ${what} will be deleted with it.`];
-  const losesData = warnings.length > 0;
-  const doubt = doubtAboutSuccessor(cluster.status ?? {});
-  if (doubt !== undefined && losesData) throw refused(`${doubt.message} ${doubt.fix}`);
-  if (doubt !== undefined) warnings.push(doubt.message);
-  if (isRunning || losesData) warnings.push(...(await requireOperator(session)));
-  requireConsent(cluster, found, losesData);
-  return { found, warnings };
+    view.status.safekeepers?.some((each) => each.id === Number(id) && each.reachable) === true || isReady(pod);
+  const losesData = !isPersistent({ ok: true, value: layout });
+  const warnings = [
+    losesData ? `The data of ${what} will be deleted with it.` : [],
+    doubtAboutSuccessor(view)?.message ?? [],
+    isRunning || losesData ? await requireOperator(session) : [],
+    obstaclesAt(view, pod)?.map(({ message }) => `The pod may not come back: ${message}.`) ?? [],
+  ].flat();
+  const [blocker] = blockersOf(view, pod, 'Request');
+  if (blocker === undefined) return { pod, pods: view.pods, warnings };
+  const { message, advice } = blocker;
+  const remedy = advice === undefined ? '' : `. ${describeAdvice(advice, { ...session, cluster: view.name })}`;
+  throw refused(`${what} has to stay: ${message}${remedy}`);
 }
 
-/** Asks what the operator asks before its own restarts. */
-function requireConsent(cluster: SafekeeperCluster, { pod, others }: SafekeeperPod, losesData: boolean): void {
+async function readGateView(
+  { client, clock, signal }: Session,
+  cluster: SafekeeperCluster,
+  { pod, others }: SafekeeperPod,
+): Promise<GateView> {
   const spec = parseClusterSpec(cluster);
   if (!spec.ok) throw refused(spec.error.message);
   const { name, namespace } = cluster.metadata;
   const { status = {} } = cluster;
   const pods = [pod, ...others.filter((other) => !hasEnded(other))];
-  const view = { name, namespace, spec: spec.value, status, identities: status.protection?.identities ?? [], pods };
-  const objection = objectionTo(view, pod, losesData);
-  if (objection !== undefined) throw refused(`pod ${pod.metadata.name} has to stay: ${objection}`);
+  const owners = await unlessForbidden(readOwners(client, namespace, [pod], signal), new Map());
+  const sites = await readSites(client, { pods, owners }, [pod], signal);
+  const identities = status.protection?.identities ?? [];
+  return { name, namespace, spec: spec.value, status, identities, pods, owners, sites, nowMs: clock.wallTimeMs() };
+}
+
+/** The permission to delete the pod is enough for a repair. */
+async function unlessForbidden<Value>(call: Promise<Value>, otherwise: Value): Promise<Value> {
+  return await call.catch((error: unknown) => {
+    if (isApiError(error, 'Forbidden')) return otherwise;
+    throw error;
+  });
 }

@@ -2,6 +2,7 @@ import { nameAll } from '../base/text.ts';
 import { cut } from './bounds.ts';
 import type { Outage } from './outages.ts';
 import type { ProtectionStatus } from './protection.ts';
+import { type Action, commandOf } from '../domain/advice.ts';
 
 /** For one node and for several. Kubernetes does not record when a Node was deleted. */
 const STATES = {
@@ -14,8 +15,7 @@ const STATES = {
 export interface OutageMessage {
   readonly safekeepers: readonly number[];
   readonly text: string;
-  /** What the text ends with, after `kubectl safekeepers`. */
-  readonly command?: string;
+  readonly command?: Action;
 }
 
 type KnownOutage = Outage & { readonly state: keyof typeof STATES };
@@ -53,7 +53,7 @@ function remedyFor(outage: Outage, mayReplace: boolean): Remedy {
   if (newDiskAt !== undefined) return { text: `The operator replaces its volume, beginning at ${newDiskAt}.` };
   const remedy = state === 'Cordoned' ? 'Uncordon the node' : 'Bring the node back';
   return mayReplace && (silentSince !== undefined || state === 'Cordoned')
-    ? { text: `${remedy}, or give the safekeeper a new disk:`, command: `repair ${safekeeper} --new-disk` }
+    ? { text: `${remedy}, or give the safekeeper a new disk:`, command: { kind: 'Repair', safekeeper, newDisk: true } }
     : { text: `${remedy}.` };
 }
 
@@ -73,7 +73,7 @@ export function withOutages(
   protection: ProtectionStatus | undefined,
 ): string | undefined {
   const added = describeOutages(protection).map(({ text, command }) =>
-    command === undefined ? text : `${text} "kubectl safekeepers ${command} -n ${namespace}".`,
+    command === undefined ? text : `${text} \`${commandOf(command, { namespace })}\`.`,
   );
   if (message === undefined || added.length === 0) return message;
   // What is known of the node replaces the guess from the scheduler's message.

@@ -218,6 +218,13 @@ export const timelineStatusSchema = z
       .describe('Members that have responded "deleted", which they forget at a restart.')
       .optional(),
     isDeletedAtController: flag().describe('Set once the storage controller has reported the deletion.').optional(),
+    advice: z
+      .object({
+        text: message().describe('What to do.'),
+        command: message().describe('The command for that, if there is one.').optional(),
+      })
+      .describe('The advice of the message. Absent without any.')
+      .optional(),
     remedy: z
       .string()
       .max(64)

@@ -9,6 +9,8 @@ export interface Advice {
   readonly text: string;
   /** The command for the last sentence. */
   readonly action?: Action | undefined;
+  /** Whole sentences that follow: other ways, or how to avoid a next time. */
+  readonly note?: string | undefined;
 }
 
 /** A command, without the names that its {@link Address} has. */
@@ -17,6 +19,7 @@ export type Action = Verb | KubectlAction | OtherAction;
 type Verb =
   /** Advise a restart only where `blockersOf` allows it. `safekeeper` is an id, or the name of a pod. */
   | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
+  | { readonly kind: 'RepairReplica'; readonly safekeeper: string; readonly timeline: string }
   | { readonly kind: 'Replace'; readonly safekeeper: number; readonly by: number }
   | { readonly kind: 'Rescue'; readonly gone?: readonly number[] }
   | { readonly kind: 'Resume'; readonly of: 'Cluster' | 'Timeline' }
@@ -31,7 +34,7 @@ type KubectlAction =
   | { readonly kind: 'DeleteObjects'; readonly selector: string }
   | { readonly kind: 'ShowSetting'; readonly field: string }
   | { readonly kind: 'DeletePod'; readonly pod: string }
-  | { readonly kind: 'Logs'; readonly pod: string; readonly container?: string }
+  | { readonly kind: 'Logs'; readonly pod: string; readonly container?: string | undefined }
   | { readonly kind: 'CreateToken'; readonly secret: string };
 
 type OtherAction =
@@ -58,9 +61,15 @@ export interface Address {
   readonly connectionArguments?: string | undefined;
 }
 
+/** For programs that know nothing of Kubernetes: the library, `restore` and `inspect`. */
+export const ANYWHERE: Address = { namespace: undefined };
+
+export const MAKE_OBJECTS: Action = { kind: 'SetCluster', spec: { inventory: { timelines: 'UnderReplicated' } } };
+
 /** For messages: "Uncordon the node: `kubectl uncordon node-3`." */
-export function describeAdvice({ text, action }: Advice, address: Address): string {
-  return action === undefined ? `${text}.` : `${text}: \`${commandOf(action, address)}\`.`;
+export function describeAdvice({ text, action, note = '' }: Advice, address: Address): string {
+  const command = action === undefined ? '' : `: \`${commandOf(action, address)}\``;
+  return `${text}${command}.${note === '' ? '' : ` ${note}`}`;
 }
 
 /** One line for a shell. */
@@ -76,6 +85,8 @@ export function commandOf(action: Action, address: Address): string {
   switch (action.kind) {
     case 'Repair':
       return own('repair', action.safekeeper, action.newDisk === true ? '--new-disk' : undefined, ...inCluster);
+    case 'RepairReplica':
+      return own('repair', action.safekeeper, '--timeline', action.timeline, ...inCluster);
     case 'Replace':
       return own('replace', action.safekeeper, '--by', action.by, ...inCluster);
     case 'Rescue':
@@ -150,7 +161,7 @@ export function commandOf(action: Action, address: Address): string {
         ),
       ].join(' | ');
     case 'Request':
-      return `${action.method} /v1/tenant/${timeline?.tenantId}/timeline/${timeline?.timelineId}${action.rest}`;
+      return `${action.method} /v1/tenant/${timeline?.tenantId ?? 'TENANT'}/timeline/${timeline?.timelineId ?? 'TIMELINE'}${action.rest}`;
   }
 }
 

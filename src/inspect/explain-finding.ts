@@ -5,6 +5,7 @@ import { formatLsn } from '../domain/lsn.ts';
 import { ASK_PEERS, capitalize, explainOfWal } from './explain-wal.ts';
 import { type DirectoryFinding, type Finding, needOfCopy, type Segments, type TimelineFinding } from './finding.ts';
 import type { TimelineReport } from './report.ts';
+import { ANYWHERE, describeAdvice } from '../domain/advice.ts';
 
 export type Replica = Pick<TimelineReport, 'id' | 'safekeeperId'>;
 
@@ -15,7 +16,13 @@ export function explainFinding(finding: Finding, { id, safekeeperId }: Partial<R
   const name = id === undefined ? 'TENANT/TIMELINE' : formatTenantTimelineId(id);
   return (
     `${describeFinding(finding)} Stop the safekeeper, and replace the replica with "restore --repair ${name}". ` +
-    `For a pod, run "kubectl safekeepers repair ${safekeeperId ?? 'ID'} --timeline ${name}" instead.`
+    describeAdvice(
+      {
+        text: 'For a pod, do this instead',
+        action: { kind: 'RepairReplica', safekeeper: `${safekeeperId ?? 'ID'}`, timeline: name },
+      },
+      ANYWHERE,
+    )
   );
 }
 

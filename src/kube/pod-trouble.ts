@@ -6,15 +6,9 @@ export const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageN
  * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
  * the cause: the kubelet's own messages alternate between an attempt and the pause after it.
  */
-// oxlint-disable-next-line complexity
-export function podTrouble({ metadata, status }: Pod): string | undefined {
+export function podTrouble({ status }: Pod): string | undefined {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
-  if (scheduled?.status === 'False') {
-    const command = `kubectl safekeepers repair ${metadata.name} --new-disk -n ${metadata.namespace}`;
-    const isPinned = /volume.* node affinity/i.test(scheduled.message ?? '');
-    const hint = isPinned ? `; if the node of its volume is gone for good, run \`${command}\`` : '';
-    return `the pod cannot be scheduled: ${scheduled.message ?? scheduled.reason}${hint}`;
-  }
+  if (scheduled?.status === 'False') return `the pod cannot be scheduled: ${scheduled.message ?? scheduled.reason}`;
   const stopped = status?.containerStatuses?.find(({ state }) => state?.running === undefined);
   if (stopped === undefined) return undefined;
   if (!waitsForOthers(stopped)) return containerTrouble(stopped);

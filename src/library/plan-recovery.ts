@@ -8,7 +8,7 @@ import type {
   ProcessStart,
   SpaceEvidence,
 } from '../domain/observation.ts';
-import { NO_HISTORY, type Plan } from '../domain/recovery/plan.ts';
+import { describePlan, NO_HISTORY, type Plan } from '../domain/recovery/plan.ts';
 import { EMPTY_MEMORY, remember } from '../domain/recovery/recovery-memory.ts';
 import { planRecovery as planByRules } from '../domain/recovery/recovery-plan.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
@@ -118,7 +118,7 @@ function advise(plan: Plan): Omit<RecoveryAdvice, 'replicas'> {
       return { ...nobody, decision: 'Settled', message: 'Every member has the timeline.' };
     case 'Wait':
     case 'Blocked':
-      return { ...nobody, decision: plan.kind, reason: plan.reason, message: plan.message };
+      return { ...nobody, decision: plan.kind, reason: plan.reason, message: describePlan(plan) };
     case 'Pull': {
       const { recipient, donor } = plan.intent;
       const message = `Safekeeper ${recipient} lost its replica; safekeeper ${donor} has the most advanced one.`;

@@ -13,7 +13,7 @@ import {
   tryBudget,
 } from './disruptions/budget.ts';
 import { GUARD_BINDINGS, type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
-import { crashingIds, type WantedRepairs } from './disruptions/repair-plan.ts';
+import { crashingIds } from './disruptions/repair-plan.ts';
 import { rolloutStatesOf } from './disruptions/rollout-state.ts';
 import { openEviction } from './withholding.ts';
 import type { Evidence, Registration } from './findings/evidence.ts';
@@ -30,10 +30,10 @@ import { EvictionProbe, type EvictionWebhook } from './proofs/eviction-probe.ts'
 import { NETWORK_POLICIES, type NetworkPolicy } from './proofs/network-policies.ts';
 import { readRefusedCreation } from './proofs/refused-creation.ts';
 import { Rehearsals } from './proofs/rehearsals.ts';
-import { readSite, type Site } from './proofs/site.ts';
+import { readSites } from './proofs/site.ts';
 import { readPermission, Recent, RECHECK_MS, SLOW_RECHECK_MS } from './recent.ts';
 import { attempt, type Round } from './round.ts';
-import type { ScannedCluster } from './scanned-cluster.ts';
+import type { ScannedCluster, WantedRepairs } from './scanned-cluster.ts';
 import type { WakeUps } from './wake-ups.ts';
 import type { Watches } from './watches.ts';
 import type { Route, WebhookEndpoint } from './webhook/registration.ts';
@@ -57,6 +57,7 @@ export interface Observed extends Evidence {
 /** What came of the last attempt to register each entry of the webhook that is wanted. */
 export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
 
+const ADVICE_RECHECK_MS = 30_000;
 const BUDGET_TRIAL_MS = 60_000;
 
 export const NOTHING_YET: ProtectionStatus = { findings: [], identities: [], observedEmpty: false, restores: [] };
@@ -135,7 +136,7 @@ export class Observer {
       mayRestart: cluster?.isPaused === false,
       wantedRepairs: cluster?.repairs(crashingIds(view)) ?? new Map(),
     };
-    return owners === undefined ? observed : { ...observed, ...(await this.readSuccessors(round, observed)) };
+    return { ...observed, ...(await this.readSuccessors(round, observed)) };
   }
 
   /** After the budget was applied. A policy that refuses it may be newer than the last dry run. */
@@ -193,29 +194,33 @@ export class Observer {
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
     const { pods, owners, namespace } = observed;
-    if (!isRestartInSight(observed)) return {};
-    // No restart relies on a watch, which may lag.
-    this.recent.owners.forget();
-    this.recent.budgets.forget();
-    const successions = pods.map((pod) => ({ pod, next: successorOf(pod, owners.get(pod)?.workload), pods }));
-    const readSites = async () => {
-      const sites = new Map<string, Site>();
-      for (const each of successions)
-        sites.set(each.pod.metadata.uid ?? '', await readSite(client, each, round.signal));
-      return sites;
-    };
-    const input = successions.map(({ pod, next }) => [pod.metadata.uid, pod.spec.nodeName, next.spec]);
+    const isInSight = isRestartInSight(observed) && owners.size > 0;
+    if (!isInSight && !mayAdviseRestart(observed)) return {};
+    if (isInSight) {
+      // No restart relies on a watch, which may lag.
+      this.recent.owners.forget();
+      this.recent.budgets.forget();
+    }
+    const input = pods.map((pod) => [
+      pod.metadata.uid,
+      pod.spec.nodeName,
+      successorOf(pod, owners.get(pod)?.workload).spec,
+    ]);
     const eviction = openEviction(observed);
     const isAway = eviction !== undefined && pods.every((pod) => idOf(observed, pod) !== eviction.safekeeper);
-    const readCreation = async () =>
-      isAway ? await readRefusedCreation(client, namespace, eviction, round.signal) : undefined;
     return {
       sites: await attempt(round, 'read the nodes and volumes', () =>
-        this.recent.sites.get(input, RECHECK_MS, readSites),
+        this.recent.sites.get(input, isInSight ? RECHECK_MS : ADVICE_RECHECK_MS, () =>
+          readSites(client, observed, pods, round.signal),
+        ),
       ),
-      refusedCreation: await attempt(round, 'read the events', () =>
-        this.recent.creation.get([eviction, isAway], RECHECK_MS, readCreation),
-      ),
+      refusedCreation: isAway
+        ? await attempt(round, 'read the events', () =>
+            this.recent.creation.get(eviction, RECHECK_MS, () =>
+              readRefusedCreation(client, namespace, eviction, round.signal),
+            ),
+          )
+        : undefined,
     };
   }
 
@@ -312,4 +317,11 @@ export function isRestartInSight(observed: Observed): boolean {
     (pods.some((pod) => findRestore(pod) === undefined) || needsProof(observed));
   const isRolling = [...rolloutStates.values()].includes('Outdated');
   return isAdopting || isRolling || wantedRepairs.size > 0 || openEviction(observed) !== undefined;
+}
+
+/** Whether a timeline or a finding may ask a person for a restart. */
+function mayAdviseRestart({ status: { timelines, protection, maintenance }, owners, pods }: Observed): boolean {
+  const usesRestore = owners.size > 0 || pods.some((pod) => findRestore(pod) !== undefined);
+  const hasFindings = usesRestore && maintenance?.allowed === true && (protection?.findings.length ?? 0) > 0;
+  return hasFindings || (timelines?.blocked ?? 0) > 0;
 }

@@ -75,7 +75,7 @@ export class ProtectionReconciler {
         ? conditions.filter(({ type }) => type === PROTECTED)
         : claimConditions(
             conditions,
-            [protectedCondition(outcome.protection)],
+            [protectedCondition(outcome.protection, object.metadata)],
             outcome.generation,
             this.options.clock.wallTimeMs(),
           );

@@ -7,16 +7,14 @@ import { semanticEqual } from '../base/semantic-equal.ts';
 import { KubeApiError } from '../kube/api-error.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { keyOf } from '../kube/object.ts';
-import { objectionTo } from './disruptions/may-go.ts';
+import { blockersOf } from './disruptions/gate.ts';
 import type { Restart } from './disruptions/restart.ts';
-import { whyStranded } from './disruptions/stranding.ts';
 import { takeTurn } from './disruptions/turn.ts';
 import type { Evidence } from './findings/evidence.ts';
 import { idOf, isServing, neededIds } from './pods/cluster-view.ts';
 import { isTerminating, PODS } from './pods/pod.ts';
 import { readView } from './pods/read-view.ts';
-import { successorOf } from './pods/successor.ts';
-import { readSite } from './proofs/site.ts';
+import { readSites } from './proofs/site.ts';
 import type { Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 
@@ -36,11 +34,7 @@ export async function replacePod(
   cluster: ScannedCluster,
 ): Promise<boolean> {
   const pod = await confirm(options, round, view, restart, cluster);
-  if (pod === undefined || !options.isLeading()) return false;
-  const [id, removal] = [idOf(view, restart.pod), () => remove(options, round, { ...restart, pod })];
-  // One that was down before stays an incident.
-  const isPlanned = id !== undefined && isServing(view, restart.pod);
-  return await (isPlanned ? cluster.asPlanned(id, pod.metadata.uid ?? '', options.clock, removal) : removal());
+  return pod !== undefined && options.isLeading() && (await remove(options, round, { ...restart, pod }));
 }
 
 async function remove({ client, log }: ReplaceOptions, round: Round, { kind, pod }: Restart): Promise<boolean> {
@@ -65,7 +59,7 @@ async function confirm(
   { client, clock }: ReplaceOptions,
   { object, signal }: Round,
   view: Evidence,
-  { pod, cause, kind }: Restart,
+  { pod, purpose }: Restart,
   cluster: ScannedCluster,
 ) {
   // The webhook reads these, and by the repair two operators agree on one.
@@ -73,19 +67,15 @@ async function confirm(
   const isStored = (part: 'repair' | 'withheld') =>
     semanticEqual(stored.status?.protection?.[part], view.status.protection?.[part]);
   if (!hasSameSettings(object, stored) || !isStored('repair') || !isStored('withheld')) return undefined;
-  if (isServing(view, pod)) {
-    const next = successorOf(pod, view.owners.get(pod)?.workload);
-    const site = await readSite(client, { pod, next, pods: view.pods }, signal);
-    if (whyStranded(view, pod, site, cause) !== undefined) return undefined;
-  }
+  const sites = purpose === 'Revive' ? undefined : await readSites(client, view, [pod], signal);
   const others = isServing(view, pod) ? neededIds(view).filter((id) => id !== idOf(view, pod)) : [];
   const responses = await Promise.allSettled(others.map(async (id) => await cluster.clientOf(id)?.nodeStatus(signal)));
   if (responses.some(({ status }) => status === 'rejected')) return undefined;
   const { pods } = await readView(client, object, view.spec, signal);
-  const current = { ...view, pods, status: { ...view.status, ...cluster.maintenance() } };
   const same = pods.find(({ metadata }) => metadata.uid === pod.metadata.uid);
-  if (same === undefined || isTerminating(same) || objectionTo(current, same) !== undefined) return undefined;
-  // A deletion does not pass the webhook, which may just have allowed an eviction.
-  const bypassesWebhook = kind === 'Delete' && view.evictionWebhook !== undefined;
-  return bypassesWebhook ? await takeTurn(client, pods, same, clock.wallTimeMs(), signal) : same;
+  if (same === undefined || isTerminating(same)) return undefined;
+  const owners = new Map([...view.owners].map(([each, owner]) => [each === pod ? same : each, owner]));
+  const [status, nowMs] = [{ ...view.status, ...cluster.maintenance() }, clock.wallTimeMs()];
+  if (blockersOf({ ...view, pods, owners, sites, status, nowMs }, same, purpose).length > 0) return undefined;
+  return await takeTurn(client, pods, same, nowMs, signal);
 }

@@ -2,17 +2,22 @@ import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
 import type { Identity, ProtectionStatus, RepairBackoff, TimelineGroup } from '../api/protection.ts';
 import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { TenantTimelineId } from '../domain/ids.ts';
-import type { Clock } from '../base/clock.ts';
 import type { ObjectKey } from '../kube/object.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
-import type { WantedRepairs } from './disruptions/repair-plan.ts';
+import type { Blocker } from './disruptions/blocker.ts';
+
+/** By safekeeper. Of a crashing one no timeline is known. */
+export type WantedRepairs = ReadonlyMap<number, Trouble>;
+export type Trouble = { readonly timelines: readonly string[]; readonly cause: string };
 
 /** What becomes of a bad replica on one safekeeper, for the statuses of its timelines. */
 export interface RepairOutlook {
-  /** Why the operator will not restart it, so that a person has to. */
-  readonly obstacle: string | undefined;
-  /** Why its next pod would not start. */
-  readonly stranding?: string | undefined;
+  /** Undefined while it has none, and for a safekeeper that is listed by URL. */
+  readonly pod?: string;
+  /** What keeps the operator from restarting it until a person acts. */
+  readonly obstacles: readonly Blocker[];
+  /** Why `repair` would refuse. */
+  readonly refusals: readonly Blocker[];
   /** Set if its next pod gets `restore` from a template that gives it no access to remote storage. */
   readonly lacksStorageAccess?: boolean | undefined;
   readonly backoff: RepairBackoff | undefined;
@@ -43,8 +48,6 @@ export interface ScannedCluster {
   readonly isRestoring: (pod: string, id: number | undefined) => boolean;
   /** The safekeeper that is away for a planned restart, if any. */
   readonly restarting: () => number | undefined;
-  /** Runs `remove`, which says whether it has taken the pod away. The absence that follows is no incident. */
-  readonly asPlanned: (id: number, podUid: string, clock: Clock, remove: () => Promise<boolean>) => Promise<boolean>;
   readonly clientOf: (id: number) => SafekeeperClient | undefined;
   readonly clientAt: (url: string) => SafekeeperClient;
   /** Up to `count` of the safekeeper's timelines, counted round and round from `from`, each with another member that has it. */

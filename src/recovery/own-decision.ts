@@ -2,7 +2,7 @@ import { assert, assertNever } from '../base/assert.ts';
 import type { SafekeeperId } from '../domain/ids.ts';
 import type { Members } from '../domain/members/members.ts';
 import type { Observation } from '../domain/observation.ts';
-import type { BlockedReason, Plan, WaitReason } from '../domain/recovery/plan.ts';
+import { describePlan, type BlockedReason, type Plan, type WaitReason } from '../domain/recovery/plan.ts';
 import { summary } from '../domain/recovery/quorum-lost.ts';
 import {
   interruptedComputes,
@@ -138,11 +138,12 @@ function askForPeers(unnamed: readonly SafekeeperId[]): string {
 /** Explains a refusal to the user of a command, who has no object to annotate or delete. */
 function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: readonly Replica[]): string {
   const states = summary(replicas);
+  const rescue = 'Bring a lost disk back, or rescue the timeline once the safekeeper runs: its status has the command.';
   switch (plan.reason) {
     case 'QuorumLost':
-      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. Bring a lost disk back, or run "kubectl safekeepers rescue" once the safekeeper runs.`;
+      return `Too few intact replicas are left (${states}), so acknowledged commits may be missing from all of them. ${rescue}`;
     case 'AllReplicasLost':
-      return 'No member has this timeline any more. Bring a lost disk back, or run "kubectl safekeepers rescue" once the safekeeper runs.';
+      return `No member has this timeline any more. ${rescue}`;
     case 'TimelineDeleted':
       return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. Clear that if the deletion was not intended.';
     case 'MembersUnknown':
@@ -158,6 +159,6 @@ function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: read
     case 'RecipientDiskFull':
     case 'StormBrake':
     case 'RecoveryDisabled':
-      return plan.message;
+      return describePlan(plan);
   }
 }

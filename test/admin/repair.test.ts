@@ -10,6 +10,7 @@ import { idOfSafekeeper } from '../../src/admin/safekeeper-pod.ts';
 import { safekeeperId } from '../support/agent/test-agent.ts';
 import { startHttpStub } from '../support/http-stub.ts';
 import { FakeConsole } from '../support/cli/api-objects.ts';
+import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 
 const THIRD = safekeeperId(3);
 
@@ -56,6 +57,8 @@ async function cluster(...states: string[]) {
       },
     ],
   };
+  /** By name. Other workloads, nodes and volumes may not be read. */
+  const objects: Record<string, unknown> = {};
   const writes: Array<readonly [string, unknown]> = [];
   const stub = await startHttpStub(({ method, url = '' }, response) => {
     const last = url.split('?')[0]?.split('/').at(-1) ?? '';
@@ -64,6 +67,8 @@ async function cluster(...states: string[]) {
       writes.push([`${method} ${last}`, JSON.parse(stub.requests.at(-1)?.body ?? '')]);
       return send({ metadata });
     }
+    if (/statefulsets|nodes|persistentvolume/.test(url))
+      return last in objects ? send(objects[last]) : send({ reason: 'Forbidden' }, 403);
     if (last === 'log') return void response.end('a hole\n');
     if (last !== 'sk-3') return send({ metadata: {}, items: lists[last] ?? [] });
     const ended = { name: /inspect-\w+/.exec(JSON.stringify(writes))?.[0], state: { terminated: { exitCode: 1 } } };
@@ -83,6 +88,7 @@ async function cluster(...states: string[]) {
     signal: new AbortController().signal,
     writes,
     lists,
+    objects,
     [Symbol.asyncDispose]: close,
   };
 }
@@ -91,7 +97,21 @@ describe('repair', () => {
   test('deletes the pod that it has checked', async () => {
     await using session = await cluster('Present', 'Present', 'Damaged');
     await repair(session, THIRD, {});
-    expect(session.writes).toMatchObject([['DELETE sk-3', { preconditions: { uid: 'uid-3' } }]]);
+    expect(session.writes).toMatchObject([
+      ['PATCH sk-1', { metadata: { annotations: { 'safekeeper.dev/turn': expect.stringMatching(/^uid-3 /) } } }],
+      ['DELETE sk-3', { preconditions: { uid: 'uid-3' } }],
+    ]);
+  });
+
+  test('leaves a pod whose local volume is on a cordoned node', async () => {
+    await using session = await cluster('Present', 'Present', 'Damaged');
+    Object.assign(session.objects, {
+      node: { ...nodeNamed('node'), spec: { unschedulable: true } },
+      'data-3': { metadata: { name: 'data-3' }, spec: { volumeName: 'disk' } },
+      disk: volumeOn('disk', 'node'),
+    });
+    await expect(repair(session, THIRD, { yes: true })).rejects.toThrow('`kubectl uncordon node`');
+    expect(session.writes).toEqual([]);
   });
 
   test('with --timeline deletes it only when the operator has stored the request', async () => {
@@ -110,7 +130,7 @@ describe('repair', () => {
     };
     await repair({ ...session, clock: { ...systemClock, sleep } }, THIRD, { timeline: [timeline] });
     expect(status).toHaveProperty('protection');
-    expect(session.writes.map(([what]) => what)).toEqual(['PATCH sk-3', 'DELETE sk-3']);
+    expect(session.writes.map(([what]) => what)).toEqual(['PATCH sk-3', 'PATCH sk-1', 'DELETE sk-3']);
   });
 
   test.each([

@@ -4,13 +4,12 @@ import { type BudgetPlan, planBudget } from '../../src/protection/disruptions/bu
 import { objectionTo } from '../../src/protection/disruptions/may-go.ts';
 import { planAdoption } from '../../src/protection/disruptions/adoption-plan.ts';
 import { crashingIds, planRepair as planWith } from '../../src/protection/disruptions/repair-plan.ts';
-import { whyNotRestartable } from '../../src/protection/pods/restartable.ts';
 import { planRollout } from '../../src/protection/disruptions/rollout-plan.ts';
 import { needsGuard, rolloutStateOf, rolloutStatesOf } from '../../src/protection/disruptions/rollout-state.ts';
 import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
 import type { Workload } from '../../src/protection/pods/workloads.ts';
-import { GUARDED, pod, SELECTOR, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
+import { GUARDED, pod, rehearsed, SELECTOR, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
 
 const labels = { ...VERIFIED, ...GUARDED };
 const [first, second, third] = threePods({ labels }) as [Pod, Pod, Pod];
@@ -93,13 +92,16 @@ describe('the budget', () => {
 });
 
 const workloadOf = (spec = {}, updateRevision = 'new') =>
-  ({ kind: 'StatefulSet', metadata: {}, spec: { replicas: 3, ...spec }, status: { updateRevision } }) as Workload;
+  ({
+    kind: 'StatefulSet',
+    metadata: {},
+    spec: { replicas: 3, template: first, ...spec },
+    status: { updateRevision },
+  }) as Workload;
 function rolling(view: ClusterView, workload: Workload, { nowMs = 0, foreign = [] as object[] } = {}) {
   const owners = new Map(view.pods.map((each) => [each, { workload }]));
   return {
-    ...view,
-    owners,
-    nowMs,
+    ...rehearsed(view, nowMs, owners),
     rolloutStates: rolloutStatesOf(view.pods, owners, nowMs),
     budgets: { own: undefined, foreign },
   } as never;
@@ -213,10 +215,10 @@ describe('a rollout', () => {
 
 describe('the restore container is added', () => {
   const adoption = (pods: Pod[], { settings = { restartPods: true }, spec = {}, nowMs = 0, ...stored } = {}) => {
-    const view = withPods(pods, { ...healthy.status, protection: stored as never });
+    const view = withPods(pods, { ...healthy.status, protection: { findings: [], ...stored } as never });
     const protection = { ...view.spec.protection, ...settings } as never;
     const current = { ...workloadOf(spec), ...('updateStrategy' in spec ? {} : { status: {} }) };
-    return planAdoption(rolling({ ...view, spec: { ...view.spec, protection } }, current, { nowMs }), () => undefined);
+    return planAdoption(rolling({ ...view, spec: { ...view.spec, protection } }, current, { nowMs }));
   };
   const tried = (result?: string) => [
     {
@@ -253,7 +255,7 @@ describe('the restore container is added', () => {
 describe('a repair', () => {
   const planRepair = (view: ClusterView, bad: Map<number, string[]>, nowMs: number, cause = 'ReplicaCorrupt') => {
     const wanted = new Map([...bad].map(([id, timelines]) => [id, { timelines, cause }]));
-    return planWith(view, wanted, (each) => whyNotRestartable(view, each) === undefined, nowMs);
+    return planWith(rehearsed(view, nowMs), wanted);
   };
   const wanted = new Map([[1, ['a/b']]]);
   const recorded = (repair: Repair | undefined, pods = [first, second, third], backoffs?: RepairBackoff[]) => {

@@ -29,7 +29,8 @@ describe('a dry run', () => {
       if (message !== null) throw refusal(message);
       return pod(1, restoring({}));
     };
-    return (await dryRunInjection({ create } as never, pod(1), new AbortController().signal)).kind;
+    const running = pod(1, { container: { resources: { limits: { cpu: '700m', memory: '300Mi' } } } });
+    return (await dryRunInjection({ create } as never, pod(1), new AbortController().signal, [running])).kind;
   }
   const refusal = (message: string) => new KubeApiError(403, 'Forbidden', message);
 
@@ -40,12 +41,30 @@ describe('a dry run', () => {
   });
 
   test.each([
-    ['pods=3', 'pods=3', 'Admitted'],
-    ['pods=3', 'pods=2', 'PodRefused'],
-    ['limits.cpu=1500m,limits.memory=900Mi', 'limits.cpu=2,limits.memory=1Gi', 'Admitted'],
-    ['limits.cpu=1500m,limits.memory=3Gi', 'limits.cpu=2,limits.memory=3G', 'PodRefused'],
-  ])('with %s used of a quota of %s is %s', async (used, limited, kind) => {
-    const message = `exceeded quota: team, requested: pods=1, used: ${used}, limited: ${limited}`;
+    ['pods=1', 'pods=3', 'pods=3', 'Admitted'],
+    ['pods=1', 'pods=3', 'pods=2', 'PodRefused'],
+    [
+      'limits.cpu=700m,limits.memory=300Mi',
+      'limits.cpu=2100m,limits.memory=900Mi',
+      'limits.cpu=2.1,limits.memory=1Gi',
+      'Admitted',
+    ],
+    [
+      'limits.cpu=700m,limits.memory=300Mi',
+      'limits.cpu=1500m,limits.memory=3Gi',
+      'limits.cpu=2,limits.memory=3G',
+      'PodRefused',
+    ],
+    ['limits.memory=400Mi', 'limits.memory=900Mi', 'limits.memory=1Gi', 'Admitted'],
+    ['limits.memory=500Mi', 'limits.memory=900Mi', 'limits.memory=1Gi', 'PodRefused'],
+    [
+      'requests.ephemeral-storage=1Gi',
+      'requests.ephemeral-storage=3584Mi',
+      'requests.ephemeral-storage=4Gi',
+      'PodRefused',
+    ],
+  ])('of %s, with %s used of a quota of %s, is %s', async (requested, used, limited, kind) => {
+    const message = `exceeded quota: team, requested: ${requested}, used: ${used}, limited: ${limited}`;
     expect(await admission(message, kind === 'Admitted' ? ECHO : message)).toBe(kind);
   });
 });

@@ -251,7 +251,7 @@ test.each([
       expect(protectionOf(world).nextRestart).toEqual({
         pod: 'safekeeper-3',
         cause: 'AddRestore',
-        heldBy: `the finding ${reason}`,
+        heldBy: `the finding ${reason} stands against its successor`,
       });
       obstacles[obstacle] = false;
       await adopt(world);

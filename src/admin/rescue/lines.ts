@@ -71,7 +71,7 @@ function adviceOf({ result, note, timeline }: Case): string {
     Changed: 'what is left has changed. Run rescue again for the new plan.',
     UnderWay: 'still being rescued. The operator goes on; run rescue again to follow it.',
     Cancelled: 'the rescue is cancelled.',
-    Retired: message.replace(/^Retired:/, 'retired.'),
+    Retired: message,
     Ready: 'not rescued.',
     Refused: `not rescued. ${note?.problem ?? ''}`,
     Rescued: internal?.rescue?.ownTerm === undefined ? adviceAfter(rescue ?? {}) : 'rescued. Restart its computes.',

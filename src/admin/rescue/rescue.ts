@@ -18,6 +18,7 @@ import {
   type Survey,
   survey,
 } from './survey.ts';
+import { commandOf } from '../../domain/advice.ts';
 
 export interface RescueOptions extends Choice {
   /** Safekeepers that the person has given up. */
@@ -140,7 +141,8 @@ function caseOf(
 
 function resumeCommand({ metadata, spec }: SafekeeperTimeline): string {
   const isOwn = spec.paused === true || metadata.annotations?.[annotations.pausedUntil] !== undefined;
-  return `kubectl safekeepers resume ${isOwn ? `skt/${metadata.name}` : `skc/${spec.clusterRef.name}`} -n ${metadata.namespace}`;
+  const address = { namespace: metadata.namespace, cluster: spec.clusterRef.name, object: metadata.name };
+  return commandOf({ kind: 'Resume', of: isOwn ? 'Timeline' : 'Cluster' }, address);
 }
 
 /** Each value names the plan that was shown, so the operator carries out no other. */

@@ -10,6 +10,7 @@ import type { Target } from '../../status/objects/targets.ts';
 import { findOne, listClusters } from '../find.ts';
 import { requireOperator } from '../require-operator.ts';
 import type { Session } from '../session.ts';
+import { commandOf, MAKE_OBJECTS } from '../../domain/advice.ts';
 
 /** Which timelines a person means. Without names and labels, all of the namespace. */
 export interface Choice {
@@ -114,7 +115,7 @@ async function findUnproven(
       : await listTimelines(session, part.selector, isDoubted);
   const notes = doubted.map(({ metadata, status }) => ({
     problem: `It is not known yet whether ${metadata.name} needs a rescue. ${status?.message ?? 'The operator has not read it.'}`,
-    command: `kubectl safekeepers status -n ${session.namespace}`,
+    command: commandOf({ kind: 'Status' }, session),
   }));
   if (notes.length === 0) await requireOperator(session);
   return notes.slice(0, UNPROVEN_SHOWN_MAX);
@@ -210,20 +211,28 @@ function podName(listed: string | undefined, slot: string): string {
   return listed ?? (slot.replace(/^pod\//, '') || 'POD');
 }
 
-function notesOn({ namespace }: Session, { metadata, spec, status }: SafekeeperCluster, isWhole: boolean): Note[] {
+function notesOn(session: Session, { metadata, spec, status }: SafekeeperCluster, isWhole: boolean): Note[] {
   const { safekeepers = [], protection, missing, conditions } = status ?? {};
   const waiting = safekeepers.filter((each) => each.waiting === true);
   const notes: Note[] = [];
   if (status?.observedGeneration !== metadata.generation)
     notes.push({
       problem: `The operator has not read cluster ${metadata.name}. Is it running?`,
-      command: 'kubectl get pods -A -l app.kubernetes.io/name=safekeeper-operator',
+      command: commandOf({ kind: 'ListOperators' }, session),
     });
   for (const { id, pod } of waiting) {
     const { slot = '', dataDirectory = 'DATA' } = protection?.identities.find((each) => each.id === id) ?? {};
     notes.push({
       problem: `The pod of ${nameSafekeepers([id])} waits in restore, whose log says for what. If that will not come, start it as it is.`,
-      command: `kubectl exec -n ${namespace} ${podName(pod, slot)} -c restore -- touch ${dataDirectory}/safekeeper-operator.start-now`,
+      command: commandOf(
+        {
+          kind: 'Exec',
+          pod: podName(pod, slot),
+          container: 'restore',
+          words: ['touch', `${dataDirectory}/safekeeper-operator.start-now`],
+        },
+        session,
+      ),
     });
   }
   const unshown = missing?.count ?? 0;
@@ -231,7 +240,7 @@ function notesOn({ namespace }: Session, { metadata, spec, status }: SafekeeperC
   if (isWhole && spec.inventory?.timelines === 'None' && hasLostQuorum)
     notes.push({
       problem: `A rescue needs the timeline's object, and cluster ${metadata.name} makes none${unshown > 0 ? ` for ${countOf(unshown, 'lost timeline')}` : ''}.`,
-      command: `kubectl patch skc ${metadata.name} -n ${namespace} --type merge -p '{"spec":{"inventory":{"timelines":"UnderReplicated"}}}'`,
+      command: commandOf(MAKE_OBJECTS, { ...session, cluster: metadata.name }),
     });
   return notes;
 }

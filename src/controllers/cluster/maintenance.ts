@@ -24,6 +24,13 @@ export function repairsOf(
   return isAutomatic ? repairs : new Map([...repairs].filter(([, { cause }]) => cause === 'Rescuing'));
 }
 
+/** Those that the operator may restart for a repair. If there are none, those that a person may. */
+function repairableIds(cluster: ClusterRuntime): number[] {
+  const own = repairsOf(cluster);
+  if (own.size > 0 || cluster.migrations?.isBusy === true) return [...own.keys()];
+  return [...findRepairs([...cluster.timelines.values()], isUpIn(cluster.presence), [], false, true).keys()];
+}
+
 /** The parts of the status that say which safekeeper may go, and which process of which pod that is about. */
 export function maintenanceOf(
   cluster: ClusterRuntime,
@@ -32,7 +39,7 @@ export function maintenanceOf(
   const { timelines, podWatch } = cluster;
   const { maintenance } = census;
   const gone = maintenance.allowed ? [] : goneIds(timelines.values());
-  const repairs = maintenance.allowed ? undefined : repairsOf(cluster);
+  const repairable = maintenance.allowed ? [] : repairableIds(cluster);
   return {
     safekeepers: [...cluster.presence.views.values()].map(({ id, url, state, lastSeenMs }) => ({
       id: Number(id),
@@ -53,7 +60,7 @@ export function maintenanceOf(
       cluster.fault === undefined
         ? {
             ...maintenance,
-            needed: maintenance.needed?.filter((id) => repairs?.has(id) !== true),
+            needed: maintenance.needed?.filter((id) => !repairable.includes(id)),
             gone: gone.length > 0 ? gone.map(Number) : undefined,
           }
         : undefined,

@@ -106,7 +106,7 @@ export class ClusterReconciler {
     const status = buildClusterStatus(latest, cluster, clock.wallTimeMs(), refillRemaining);
     await this.options.reporter.report(latest, status, signal);
     for (const recreated of await findRecreated(cluster, lastScan, signal))
-      this.options.reporter.warn(latest, 'ReplicaRecreated', describeRecreated(recreated));
+      this.options.reporter.warn(latest, 'ReplicaRecreated', describeRecreated(recreated, latest.metadata.namespace));
     const { intervalMs } = spec.inventory;
     const awaitedMs = recheckMs(cluster.inventory.views.values(), clock.wallTimeMs());
     const pausedMs = endsAfterMs(pause, clock.wallTimeMs());

@@ -2,6 +2,7 @@ import { formatTenantTimelineId, type SafekeeperId } from '../../domain/ids.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import type { Inventory } from '../access/inventory/inventory.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { describeAdvice } from '../../domain/advice.ts';
 
 export interface Recreated {
   readonly id: SafekeeperId;
@@ -52,10 +53,11 @@ async function writtenFromStart(
   return names;
 }
 
-export function describeRecreated({ id, timelines }: Recreated): string {
+export function describeRecreated({ id, timelines }: Recreated, namespace: string): string {
   const more = timelines.length > 1 ? ` and ${timelines.length - 1} more` : '';
   return (
     `Safekeeper ${id} started without timeline ${timelines[0]}${more}, and a compute created the replica again. It could vote ` +
-    'before it had its WAL, which can lose commits. Protect the cluster: kubectl safekeepers check.'
+    'before it had its WAL, which can lose commits. ' +
+    describeAdvice({ text: 'Protect the cluster', action: { kind: 'Check' } }, { namespace })
   );
 }

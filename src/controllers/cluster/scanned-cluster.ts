@@ -2,6 +2,7 @@ import { toSafekeeperId } from '../../api/fields.ts';
 import { seedEntry } from '../../api/rescue.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
+import type { Blocker } from '../../protection/disruptions/blocker.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
 import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
@@ -12,6 +13,12 @@ import { toldTimelines } from '../state/told-timelines.ts';
 import { isUpIn } from './census.ts';
 import { sharedWith, whyNoNewDisk } from './lost-member.ts';
 import { censusOf, maintenanceOf, repairsOf } from './maintenance.ts';
+
+const NEEDED: Blocker = {
+  reason: 'Needed',
+  message: 'another timeline in trouble cannot do without it',
+  isPassing: false,
+};
 
 /** What the protection controller may know of a cluster. */
 export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster | undefined {
@@ -42,16 +49,6 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
     timelines: (kept) => (cluster.scannedAtMs === undefined ? undefined : toldTimelines(cluster.timelines, kept)),
     isRestoring: (pod, id) => isRestoring(cluster, pod, id),
     restarting: () => (restarts.away === undefined ? undefined : Number(restarts.away)),
-    asPlanned: async (id, podUid, clock, remove) => {
-      // The watch may hear of it before the response arrives.
-      restarts.begin(toSafekeeperId(id), podUid, clock);
-      let isRemoved = false;
-      try {
-        return (isRemoved = await remove());
-      } finally {
-        if (!isRemoved) restarts.cancel(podUid);
-      }
-    },
     clientOf: (id) => cluster.safekeepers.get(toSafekeeperId(id))?.client,
     clientAt: (url) => new SafekeeperClient({ http: cluster.connection.safekeepers, url }),
     sharedWith: (id, from, count) => sharedWith(cluster, toSafekeeperId(id), from, count),
@@ -85,8 +82,7 @@ function expectRepairs(cluster: ClusterRuntime, outlooks: ReadonlyMap<number, Re
   const isUp = isUpIn(cluster.presence);
   const complete = ([id, outlook]: [number, RepairOutlook]): [number, RepairOutlook] => {
     const isBlocked = waiting.length > 0 && isRepairBlocked(records, toSafekeeperId(id), isUp);
-    const obstacle = outlook.obstacle ?? (isBlocked ? 'another timeline in trouble cannot do without it' : undefined);
-    return [id, { ...outlook, obstacle }];
+    return [id, isBlocked ? { ...outlook, obstacles: [...outlook.obstacles, NEEDED] } : outlook];
   };
   const changed = cluster.repairOutlooks.update(new Map([...outlooks].map(complete)));
   cluster.schedule.prioritize(waiting.filter(({ verdict }) => changed.includes(Number(verdict?.repair))));

@@ -2,12 +2,13 @@ import { countOf, nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions/conditions.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
-import { areTooManyAway } from '../../domain/recovery/storm-brake.ts';
+import { areTooManyAway, RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
 import type { Assessment } from '../state/assessment.ts';
 import { type Census, isUpIn, type TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
+import { commandOf, describeAdvice } from '../../domain/advice.ts';
 
 /** What the status of a scanned cluster says first. */
 export function judgeCluster(cluster: ClusterRuntime, census: Census): Verdict {
@@ -21,7 +22,7 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census): Verdict {
   const some = (count: number, one: string, many: string) =>
     `${count} of ${counts.total} timelines ${count === 1 ? one : many}`;
   const keep = 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits.';
-  const command = `"kubectl safekeepers rescue -n ${cluster.namespace}"`;
+  const command = `\`${commandOf({ kind: 'Rescue' }, { namespace: cluster.namespace })}\``;
   if (undecidedCount > 0) {
     const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum. ${keep} Bring the lost disks back, or run ${command}.`;
     return { ...verdict, message };
@@ -101,7 +102,10 @@ function judgeFaults(cluster: ClusterRuntime, { counts, troubles, detached }: Ce
     unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
     maxUnavailable: cluster.spec.recovery.maxUnavailablePercent / 100,
   });
-  if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake);
+  if (cluster.brake !== undefined && !areAway) {
+    const advice = describeAdvice(RELEASE_BRAKE, { namespace: cluster.namespace, cluster: cluster.name });
+    return needsYou('StormBrake', `${cluster.brake} ${advice}`);
+  }
   if (unnamedCount > 0) return needsYou('AllReplicasLost', describeAllDisksEmpty(unnamedCount));
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
   const unreachable = describeAbsent(cluster, views);

@@ -69,7 +69,7 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
   if (segment === undefined) return undefined;
-  const message = `the witnesses differ in segment ${segment}, and that of the donor, safekeeper ${donor}, may be damaged: run "kubectl safekeepers repair ${intent.recipient}", or "restore --missing" on that disk`;
+  const message = `the witnesses differ in segment ${segment}, and that of the donor, safekeeper ${donor}, may be damaged. Only "restore --missing" on the disk of safekeeper ${intent.recipient} takes each record from a witness that has it`;
   return { kind: 'Failed', reason: 'RecoveryFailed', message };
 }
 

@@ -1,4 +1,5 @@
 import type { SafekeeperId } from '../../domain/ids.ts';
+import type { Blocker } from '../../protection/disruptions/blocker.ts';
 import type { RepairOutlook } from '../../protection/scanned-cluster.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 
@@ -8,7 +9,12 @@ export class RepairOutlooks {
 
   /** A safekeeper without a pod has no obstacle yet. */
   of(id: SafekeeperId): RepairOutlook {
-    return this.outlooks.get(Number(id)) ?? { obstacle: undefined, backoff: undefined };
+    return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
+  }
+
+  /** Why the safekeeper would not come back from a restart. */
+  strandingOf(id: SafekeeperId): Blocker | undefined {
+    return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'SuccessorRefused'].includes(reason));
   }
 
   /** Returns the safekeepers whose outlook has changed. */

@@ -19,7 +19,7 @@ import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { isGone, isNamed } from './absent.ts';
 import { decisionInForce } from './decisions.ts';
 import { outcomeOf } from './outcome.ts';
-import { withRepair } from './repair-outcome.ts';
+import { isRepairForbidden, withRepair } from './repair-outcome.ts';
 import { RECHECK_MS } from '../../domain/recovery/recovery-rules.ts';
 import { awaitsAncestry, tellBranches } from './rescue/ancestry.ts';
 import { learnLostBranches, learnMissingBranchPoint } from './rescue/lost-branches.ts';
@@ -153,7 +153,7 @@ function verdictOf(
     bad: outcome.kind === planned.plan.kind ? findBad(planned) : undefined,
     acceptedLoss: 'repair' in planned.plan ? planned.plan.repair?.acceptedLoss : undefined,
     decisionInForce: decisionInForce(observed),
-    allowsRestart: allowsRestart(observed),
+    allowsRestart: allowsRestart(observed) && !isRepairForbidden(observed, planned),
     isTermAhead: isAheadOfClock(highestTerm(replicas), clock.wallTimeMs()),
     migrationProblem: problem === undefined ? undefined : cut(problem),
   };

@@ -93,7 +93,7 @@ function describeMissing(id: SafekeeperId, isDeclared: boolean, replicas: readon
   const isConfigured = replicas.some(({ status }) => (status?.membership.generation ?? 0) > 0);
   return isConfigured
     ? `Safekeeper ${id} is a member by the timeline's own configuration, but not in the cluster. Add it to the cluster.`
-    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (kubectl safekeepers replace ${id} --by ID). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
+    : `Safekeeper ${id} was a member of this timeline, and is no longer in the cluster. Add it again, and replace it if it is gone for good (docs/guides/replacing.md). Only if the compute uses other safekeepers by now, set spec.members to the ids of all of them.`;
 }
 
 /** A member is unusable because of the cluster's configuration, so waiting does not help. */

@@ -1,94 +1,141 @@
-import { BAD_REPLICAS_MAX } from '../../api/protection.ts';
+import { BAD_REPLICAS_MAX, type RepairBackoff } from '../../api/protection.ts';
+import { sentence } from '../../base/text.ts';
+import type { Advice } from '../../domain/advice.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { blocked } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
-import { repairTarget } from '../../domain/replicas/repair.ts';
+import { interruptsCompute, repairTarget } from '../../domain/replicas/repair.ts';
 import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
+import { adviseAgainst } from '../../protection/disruptions/restart-advice.ts';
+import { allowFence } from './advise.ts';
 import { brakeOf, type ReconcileContext } from './steps.ts';
 
+/** From so many failures in a row on, waiting is unlikely to help. */
 const FAILURES_MAX = 3;
+
+type Trouble = Extract<Outcome, { kind: 'Wait' | 'Blocked' }>;
+
+/** Whether `restore`, which has the cluster's setting, would get no copy, or should not by the timeline's. */
+export function isRepairForbidden({ settings, cluster }: ReconcileContext, planned: Planned): boolean {
+  return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
+}
 
 /**
  * The plan of a timeline with a bad replica advises a person, because it knows nothing of pods. This says instead whether the
  * operator restarts the pod, when, and what came of the last time.
  */
-// oxlint-disable-next-line complexity
 export function withRepair(
   context: ReconcileContext,
   planned: Planned,
   outcome: Outcome,
   mayRestart: boolean,
 ): Outcome {
-  const { cluster, record, clock } = context;
-  if (outcome.kind === 'Retired' || ('reason' in outcome && outcome.reason === 'Rescuing')) return outcome;
-  const id = outcome.kind === planned.plan.kind ? repairTarget(planned) : undefined;
-  const hopeless = id === undefined ? undefined : afterLastingFailure(context, id, outcome);
-  if (hopeless !== undefined) return hopeless;
-  const isAutomatic =
-    mayRestart && cluster.spec.protection?.injectRestore === true && cluster.spec.recovery.mode === 'Automatic';
-  if (id === undefined || !isAutomatic || (outcome.kind !== 'Blocked' && outcome.kind !== 'Wait')) return outcome;
-  const isSealed = outcome.reason === 'ReplicaSealed';
-  // Only a person knows why a seal is not the operator's, or when to release the brake.
-  if (isSealed ? outcome.kind === 'Blocked' : brakeOf(context) !== undefined) return outcome;
-  const { obstacle, backoff, failure } = cluster.repairOutlooks.of(id);
-  const isRepeat =
-    backoff !== undefined &&
-    (isSameTrouble(backoff, { timelines: [record.name.key], cause: outcome.reason }) ||
-      backoff.timelines.length === BAD_REPLICAS_MAX);
-  const last = isRepeat ? backoff : undefined;
-  const why = obstacle ?? (last?.result === 'Unchanged' ? 'the last restart changed nothing' : undefined);
-  const replica = planned.replicas.find((each) => each.id === id);
-  const isBad = replica !== undefined && ['Hollow', 'Damaged', 'Corrupt'].includes(replica.state);
-  const trouble = isBad
-    ? `Safekeeper ${id}: ${replica.message}.`
-    : `${outcome.message.split('. ', 1).join().replace(/\.$/, '')}.`;
-  if (why !== undefined) {
-    const refusal = `The operator does not restart its pod, because ${why}.`;
-    return outcome.kind === 'Wait' && isSealed
-      ? {
-          ...outcome,
-          stalled: 'ReplicaSealed',
-          message: `${trouble} ${refusal} Run "kubectl safekeepers repair ${id}".`,
-        }
-      : { ...outcome, message: `${outcome.message} ${refusal}` };
+  if (outcome.kind !== 'Blocked' && outcome.kind !== 'Wait') return outcome;
+  if (outcome.kind !== planned.plan.kind || outcome.reason === 'Rescuing') return outcome;
+  const target = repairTarget(planned);
+  const id = target ?? outcome.restart?.id;
+  if (id === undefined) return outcome;
+  const { failure } = context.cluster.repairOutlooks.of(id);
+  if (failure !== undefined && isLasting(failure) && covers(failure, [context.record.name.key])) {
+    const message = `The replica of safekeeper ${id} cannot be restored.${quote(failure)} A restart alone does not help.`;
+    const isSealed = outcome.kind === 'Wait' && outcome.reason === 'ReplicaSealed';
+    const advice = byPerson(context, id, outcome, 'Remove the cause, and restart its pod');
+    return { ...(isSealed ? blocked('ReplicaSealed', message, 'RestartSafekeeper') : outcome), message, advice };
   }
-  const when =
-    last?.until === undefined || Date.parse(last.until) <= clock.wallTimeMs()
-      ? 'as soon as the other timelines allow it'
-      : `again at ${last.until}, or run "kubectl safekeepers repair ${id}"`;
-  const cause =
-    last?.result === 'Failed' && failure !== undefined && covers(failure, [record.name.key]) ? quote(failure) : '';
-  const message = `${trouble}${cause} The operator restarts its pod ${when}.`;
-  // From the third failure in a row on, waiting is unlikely to help.
-  if (last?.result === 'Failed' && last.restarts >= FAILURES_MAX) {
-    const failed = `${message} ${last.restarts} restarts have not repaired it: see the log of its restore container.`;
-    return outcome.kind === 'Wait'
-      ? { ...outcome, stalled: outcome.stalled ?? 'ReplicaSealed', message: failed }
-      : { ...outcome, message: failed };
-  }
-  return outcome.kind === 'Wait'
-    ? { ...outcome, stalled: undefined, message }
-    : { ...outcome, isRepairing: true, message };
+  if (isRepairForbidden(context, planned))
+    return needsPerson(
+      outcome,
+      'With fencing Never it gets no copy while a compute is connected.',
+      allowFence(context),
+    );
+  if (target !== undefined && mayRestart && isAutomatic(context, outcome)) return byOperator(context, id, outcome);
+  const isDue = outcome.kind === 'Blocked' || outcome.stalled !== undefined;
+  return isDue ? { ...outcome, advice: byPerson(context, id, outcome) } : outcome;
 }
 
-/** Undefined unless the pod's `restore` container has failed at this timeline, and would again. */
-function afterLastingFailure(
+/** Only a person knows why a seal is not the operator's, or when to release the brake. */
+function isAutomatic(context: ReconcileContext, { kind, reason }: Trouble): boolean {
+  const { protection, recovery } = context.cluster.spec;
+  if (protection?.injectRestore !== true || recovery.mode !== 'Automatic') return false;
+  return reason === 'ReplicaSealed' ? kind === 'Wait' : brakeOf(context) === undefined;
+}
+
+function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Trouble): Outcome {
+  const { obstacles, refusals, failure, pod } = context.cluster.repairOutlooks.of(id);
+  const [obstacle] = obstacles;
+  if (obstacle !== undefined) {
+    const holdsForAll = refusals.some(({ reason }) => reason === obstacle.reason);
+    const advice = holdsForAll ? (obstacle.advice ?? { text: 'Mend that first' }) : byPerson(context, id, outcome);
+    return needsPerson(outcome, `The operator does not restart its pod, because ${obstacle.message}.`, advice);
+  }
+  const last = lastRepair(context, id, outcome);
+  const log = (text: string, container?: string): Advice => ({
+    text,
+    action: pod === undefined ? undefined : { kind: 'Logs', pod, container },
+    note: outcome.advice?.note,
+  });
+  if (last?.result === 'Unchanged') {
+    const advice = log(`Check the log and the disk of safekeeper ${id}`);
+    return needsPerson(
+      outcome,
+      'The operator does not restart its pod, because the last restart changed nothing.',
+      advice,
+    );
+  }
+  const isPaused = last?.until !== undefined && Date.parse(last.until) > context.clock.wallTimeMs();
+  const when = `The operator restarts its pod ${isPaused ? `again at ${last.until}` : 'as soon as the other timelines allow it'}.`;
+  const hasFailed = last?.result === 'Failed';
+  const cause = hasFailed && failure !== undefined && covers(failure, [context.record.name.key]) ? quote(failure) : '';
+  const message = `${sentence(outcome.message)}${cause} ${when}`;
+  if (hasFailed && last.restarts >= FAILURES_MAX) {
+    const advice = log('See the log of its restore container', 'restore');
+    return needsPerson({ ...outcome, message }, `${last.restarts} restarts have not repaired it.`, advice);
+  }
+  const advice =
+    isPaused && refusals.length === 0 ? byPerson(context, id, outcome, 'You can do it earlier') : undefined;
+  return outcome.kind === 'Wait'
+    ? { ...outcome, stalled: undefined, message, advice }
+    : { ...outcome, isRepairing: true, message, advice };
+}
+
+/** Undefined unless it was for the same trouble. */
+function lastRepair(
   { cluster, record }: ReconcileContext,
   id: SafekeeperId,
-  outcome: Outcome,
-): Outcome | undefined {
-  const { failure } = cluster.repairOutlooks.of(id);
-  if (failure === undefined || !isLasting(failure) || !covers(failure, [record.name.key])) return undefined;
-  const message =
-    `The replica of safekeeper ${id} cannot be restored.${quote(failure)} A restart alone does not help. ` +
-    `Remove the cause, and run "kubectl safekeepers repair ${id}".`;
-  if (outcome.kind === 'Wait' && outcome.reason === 'ReplicaSealed')
-    return blocked('ReplicaSealed', message, 'RestartSafekeeper');
-  return outcome.kind === 'Blocked' || outcome.kind === 'Wait' ? { ...outcome, message } : undefined;
+  { reason }: Trouble,
+): RepairBackoff | undefined {
+  const { backoff } = cluster.repairOutlooks.of(id);
+  if (backoff === undefined || backoff.timelines.length === BAD_REPLICAS_MAX) return backoff;
+  return isSameTrouble(backoff, { timelines: [record.name.key], cause: reason }) ? backoff : undefined;
+}
+
+/** A restart that the gate allows, or what has to happen before. Without pods the plan's own advice holds. */
+function byPerson(
+  { cluster }: ReconcileContext,
+  id: SafekeeperId,
+  { advice, restart }: Trouble,
+  text = `Restart the pod of safekeeper ${id}`,
+): Advice | undefined {
+  if (cluster.spec.source.kind !== 'pods') return advice;
+  const { pod, refusals } = cluster.repairOutlooks.of(id);
+  if (pod === undefined) return { text: `Wait until the operator has read the pod of safekeeper ${id}` };
+  const note = advice?.note;
+  const [refusal] = refusals.filter(({ reason }) => reason !== 'NoRestore' || restart?.needsRestore !== false);
+  if (refusal !== undefined) return { ...adviseAgainst(pod, refusal), note };
+  return {
+    text,
+    note,
+    action: refusals.length > 0 ? { kind: 'DeletePod', pod } : { kind: 'Repair', safekeeper: Number(id) },
+  };
+}
+
+function needsPerson(outcome: Trouble, why: string, advice: Advice | undefined): Outcome {
+  const told = { ...outcome, message: `${sentence(outcome.message)} ${why}`, advice };
+  return told.kind === 'Wait' && told.reason === 'ReplicaSealed' ? { ...told, stalled: 'ReplicaSealed' } : told;
 }
 
 function quote({ reason, message }: RestoreFailure): string {
-  return ` Its restore container reports ${reason}: ${message.replace(/\.$/, '')}.`;
+  return ` Its restore container reports ${reason}: ${sentence(message)}`;
 }

@@ -14,7 +14,7 @@ import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
 import { FILE_INTERVALS } from '../state/schedule.ts';
 import { POSITIONS_AGE_MS_MAX } from '../state/stored-facts.ts';
 import { clusterKeyOf } from '../state/timeline-keys.ts';
-import { withCommand, withIds } from './name-commands.ts';
+import { addressOf, addressOfObject, withAdvice, withSetting } from './advise.ts';
 import { type InventoryObjects, isPartOfMassLoss } from './objects.ts';
 import { isTransientProgress } from './requeue.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -62,7 +62,11 @@ export class Reporter {
   async report(context: ReconcileContext, judged: Judged, signal: AbortSignal): Promise<void> {
     const { inventory } = this.options;
     const object = await inventory.ensure(context, signal);
-    const outcome = withCommand(withIds(judged.outcome, context.record.name), object, judged.planned.replicas);
+    const outcome = withAdvice(
+      withSetting(context, judged.outcome),
+      addressOf(context, object),
+      judged.planned.replicas,
+    );
     if (object === undefined) this.reportOnCluster(context, judged, outcome);
     else await this.reportOnObject(context, object, judged, outcome, signal);
     // Only after the write, because the next reconcile repeats a failed one.
@@ -74,7 +78,7 @@ export class Reporter {
   async reportUnread(object: SafekeeperTimeline, problem: Outcome, signal: AbortSignal): Promise<void> {
     const { statusWriter, storable, clock } = this.options;
     const { status: before = {}, spec } = object;
-    const outcome = withCommand(problem, object);
+    const outcome = withAdvice(problem, addressOfObject(object));
     const status = buildUnreadStatus(object, outcome, clock.wallTimeMs());
     if (!needsStatusUpdate(storable(before), storable(status))) return;
     await statusWriter.write(object, status, signal);

@@ -32,6 +32,8 @@ import { type FailedRecovery, fenceEntry } from '../state/tracking.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { replacementEntry } from './replacement.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
+import { type Address, commandOf } from '../../domain/advice.ts';
+import { addressOf, addressOfObject } from './advise.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
 export function buildStatus(
@@ -61,6 +63,7 @@ export function buildStatus(
   };
   return {
     ...outcomeEntries(object, before, outcome, { ...planned, paused }, clock.wallTimeMs()),
+    advice: adviceEntry(outcome, addressOf(context, object)),
     ...factEntries(facts, outcome.kind === 'Settled'),
     redundancy: redundancyOf(planned),
     replicas: planned.replicas.slice(0, bounds.replicaCountMax).map(entryOf),
@@ -95,9 +98,16 @@ export function buildUnreadStatus(
     ...before,
     ...outcomeEntries(object, before, outcome, { members: undefined, replicas: [], paused: undefined }, wallTimeMs),
     ...handledDecisions(object, before, [], undefined),
+    advice: adviceEntry(outcome, addressOfObject(object)),
     membersWhenWhole: wasReady ? before.members : before.membersWhenWhole,
     redundancy: redundancyWithoutReplicas(outcome, before.redundancy),
   };
+}
+
+function adviceEntry(outcome: Outcome, address: Address): SafekeeperTimelineStatus['advice'] {
+  if (!('advice' in outcome) || outcome.advice === undefined) return undefined;
+  const { text, action } = outcome.advice;
+  return { text: cut(`${text}.`), command: action === undefined ? undefined : commandOf(action, address) };
 }
 
 function outcomeEntries(
@@ -184,7 +194,7 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
       lostSince,
       state === 'Corrupt' && processStartedAt,
     ]),
-    status.proposal?.id,
+    [status.proposal?.id, status.advice?.text, status.advice?.command],
     // Its author waits for a response, and no field has an annotation that is still open.
     /The annotation \S+: "[^"]*"/.exec(status.message ?? '')?.[0],
     sorted(status.recovery),

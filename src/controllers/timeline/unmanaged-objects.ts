@@ -123,9 +123,13 @@ export class UnmanagedObjects {
       );
     // Backup tools restore objects without their owners, so the garbage collector does not delete them.
     return isMadeByInventory(metadata.labels)
-      ? missing(
-          `delete all objects that its inventory made (kubectl delete -n ${namespace} skt -l ${labels.cluster}=${name})`,
-        )
+      ? {
+          ...missing('delete all objects that its inventory made'),
+          advice: {
+            text: 'No timeline is deleted with its object',
+            action: { kind: 'DeleteObjects', selector: `${labels.cluster}=${name}` },
+          },
+        }
       : { ...missing('create the object again with the right clusterRef'), remedy: 'DeleteObject' };
   }
 

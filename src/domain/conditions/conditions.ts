@@ -5,6 +5,7 @@ import { available, quorumIntact } from './quorum-conditions.ts';
 import { type Condition, type ConditionType, type Reason, REASONS, type Remedy } from './reasons.ts';
 import { ATTEMPTS_BEFORE_STALLED } from '../recovery/recovery-policy.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
+import type { Advice } from '../advice.ts';
 
 /** A problem with the resource itself, found before any replica is judged. */
 export type ResourceProblem = Extract<
@@ -45,7 +46,13 @@ export type Outcome =
   /** It cannot go on under its id, and was given up. */
   | { readonly kind: 'Retired'; readonly message: string }
   | { readonly kind: 'Failed'; readonly failed: FailedAttempts }
-  | { readonly kind: 'Problem'; readonly reason: ResourceProblem; readonly message: string; readonly remedy?: Remedy };
+  | {
+      readonly kind: 'Problem';
+      readonly reason: ResourceProblem;
+      readonly message: string;
+      readonly remedy?: Remedy;
+      readonly advice?: Advice;
+    };
 
 /** The event for people when the outcome changes. */
 export interface OutcomeEvent {

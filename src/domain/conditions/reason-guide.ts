@@ -200,7 +200,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   ReplicaStuck: {
     todo: 'Look at the log and the disk of that safekeeper, and restart it: after a full disk it writes nothing until then. Leave the others alone meanwhile, because every commit needs them.',
-    commands: ['kubectl logs POD --tail=50', 'kubectl delete pod POD'],
+    commands: ['kubectl logs POD --tail=50', 'kubectl safekeepers repair ID'],
   },
   StorageControllerSilent: {
     todo: 'Compare `spec.storageController.url` with the address of the storage controller, and check that it runs and that the operator reaches it. If there is none any more, remove `spec.storageController`.',

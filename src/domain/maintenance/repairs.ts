@@ -13,17 +13,18 @@ export interface AcceptedRepair {
 /** For one restart. Each is up to 500 bytes in the pod's annotation. */
 const SEEDS_MAX = 250;
 
-/** Timelines that need a restart of a safekeeper, for each one that may be restarted. */
+/** Timelines that need a restart of a safekeeper, for each one that may be restarted. No setting binds a person. */
 export function findRepairs(
   records: readonly JudgedTimeline[],
   isUp: (id: SafekeeperId) => boolean,
   crashing: readonly SafekeeperId[] = [],
   isBraked = false,
+  isByPerson = false,
 ): Map<number, { timelines: string[]; cause: Reason | undefined }> {
   // Each restart costs the same, for however many timelines.
   const isGathering = records.some(({ verdict }) => verdict?.rescue === 'Preparing');
   const allowed = records.filter(({ verdict }) => {
-    if (verdict?.repair === undefined || verdict.allowsRestart !== true) return false;
+    if (verdict?.repair === undefined || (verdict.allowsRestart !== true && !isByPerson)) return false;
     return verdict.rescue === undefined ? !isBraked || isSealRepair(verdict) : !isGathering;
   });
   const gone = goneIds(records);

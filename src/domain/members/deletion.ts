@@ -39,10 +39,11 @@ export function planDeletion(
   const orController = evidence.ownership === 'NotConfigured' ? '' : ' or the storage controller';
   const what = `Safekeeper ${deleters[0]}${orController} reported that the timeline was deleted, so nothing is restored.`;
   if (left.length === 0) return blocked('TimelineDeleted', `${what} You can delete this object.`, 'DeleteObject');
-  return blocked(
-    'TimelineDeleted',
-    `${what} If that was meant, delete the timeline on safekeeper ${left.join(' and ')}, too (DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true). Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.`,
-  );
+  return blocked('TimelineDeleted', what, undefined, {
+    text: `If that was meant, delete the timeline on safekeeper ${left.join(' and ')}, too`,
+    action: { kind: 'Request', method: 'DELETE', rest: '?only_local=true' },
+    note: 'Otherwise see docs/runbooks/troubleshooting.md#timelinedeleted.',
+  });
 }
 
 /**

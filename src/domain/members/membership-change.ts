@@ -8,6 +8,7 @@ import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { NOT_ARRIVED, type Replica } from '../replicas/replica-state.ts';
+import type { Advice } from '../advice.ts';
 
 /** A configuration that some of its members have not received. */
 export interface MissedMembership {
@@ -73,11 +74,16 @@ export function planPendingMembership(
 ): Plan {
   if (unchangedForMs(input, members) >= input.policy.unknownTimeoutMs) {
     const missed = missedMembership(input.observation, members, replicas);
-    const todo =
-      missed === undefined
-        ? `Finish or repeat the membership change${describeChange(input, members)}.`
-        : `The change is finished, but ${nameAll('safekeeper', missed.missedBy)} missed it. Send the configuration of safekeeper ${missed.knownBy.join(' and ')} there with PUT /v1/tenant/TENANT/timeline/TIMELINE/membership.`;
-    return blocked('GenerationConflict', `${message} ${todo}`, missed === undefined ? undefined : 'SendMembership');
+    if (missed === undefined) return unfinished(input, members, message);
+    return blocked(
+      'GenerationConflict',
+      `${message} The change is finished, but ${nameAll('safekeeper', missed.missedBy)} missed it.`,
+      'SendMembership',
+      {
+        text: `Send the configuration of safekeeper ${missed.knownBy.join(' and ')} there`,
+        action: { kind: 'Request', method: 'PUT', rest: '/membership' },
+      },
+    );
   }
   const due = dueDelivery(input, members, replicas);
   return {
@@ -101,22 +107,26 @@ export function planUnfinishedChange(input: PlanInput, members: Members): Plan |
   if (members.sets.length < 2) return undefined;
   const remainingMs = input.policy.unknownTimeoutMs - unchangedForMs(input, members);
   if (remainingMs > 0) return { kind: 'Settled', untilMs: input.nowMs + remainingMs };
-  return blocked(
-    'GenerationConflict',
-    `A change of the timeline's safekeepers was not finished, so every commit needs a majority of both the old and the new ones. Finish or repeat it${describeChange(input, members)}.`,
+  return unfinished(
+    input,
+    members,
+    "A change of the timeline's safekeepers was not finished, so every commit needs a majority of both the old and the new ones.",
   );
 }
 
-/** Which safekeepers an unfinished change is about, since when, and how to end it. Empty without one. */
-function describeChange(input: PlanInput, members: Members): string {
+/** Says which safekeepers the change is about, since when, and how to end it. */
+function unfinished(input: PlanInput, members: Members, message: string): Plan {
   const [current = [], added] = members.sets;
-  if (added === undefined) return '';
+  const text = 'Finish or repeat the membership change';
+  if (added === undefined) return blocked('GenerationConflict', message, undefined, { text });
   const since = formatTimestamp(input.wallTimeMs - unchangedForMs(input, members));
-  return (
-    ` (from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer): ` +
-    `repeat POST /v1/tenant/TENANT/timeline/TIMELINE/safekeeper_migrate {"new_sk_set": [${added.join(', ')}]} at the ` +
-    'storage controller until it returns 200, or abort the change with …/safekeeper_migrate_abort'
-  );
+  const advice: Advice = {
+    text: `${text}. Send this to the storage controller until it returns 200`,
+    action: { kind: 'Request', method: 'POST', rest: `/safekeeper_migrate {"new_sk_set": [${added.join(', ')}]}` },
+    note: 'Or abort the change with …/safekeeper_migrate_abort.',
+  };
+  const what = `The change is from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer.`;
+  return blocked('GenerationConflict', `${message} ${what}`, undefined, advice);
 }
 
 /** Says of new members without the timeline that it has not arrived, because they never lost it. */

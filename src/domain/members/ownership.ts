@@ -38,7 +38,12 @@ export function controllerObjection(
     case 'Deleted':
       return blocked(
         'TimelineDeleted',
-        'The storage controller reports that the tenant does not have this timeline any more. It is not restored. If the other safekeepers keep it, send them DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true.',
+        'The storage controller reports that the tenant does not have this timeline any more. It is not restored.',
+        undefined,
+        {
+          text: 'If the other safekeepers keep it, send them this',
+          action: { kind: 'Request', method: 'DELETE', rest: '?only_local=true' },
+        },
       );
     case 'NoAnswer':
       return wait(

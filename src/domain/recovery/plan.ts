@@ -11,6 +11,7 @@ import type { Proposal, RecoveryIntent } from './recovery-intent.ts';
 import type { RecoveryMemory } from './recovery-memory.ts';
 import type { RecoveryPolicy } from './recovery-policy.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
+import { type Advice, ANYWHERE, describeAdvice } from '../advice.ts';
 
 /** Decisions of a person in annotations: ids of the proposals. */
 export interface Decisions {
@@ -138,16 +139,21 @@ export interface Probe {
   readonly timeoutMs: number;
 }
 
-/**
- * What to do about a timeline now. `message` says in one sentence what is wrong, what happens and what to do.
- */
+/** What a person can do about a plan that waits or is blocked. */
+interface Advised {
+  readonly advice?: Advice | undefined;
+  /** Set if the advice is to restart this safekeeper. For a pod that needs the gate's consent. */
+  readonly restart?: { readonly id: SafekeeperId; readonly needsRestore: boolean };
+}
+
+/** What to do about a timeline now. `message` says what is wrong, and what happens. */
 export type Plan =
   | {
       readonly kind: 'Settled';
       /** Set while the members are being changed, or a replica is behind, which must not take long. */
       readonly untilMs?: number;
     }
-  | {
+  | (Advised & {
       readonly kind: 'Wait';
       readonly reason: WaitReason;
       readonly ready: Extract<Reason, 'ReplicaLost' | 'ReplicaUnreachable'>;
@@ -160,7 +166,7 @@ export type Plan =
       /** To be done before the next read. */
       readonly probes?: readonly Probe[];
       readonly message: string;
-    }
+    })
   /**
    * The statuses are not enough: read the disks of these donors, these processes and the recipient's space, and ask the
    * storage controller whether the timeline belongs there, then plan again.
@@ -180,7 +186,7 @@ export type Plan =
    * refills it itself.
    */
   | { readonly kind: 'Fence'; readonly refill: Refill }
-  | {
+  | (Advised & {
       readonly kind: 'Blocked';
       /** The member that takes no WAL. */
       readonly stuck?: SafekeeperId;
@@ -190,13 +196,23 @@ export type Plan =
       /** The recovery that a person may run with `force-donor` ("A lost quorum" in docs/internals/safety.md). */
       readonly proposal: Proposal | undefined;
       readonly remedy?: Remedy | undefined;
-    };
+    });
 
 /** A wait before the recovery of a lost replica. */
 export function wait(reason: WaitReason, untilMs: number, message: string): Extract<Plan, { kind: 'Wait' }> {
   return { kind: 'Wait', reason, ready: 'ReplicaLost', stalled: undefined, untilMs, message };
 }
 
-export function blocked(reason: BlockedReason, message: string, remedy?: Remedy): Extract<Plan, { kind: 'Blocked' }> {
-  return { kind: 'Blocked', reason, message, proposal: undefined, remedy };
+export function blocked(
+  reason: BlockedReason,
+  message: string,
+  remedy?: Remedy,
+  advice?: Advice,
+): Extract<Plan, { kind: 'Blocked' }> {
+  return { kind: 'Blocked', reason, message, proposal: undefined, remedy, advice };
+}
+
+/** The message with its advice, where no object is known. */
+export function describePlan({ message, advice }: Extract<Plan, { kind: 'Wait' | 'Blocked' }>): string {
+  return advice === undefined ? message : `${message} ${describeAdvice(advice, ANYWHERE)}`;
 }

@@ -6,12 +6,15 @@ import { blocked, type Plan, type PlanInput } from './plan.ts';
 import type { Remedy } from '../conditions/reasons.ts';
 import { type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
 import { judgeReplicas, type Replica } from '../replicas/replica-state.ts';
+import type { Advice } from '../advice.ts';
 
 // Texts for people who decide about a timeline whose quorum is lost.
 
 /** What not to do, and the one command. */
-export const RESCUE_ADVICE =
-  'Keep computes and pageservers running. Bring a lost disk back, or run "kubectl safekeepers rescue".';
+export function adviseRescue(note?: string): Advice {
+  const text = 'Keep computes and pageservers running. Bring a lost disk back, or go on from what is left';
+  return { text, action: { kind: 'Rescue' }, note };
+}
 
 /** Undefined unless two histories were committed. */
 export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {
@@ -19,9 +22,12 @@ export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | 
   const sides = baseline.conflict.map(({ term, lsn }) => `one from term ${term} up to ${formatLsn(lsn)}`);
   return blocked(
     'QuorumLost',
-    `Two histories were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide. ` +
-      'Keep pageservers running, and run "kubectl safekeepers rescue". It keeps the history that the pageserver has.',
+    `Two histories were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`,
     'Rescue',
+    {
+      text: 'Keep pageservers running. A rescue keeps the history that the pageserver has',
+      action: { kind: 'Rescue' },
+    },
   );
 }
 
@@ -41,8 +47,13 @@ export function planWithoutDonor(
   replicas: readonly Replica[],
 ): Plan {
   const { observation, evidence, baseline } = input;
-  const lost = (remedy: Remedy, message: string) =>
-    blocked('QuorumLost', remedy === 'DeleteObject' ? message + describeUnchecked(input) : message, remedy);
+  const lost = (remedy: Remedy, message: string, note?: string) =>
+    blocked(
+      'QuorumLost',
+      message,
+      remedy,
+      adviseRescue(remedy === 'DeleteObject' ? note + describeUnchecked(input) : note),
+    );
   const ids = replicas.map(({ id }) => id);
   const usable = witnessesOf(replicas);
   // What would count if only their recorded positions were not higher.
@@ -52,37 +63,41 @@ export function planWithoutDonor(
     if (baseline !== undefined && older.every(({ status }) => isReplaced || isCreatedAgain(status, baseline))) {
       return lost(
         'DeleteObject',
-        `A compute has gone on with replicas that were rolled back, or lost and created again (${summary(replicas)}): commits that no pageserver had received are missing. ${RESCUE_ADVICE} If you delete this object instead, the current replicas are accepted as they are.`,
+        `A compute has gone on with replicas that were rolled back, or lost and created again (${summary(replicas)}): commits that no pageserver had received are missing.`,
+        'If you delete this object instead, the current replicas are accepted as they are.',
       );
     }
     return lost(
       'DeleteObject',
-      `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}). ${RESCUE_ADVICE} If you delete this object instead, they are accepted as they are.`,
+      `The replicas agree with each other, but all were rolled back or created again (${summary(replicas)}).`,
+      'If you delete this object instead, they are accepted as they are.',
     );
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
   if (unreachable.length > 0 && usable.length === 0) {
-    return lost(
-      'BringBack',
+    return blocked(
+      'QuorumLost',
       `Too few intact replicas are left (${summary(replicas)}). Bring ${nameHolders(unreachable)} back first, because the complete timeline may be there.`,
+      'BringBack',
     );
   }
-  const problem = `Too few intact replicas are left (${summary(replicas)}). ${RESCUE_ADVICE}`;
+  const problem = `Too few intact replicas are left (${summary(replicas)}).`;
   if (usable.length > 0) {
     const unusable = replicas.filter(({ state }) => state === 'Hollow' || state === 'Damaged' || state === 'Corrupt');
     const mayGrow = unusable.some(({ state, status }) => state === 'Hollow' && (status?.computes ?? 0) > 0);
     return lost(
       mayGrow ? 'WaitForRefill' : 'MoveReplicaAway',
-      problem +
-        (mayGrow ? ' As long as hollow replicas grow, a compute refills them. Wait, and do not restart it.' : '') +
-        ` By hand and without a compute: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
+      problem,
+      (mayGrow ? 'As long as hollow replicas grow, a compute refills them. Wait, and do not restart it. ' : '') +
+        `By hand and without a compute: stop ${nameHolders(unusable)}, move the timeline's directory away on each, and start ` +
         `${unusable.length === 1 ? 'that one' : 'these'} again without it. Then force-donor can accept what ${nameHolders(usable)} has.`,
     );
   }
   if (older.length === 0) return lost('BringBack', problem);
   return lost(
     'DeleteObject',
-    `${problem} The replica of ${nameHolders(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept it.`,
+    problem,
+    `The replica of ${nameHolders(older)} was rolled back. If no better one exists, delete this object. Then force-donor can accept it.`,
   );
 }
 

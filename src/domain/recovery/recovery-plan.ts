@@ -32,7 +32,7 @@ import {
   describeUnreachable,
   describeUploaded,
   planWithoutDonor,
-  RESCUE_ADVICE,
+  adviseRescue,
   summary,
 } from './quorum-lost.ts';
 import { chooseDonor, hasWitnessBound, isQuorumLost, makeIntent, witnessesOf } from './recovery-intent.ts';
@@ -263,8 +263,9 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (replicas.every(({ state }) => state === 'Lost')) {
     return blocked(
       'AllReplicasLost',
-      `No member has this timeline any more. ${RESCUE_ADVICE} If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`,
+      'No member has this timeline any more.',
       'DeleteObject',
+      adviseRescue(`If it was moved or deleted on purpose, delete this object.${describeSeals(input)}`),
     );
   }
   const unreadable = replicas.filter(({ id }) => {
@@ -289,8 +290,9 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
   if (ingested !== undefined && !sound.some((status) => reachesPageserver(status, ingested)))
     return blocked(
       'QuorumLost',
-      `No intact replica reaches the pageserver (${summary(replicas)}). ${RESCUE_ADVICE}`,
+      `No intact replica reaches the pageserver (${summary(replicas)}).`,
       'Rescue',
+      adviseRescue(),
     );
   const proposal = makeProposal(intent, replicas, input);
   const { forced } = input.decisions;
@@ -311,14 +313,15 @@ function planQuorumLost(input: PlanInput, members: Members, replicas: readonly R
     kind: 'Blocked',
     reason: 'QuorumLost',
     proposal,
-    message:
-      `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them. ${RESCUE_ADVICE} ` +
+    message: `Too few intact replicas are left (${summary(replicas)}), so acknowledged commits may be missing from all of them.`,
+    advice: adviseRescue(
       `For this replica alone, the annotation safekeeper.dev/force-donor: "${proposal.id}" accepts the loss of ${loss}.` +
-      describeUnchecked(input) +
-      describeLifting(input, lost.id) +
-      describeUploaded(replicas, intent) +
-      describeUnreachable(unreachable) +
-      describeInterruption(proposal),
+        describeUnchecked(input) +
+        describeLifting(input, lost.id) +
+        describeUploaded(replicas, intent) +
+        describeUnreachable(unreachable) +
+        describeInterruption(proposal),
+    ),
   };
 }
 

@@ -121,10 +121,7 @@ export function probationMs(
 /** Refusals by a person or by the storm brake. */
 export function refusal(input: PlanInput, lost: Replica): Plan | undefined {
   if (input.policy.mode === 'Disabled') {
-    return blocked(
-      'RecoveryDisabled',
-      `Safekeeper ${lost.id} lost its replica, but spec.recovery.mode is Disabled. Restore it by hand or change the mode.`,
-    );
+    return blocked('RecoveryDisabled', `Safekeeper ${lost.id} lost its replica, but spec.recovery.mode is Disabled.`);
   }
   return input.brake === undefined ? undefined : blocked('StormBrake', input.brake);
 }

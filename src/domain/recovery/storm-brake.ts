@@ -1,5 +1,6 @@
 import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
 import { formatTenantTimelineId } from '../ids.ts';
+import type { Advice } from '../advice.ts';
 
 export interface LostReplica extends TenantTimelineId {
   readonly safekeeperId: SafekeeperId;
@@ -64,9 +65,16 @@ export function stormBrake(input: StormInput): string | undefined {
   const advice =
     worst.losses > worst.timelines
       ? 'Keep computes and pageservers running, and follow docs/runbooks/lost-timelines.md.'
-      : 'Check the safekeepers and their storage, then raise spec.recovery.maxLost to go on.';
+      : 'Check the safekeepers and their storage.';
   return `${worst.timelines} ${worst.timelines === 1 ? 'timeline' : 'timelines'} lost replicas on ${worst.safekeepers} safekeepers at once, so no recovery is started. ${advice}`;
 }
+
+/** For a brake that lost replicas have set. */
+export const RELEASE_BRAKE = {
+  text: 'If the disks are really lost, raise spec.recovery.maxLost, so that all timelines with a quorum are restored',
+  action: { kind: 'SetCluster', spec: { recovery: { maxLost: '100%' } } },
+  note: 'Set it back afterwards.',
+} satisfies Advice;
 
 /** Counts the different keys in a moving window. */
 class Counter {

@@ -1,6 +1,7 @@
 import type { SafekeeperId } from '../ids.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
+import { isConnected } from '../recovery/fence.ts';
 
 /**
  * The member whose replica only `restore` can replace, while its safekeeper is stopped: one that is there but bad, or one
@@ -32,4 +33,13 @@ export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
     replicas.find(({ state }) => ['Hollow', 'Damaged', 'Corrupt'].includes(state) && plan.reason === `Replica${state}`)
       ?.id
   );
+}
+
+/** Whether the repair raises a fence under a connected compute. A stuck replica needs no copy, and a lone survivor no fence. */
+export function interruptsCompute(planned: Planned): boolean {
+  const { plan, members, replicas } = planned;
+  if (!('reason' in plan) || ['Rescuing', 'ReplicaStuck'].includes(plan.reason)) return false;
+  if (members === undefined || repairTarget(planned) === undefined) return false;
+  const witnesses = witnessesOf(replicas);
+  return hasWitnessBound(members, witnesses) && witnesses.some(isConnected);
 }

@@ -15,10 +15,12 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
   // Only a restore with a roster learns of an accepted loss. Elsewhere a person lifts the seal, and only a pull shows that.
   if (answer.seal === 'Unmanaged' && acceptedLoss !== undefined) return undefined;
   const repair = { id, acceptedLoss };
-  const what = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
+  const message = `The replica of safekeeper ${id} is sealed, and can be restored now.`;
   if (answer.seal === 'Unmanaged' || input.policy.mode !== 'Automatic') {
-    const advice = `Run "kubectl safekeepers repair ${id}", or restart it with restore.`;
-    return { ...blocked('ReplicaSealed', `${what} ${advice}`, 'RestartSafekeeper'), repair };
+    return {
+      ...blocked('ReplicaSealed', message, 'RestartSafekeeper', { text: `Restart safekeeper ${id} with restore` }),
+      repair,
+    };
   }
   return {
     kind: 'Wait',
@@ -27,9 +29,7 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
     stalled: undefined,
     untilMs: input.nowMs + RECHECK_MS,
     repair,
-    message:
-      `${what} The operator restarts its pod as soon as the other timelines allow it. After a failed repair it waits ` +
-      "until the time in the cluster's status.protection.backoffs.",
+    message,
   };
 }
 

@@ -45,12 +45,15 @@ export function planStuck(
   // A safekeeper that was away gets its WAL within seconds of its return.
   const untilMs = first.sinceMs + policy.unknownTimeoutMs;
   if (nowMs < untilMs) return { kind: 'Settled', untilMs };
-  const list = first.compute === 'None' ? '. If no compute connects then, check that neon.safekeepers names it' : '';
+  const note =
+    first.compute === 'None' ? 'If no compute connects then, check that neon.safekeepers names it.' : undefined;
   return {
     kind: 'Blocked',
     reason: 'ReplicaStuck',
     stuck: first.id,
     proposal: undefined,
-    message: `Safekeeper ${first.id} responds, but has accepted no WAL for ${Math.floor((nowMs - first.sinceMs) / 1_000)} s, while the others have committed more. Check its log and its disk, and restart it${list}.`,
+    message: `Safekeeper ${first.id} responds, but has accepted no WAL for ${Math.floor((nowMs - first.sinceMs) / 1_000)} s, while the others have committed more.`,
+    advice: { text: `Check its log and its disk, and restart safekeeper ${first.id}`, note },
+    restart: { id: first.id, needsRestore: false },
   };
 }

@@ -20,25 +20,22 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
     const danger = isBarred(hollow, members)
       ? `It does not get the timeline's configuration (generation ${members.membership.generation}), with which it would vote with incomplete WAL, and no compute refills it now`
       : 'It votes with incomplete WAL, so commits can be lost';
-    return blocked(
-      'ReplicaHollow',
-      `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}. Run ${repairAdvice(hollow)}${describePrevention(hollow, members)}.`,
-      'ReplaceReplica',
-    );
+    return {
+      ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),
+      ...repairOf(hollow, describePrevention(hollow, members)),
+    };
   }
   const corrupt = first('Corrupt');
   if (corrupt !== undefined) {
-    return blocked(
-      'ReplicaCorrupt',
-      `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it. Restart the safekeeper, which loads it if only a copy was interrupted. Otherwise, and if it is sealed, run ${repairAdvice(corrupt)}.`,
-    );
+    return {
+      ...blocked('ReplicaCorrupt', `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it.`),
+      ...repairOf(corrupt, 'If only a copy was interrupted, the safekeeper loads it at any start.'),
+    };
   }
   const damaged = first('Damaged');
   if (damaged !== undefined) {
-    return blocked(
-      'ReplicaDamaged',
-      `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum. Run ${repairAdvice(damaged)}.`,
-    );
+    const message = `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum.`;
+    return { ...blocked('ReplicaDamaged', message), ...repairOf(damaged) };
   }
   return undefined;
 }
@@ -55,22 +52,24 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
     return isBeingCreated && sameAnswerForMs(memory, observation, id, nowMs) >= gracePeriodOf(input);
   });
   if (halfway === undefined) return undefined;
-  return blocked(
-    'ReplicaCorrupt',
-    `Safekeeper ${halfway.id} does not load its new copy of the timeline, because the request for it was interrupted. Restart the safekeeper.`,
-    'RestartSafekeeper',
-  );
+  const { id } = halfway;
+  const message = `Safekeeper ${id} does not load its new copy of the timeline, because the request for it was interrupted.`;
+  return {
+    ...blocked('ReplicaCorrupt', message, 'RestartSafekeeper', { text: `Restart safekeeper ${id}` }),
+    restart: { id, needsRestore: false },
+  };
 }
 
-function repairAdvice({ id }: Replica): string {
-  return `"kubectl safekeepers repair ${id}", or stop it and run restore --repair`;
+function repairOf({ id }: Replica, note?: string) {
+  const text = `Stop safekeeper ${id}, run restore --repair on its disk, and start it again`;
+  return { advice: { text, note }, restart: { id, needsRestore: true } };
 }
 
 /** Empty when the replica has the timeline's configuration, because then it is an old one that was put back. */
 function describePrevention(hollow: Replica, members: Members): string {
   if (members.membership.generation === 0) {
-    return '. Use membership generations, so that computes cannot create timelines';
+    return 'Use membership generations, so that computes cannot create timelines.';
   }
   if (!isBarred(hollow, members)) return '';
-  return '. Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines';
+  return 'Prefix neon.safekeepers of all computes with g#N: so that computes cannot create timelines.';
 }

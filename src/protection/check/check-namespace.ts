@@ -6,7 +6,7 @@ import { systemClock } from '../../base/clock.ts';
 import { listIfPossible } from '../api-calls.ts';
 import { runChecks } from '../findings/checks.ts';
 import type { Evidence } from '../findings/evidence.ts';
-import { applyManifests, finding, isAccepted, sortFindings } from '../findings/finding.ts';
+import { applyManifests, command, finding, isAccepted, sortFindings } from '../findings/finding.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
@@ -200,7 +200,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     ...unread,
   ];
   if (usual?.auth?.tokenSecretRef === TOKEN_TO_CREATE) {
-    const fix = `Run \`kubectl create secret generic ${TOKEN_TO_CREATE.name} -n ${namespace} --from-file=token\` with a token of the scope safekeeperdata.`;
+    const fix = `Run ${command(view, { kind: 'CreateToken', secret: TOKEN_TO_CREATE.name })} with a token of the scope safekeeperdata.`;
     findings.push(finding('Undetermined', 'Cannot determine which Secret has a token for the operator.', fix));
   }
   const policies = await networkPoliciesFor(scope, view);

@@ -3,6 +3,7 @@ import type { PodSelector } from '../../api/pod-selection.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { type Container, type Pod, workloadOf } from '../pods/pod.ts';
 import { selectorFor } from './find-safekeepers.ts';
+import { command } from '../findings/finding.ts';
 
 type Pageservers = NonNullable<SafekeeperClusterSpec['pageservers']>;
 type Label = readonly [key: string, value: string];
@@ -57,8 +58,8 @@ export function proposePageservers(all: readonly Pod[]): Pageservers | undefined
 
 /** For a cluster whose spec does not name them. */
 export function describeUnnamed(name: string, namespace: string, found: Pageservers | undefined): string {
-  const patch = JSON.stringify({ spec: { pageservers: found ?? { urls: ['http://PAGESERVER:9898'] } } });
-  return `No pageserver is named, so replicas are not compared with its position, and a timeline that has lost them all cannot be rescued. Run \`kubectl patch skc ${name} -n ${namespace} --type merge -p '${patch}'\`.`;
+  const patch = { pageservers: found ?? { urls: ['http://PAGESERVER:9898'] } };
+  return `No pageserver is named, so replicas are not compared with its position, and a timeline that has lost them all cannot be rescued. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
 }
 
 /** For a spec that names one pod, as `check` of 0.1.1 wrote it; otherwise undefined. */
@@ -66,6 +67,6 @@ export function describePinned({ name, namespace, spec }: ClusterView): string |
   const pinning = Object.entries(spec.pageservers?.pods?.selector.matchLabels ?? {}).filter(ofOnePod);
   if (pinning.length === 0) return undefined;
   const matchLabels = Object.fromEntries(pinning.map(([key]) => [key, null]));
-  const patch = JSON.stringify({ spec: { pageservers: { pods: { selector: { matchLabels } } } } });
-  return `spec.pageservers selects a single pod, so another pageserver would not be read. Run \`kubectl patch skc ${name} -n ${namespace} --type merge -p '${patch}'\`.`;
+  const patch = { pageservers: { pods: { selector: { matchLabels } } } };
+  return `spec.pageservers selects a single pod, so another pageserver would not be read. Run ${command({ name, namespace }, { kind: 'SetCluster', spec: patch })}.`;
 }

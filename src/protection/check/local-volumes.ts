@@ -1,7 +1,7 @@
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { getIfPossible } from '../api-calls.ts';
-import { setting } from '../findings/finding.ts';
+import { command, setting } from '../findings/finding.ts';
 import { claimNameOf, readDisk } from '../nodes/facts.ts';
 import { ONLY_RETAINS, volumePermissions } from '../nodes/permissions.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
@@ -41,7 +41,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
       : []),
     ...(view.status.protection?.retainedVolumes ?? []).map(
       ({ volume, safekeeper }) =>
-        `Volume ${volume} has outdated WAL of safekeeper ${safekeeper}. When you no longer need it, run \`kubectl delete pv ${volume}\`, and wipe its disk.`,
+        `Volume ${volume} has outdated WAL of safekeeper ${safekeeper}. When you no longer need it, run ${command(view, { kind: 'DeleteVolume', volume })}, and wipe its disk.`,
     ),
   ];
 }

@@ -9,6 +9,7 @@ import { injectionFor, injectionPatch, LEDGER_SOURCES, withoutInjection } from '
 import { storageAccessOf, storageReaderOf, withStorageAccess } from '../pods/storage-access.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isOutdated } from './earlier-releases.ts';
+import { applyPatches } from '../findings/finding.ts';
 
 export interface Patching {
   readonly client: Pick<KubeClient, 'get'>;
@@ -59,13 +60,13 @@ export async function describeOutdated(patching: Patching): Promise<string[]> {
     ([remedy, pods]) =>
       `The restore container of ${namePods(pods)} is outdated (${pods.map(findRestore)[0]?.image}), and lacks the protections of later releases. ${remedy}`,
   );
-  const { pods, namespace } = patching.view;
+  const { pods } = patching.view;
   const blind = pods.filter(
     (pod) => readsRoster(pod) && !isOutdated(pod, patching.image) && storageReaderOf(pod)?.hasAccess === false,
   );
   if (blind.length > 0)
     notes.push(
-      `The restore container of ${namePods(blind)} cannot read the safekeeper's remote storage, so a rescue would miss its partial segments. Apply what \`kubectl safekeepers check -n ${namespace} --patch\` prints.`,
+      `The restore container of ${namePods(blind)} cannot read the safekeeper's remote storage, so a rescue would miss its partial segments. ${applyPatches(patching.view)}`,
     );
   return notes;
 }

@@ -9,7 +9,7 @@ import type { Pod } from '../pods/pod.ts';
 import { injectionFor, NEON_USER, withInjection } from '../pods/restore-container.ts';
 import { dryRun } from '../proofs/dry-run.ts';
 import { findMissingPullSecret, neededPullSecrets } from '../proofs/image.ts';
-import { planRehearsals } from '../proofs/rehearsals.ts';
+import { planRehearsals, replacedBy } from '../proofs/rehearsals.ts';
 import { hasLocalVolumes, REPLACEMENT_NOTE, USUAL_DELAY } from './local-volumes.ts';
 
 /** Settings that this installation needs beyond the usual ones, and what no setting mends. */
@@ -34,11 +34,20 @@ async function forPolicies(client: KubeClient, evidence: Evidence, signal: Abort
   if (operator === undefined || spec.protection === undefined) return {};
   const tryWith = async (next: Pod, protection: ProtectionSettings) => {
     const injection = injectionFor({ ...evidence, spec: { ...spec, protection } }, next, operator.image);
-    return await dryRun(client, injection.ok ? withInjection(next, injection.value) : next, signal);
+    return await dryRun(
+      client,
+      injection.ok ? withInjection(next, injection.value) : next,
+      signal,
+      replacedBy(evidence, next),
+    );
   };
   for (const { of, next, restore } of planRehearsals(evidence, owners)) {
     const first = restore === 'Webhook' ? await tryWith(next, spec.protection) : undefined;
-    if (first?.kind !== 'PodRefused' || (await dryRun(client, next, signal)).kind !== 'Admitted') continue;
+    if (
+      first?.kind !== 'PodRefused' ||
+      (await dryRun(client, next, signal, replacedBy(evidence, next))).kind !== 'Admitted'
+    )
+      continue;
     const settings = { runAsUser: NEON_USER };
     if ((await tryWith(next, { ...spec.protection, ...settings })).kind !== 'Admitted')
       return { finding: restoreRefused(evidence, of, next, first.message) };

@@ -3,8 +3,8 @@ import { formatTimestamp } from '../../base/clock.ts';
 import { idOf, isReplaced } from '../pods/cluster-view.ts';
 import { findRestore, restoreReport } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
-import { whyNotRestartable } from '../pods/restartable.ts';
-import { inOrderOfRestart, type Restart } from './restart.ts';
+import { blockersOf } from './gate.ts';
+import { gated, inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
 
 // Gives `restore` to pods that exist already.
@@ -12,10 +12,10 @@ import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
 const RETRY_MS = 10 * 60_000;
 const PROOF_RETRY_MS = 24 * 60 * 60_000;
 
-/** `obstacleTo` says why the pod's successor is not known to start with a working `restore`. */
-export function planAdoption(view: RolloutView, obstacleTo: (pod: Pod) => string | undefined): Restart | undefined {
+export function planAdoption(view: RolloutView): Restart | undefined {
   const { protection } = view.spec;
   if (protection?.injectRestore !== true) return undefined;
+  if (view.pods.every((pod) => findRestore(pod) !== undefined) && !needsProof(view)) return undefined;
   const pods = inOrderOfRestart(
     view.pods.filter(
       (pod) => !isTerminating(pod) && !isReplaced(view, idOf(view, pod)) && whyNotAdopted(view, pod) === undefined,
@@ -25,26 +25,33 @@ export function planAdoption(view: RolloutView, obstacleTo: (pod: Pod) => string
   // It has missed the webhook. If it waits for a volume that is gone, it would start on an empty one.
   const unstarted = lacking.find(({ spec }) => spec.nodeName === undefined);
   if (unstarted !== undefined)
-    return { kind: 'Delete', cause: 'AddRestore', pod: unstarted, heldBy: obstacleTo(unstarted) ?? whyNotAgain(view) };
+    return gated(view, {
+      kind: 'Delete',
+      cause: 'AddRestore',
+      purpose: 'Adopt',
+      pod: unstarted,
+      heldBy: whyNotAgain(view),
+    });
   if (protection.restartPods !== true) return undefined;
   const wanted = lacking.length > 0 || !needsProof(view) ? lacking : pods;
-  const pod = wanted.find((each) => obstacleTo(each) === undefined) ?? wanted[0];
+  const pod = wanted.find((each) => blockersOf(view, each, 'Adopt').every(({ isPassing }) => isPassing)) ?? wanted[0];
   if (pod === undefined) return undefined;
   const isRolling = [...view.rolloutStates.values()].some((state) =>
     ['Outdated', 'Pending', 'Deadlocked'].includes(state),
   );
   const budget = refusingBudget(view, pod);
   const heldBy =
-    obstacleTo(pod) ??
     whyNotAgain(view) ??
     (isRolling ? 'a rollout is under way' : whyNoTurn(view)) ??
     (budget === undefined ? undefined : `PodDisruptionBudget ${budget} allows no eviction`);
-  return { kind: 'Evict', cause: lacking.length > 0 ? 'AddRestore' : 'ProveRestore', pod, heldBy };
+  const cause = lacking.length > 0 ? 'AddRestore' : 'ProveRestore';
+  return gated(view, { kind: 'Evict', cause, purpose: 'Adopt', pod, heldBy });
 }
 
+/** Why the operator leaves the restart of this pod to a person. */
 export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
-  const isWithheld = view.rolloutStates.get(pod) === 'OnDelete';
-  return isWithheld ? 'a restart would also update it (OnDelete)' : whyNotRestartable(view, pod);
+  return blockersOf(view, pod, 'Adopt').find(({ reason }) => reason === 'Unmanaged' || reason === 'WouldUpdate')
+    ?.message;
 }
 
 /** No start has tried to reach a peer, as with the containers of an earlier release. */

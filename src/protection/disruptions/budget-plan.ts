@@ -32,6 +32,14 @@ export function planBudget(view: ClusterView, mayLabel: boolean): BudgetPlan | '
   return { heldBy, spec: { minAvailable: Math.max(1, good.length) - 1, selector: { ...selector, matchLabels } } };
 }
 
+/** Why the operator's own budget would refuse an eviction. */
+export function whyBudgetHolds(view: ClusterView): string | undefined {
+  const budget = planBudget(view, true);
+  if (budget !== 'Keep') return budget === 'Remove' ? undefined : budget.heldBy;
+  const away = view.pods.find((pod) => !isReady(pod) || isTerminating(pod));
+  return away === undefined ? undefined : `pod ${away.metadata.name} is not ready`;
+}
+
 export function closedBudget(view: ClusterView, selector: PodSelector, heldBy: string): BudgetPlan {
   return { heldBy, spec: { minAvailable: possiblePodCount(view), selector } };
 }

@@ -2,7 +2,8 @@ import { covers, isLasting, type RestoreFailure } from '../../domain/start/resto
 import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { findRestore, restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
-import { RESCUING, type WantedRepairs } from './repair-plan.ts';
+import type { WantedRepairs } from '../scanned-cluster.ts';
+import { RESCUING } from './repair-plan.ts';
 
 /** The image of `restore` in the pod's successor; undefined while that is not known. */
 export type NextImage = (pod: Pod) => string | undefined;

@@ -15,7 +15,7 @@ import { layoutOf } from '../pods/identities.ts';
 import { isPersistent } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod } from '../pods/pod.ts';
 
-// May this safekeeper go? The budget, rollouts, repairs and the plugin all ask here. The timelines' part of the answer is
+// Rules of the gate and the budget: can the others spare this safekeeper? The timelines' part of the answer is
 // `status.maintenance`, which counts only for the processes that it was read from. Unknown means no.
 
 /** Why the pod has to stay, for people; undefined when it may go. */
@@ -36,6 +36,13 @@ export function objectionTo(view: ClusterView, pod: Pod, losesDisk = false): str
 /** The same for a drain, which may take any pod. */
 export function objectionToAny(view: ClusterView): string | undefined {
   return objection(view, undefined, true);
+}
+
+/** Before a disk goes, all others have to be complete. */
+export function whyDiskStays(view: ClusterView, id: number | undefined): string | undefined {
+  const [unproven] = othersWithout(view, id, (pod) => isVerified(view, pod));
+  if (unproven !== undefined) return `safekeeper ${unproven} has not shown all its replicas`;
+  return view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy';
 }
 
 /** The pods' part of `status.maintenance`. */

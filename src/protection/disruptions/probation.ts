@@ -1,6 +1,6 @@
 import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { readinessChangedAtMs } from '../pods/pod.ts';
-import type { WantedRepairs } from './repair-plan.ts';
+import type { WantedRepairs } from '../scanned-cluster.ts';
 
 /** A cached name keeps a compute away for 30 s, and its attempt at the old address for 10 s more. */
 const PROBATION_MS = 60_000;

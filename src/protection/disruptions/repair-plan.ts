@@ -10,7 +10,9 @@ import { formatTimestamp } from '../../base/clock.ts';
 import { type ClusterView, entryOf, idOf, isVerified, neededIds, podAfter } from '../pods/cluster-view.ts';
 import { findSafekeeper } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
-import { absentIds, isUnderWay, objectionTo, podToRepair } from './may-go.ts';
+import { blockersOf, type GateView } from './gate.ts';
+import { absentIds, isUnderWay, podToRepair } from './may-go.ts';
+import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 
 const FIRST_PAUSE_MS = 60_000;
 const PAUSE_MAX_MS = 24 * 60 * 60_000;
@@ -25,21 +27,14 @@ const GUESSES: ReadonlySet<string | undefined> = new Set([CRASHING, 'ReplicaStuc
 const GUESSES_MAX = 2;
 
 export type Repairs = Pick<ProtectionStatus, 'repair' | 'backoffs'>;
-/** By safekeeper. Of a crashing one no timeline is known. */
-export type WantedRepairs = ReadonlyMap<number, Trouble>;
-type Trouble = { readonly timelines: readonly string[]; readonly cause: string };
 
 /**
  * The cluster's one repair, and what came of earlier ones, as it should be recorded now. `wanted` has the safekeepers that
- * their timelines can spare, and `mayBegin` says whether the pod's successor would repair anything.
+ * their timelines can spare.
  */
 // oxlint-disable-next-line complexity
-export function planRepair(
-  view: ClusterView,
-  wanted: WantedRepairs,
-  mayBegin: (pod: Pod) => boolean,
-  nowMs: number,
-): Repairs {
+export function planRepair(view: GateView, wanted: WantedRepairs): Repairs {
+  const { nowMs } = view;
   const { repair: last, backoffs: stored = [] } = view.status.protection ?? {};
   const backoffs = stored
     // After a step of the clock a time may be far in the future.
@@ -49,12 +44,7 @@ export function planRepair(
     repair,
     backoffs: all.length > 0 ? all : undefined,
   });
-  const mayRestart = (pod: Pod) =>
-    mayBegin(pod) &&
-    !isTerminating(pod) &&
-    objectionTo(view, pod) === undefined &&
-    // They are its witnesses.
-    absentIds(view, idOf(view, pod)).length === 0;
+  const mayRestart = (pod: Pod) => !isTerminating(pod) && blockersOf(view, pod, 'Repair').length === 0;
   if (last !== undefined && isUnderWay(last)) {
     const { safekeeper, podUid, restarts } = last;
     const ended = { ...last, timelines: [], isCrashing: undefined };

@@ -1,4 +1,5 @@
 import type { Pod } from '../pods/pod.ts';
+import { blockersOf, type GateView, type Purpose } from './gate.ts';
 
 /** A pod that the operator wants to take away. */
 export interface Restart {
@@ -6,9 +7,15 @@ export interface Restart {
   readonly kind: 'Evict' | 'Delete';
   /** `Rollout`, `AddRestore`, `ProveRestore`, `RemoveRestore`, or that of a repair. */
   readonly cause: string;
+  readonly purpose: Purpose;
   readonly pod: Pod;
   /** Why it has to wait, if so. */
   readonly heldBy?: string | undefined;
+}
+
+/** The restart, held by its first blocker, or else by what its plan waits for. */
+export function gated(view: GateView, restart: Restart): Restart {
+  return { ...restart, heldBy: blockersOf(view, restart.pod, restart.purpose)[0]?.message ?? restart.heldBy };
 }
 
 /** From the highest ordinal down, as a StatefulSet does. */

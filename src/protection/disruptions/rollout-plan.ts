@@ -3,6 +3,7 @@ import {
   idOf,
   isLabelled,
   isReplaced,
+  isServing,
   isVerified,
   neededIds,
   wasVerified,
@@ -12,22 +13,19 @@ import { isPersistent, restoreState } from '../pods/layout.ts';
 import { isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { type Budgets, selects } from './budget.ts';
-import { absentIds, objectionTo, objectionToAny } from './may-go.ts';
-import { inOrderOfRestart, type Restart } from './restart.ts';
+import type { GateView } from './gate.ts';
+import { absentIds, objectionToAny } from './may-go.ts';
+import { gated, inOrderOfRestart, type Restart } from './restart.ts';
 import { comesBackOutdated, type RolloutStates, STARTING_MS } from './rollout-state.ts';
 
-export interface RolloutView extends ClusterView {
+export interface RolloutView extends GateView {
   readonly owners: Owners;
   readonly rolloutStates: RolloutStates;
   readonly budgets: Budgets | undefined;
-  readonly nowMs: number;
 }
 
-/** The outdated pod whose turn it is, if any. `obstacleTo` says why a pod's successor is known not to start. */
-export function planRollout(
-  view: RolloutView,
-  obstacleTo: (pod: Pod) => string | undefined = () => undefined,
-): Restart | undefined {
+/** The outdated pod whose turn it is, if any. */
+export function planRollout(view: RolloutView): Restart | undefined {
   const { rolloutStates, owners } = view;
   const pods = podsInUse(view);
   const outdated = inOrderOfRestart(
@@ -43,12 +41,17 @@ export function planRollout(
     (pod) => isBroken(view, pod) && !isUpdateFailing(pod) && !comesBackOutdated(pod, owners, rolloutStates),
   );
   if (broken !== undefined && !pods.some(isTerminating))
-    return { kind: 'Delete', cause: 'Rollout', pod: broken, heldBy: objectionTo(view, broken) };
+    return gated(view, {
+      kind: 'Delete',
+      cause: 'Rollout',
+      pod: broken,
+      purpose: isServing(view, broken) ? 'Rollout' : 'Revive',
+    });
   const pod = outdated.find(isReady);
   if (pod === undefined) return undefined;
   // The workload's own controller ignores budgets. One of others that allows no eviction must not stop its rollout.
   const kind = refusingBudget(view, pod) === undefined ? 'Evict' : 'Delete';
-  return { kind, cause: 'Rollout', pod, heldBy: whyNoTurn(view) ?? obstacleTo(pod) };
+  return gated(view, { kind, cause: 'Rollout', purpose: 'Rollout', pod, heldBy: whyNoTurn(view) });
 }
 
 /** Name of a budget of others that would refuse the pod's eviction. Kubernetes refuses it whenever two select the pod. */

@@ -1,52 +1,55 @@
-import { type Node, nodeOfVolume } from '../pods/nodes.ts';
+import type { Advice } from '../../domain/advice.ts';
+import { type Node, nodeOfVolume, stateOf } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { matchesNode, whyNotOn } from '../pods/scheduling.ts';
 import { successorOf } from '../pods/successor.ts';
-import type { Owners } from '../pods/workloads.ts';
-import { type Rehearsal, rehearsalOf } from '../proofs/rehearsals.ts';
+import { awaitedBefore } from '../pods/workloads.ts';
+import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { claimNames, type Site } from '../proofs/site.ts';
+import type { SuccessorView } from './successor-rules.ts';
 
-// Would a safekeeper come back after a restart? Whether the others can spare it is in may-go.ts.
-
-export interface StrandingView {
-  readonly owners: Owners;
-  readonly rehearsals?: readonly Rehearsal[] | undefined;
-}
+// Rules of the gate: would the pod's successor get a node, and start there?
 
 interface Obstacle {
   readonly message: string;
+  readonly advice?: Advice;
   /** Otherwise the successor may find another node or volume. */
   readonly isCertain: boolean;
 }
 
 const HOSTNAME = 'kubernetes.io/hostname';
-/** Nothing is lost by leaving these out, so a doubt is reason enough. Rollouts and repairs wait only for what is certain. */
-const OPTIONAL_CAUSES: ReadonlySet<string> = new Set(['AddRestore', 'ProveRestore']);
 
-/** Why the pod is not restarted for this cause: its successor would not get a node, or would not start. */
-export function whyStranded(view: StrandingView, pod: Pod, site: Site | undefined, cause: string): string | undefined {
-  if (site === undefined) return 'its node and volumes have not been read';
-  const next = scheduledSuccessor(view, pod);
-  const obstacles = [...ofReferences(site), ...ofClaims(view, pod, site), ...ofNode(pod, next, site)];
-  return obstacles.find(({ isCertain }) => isCertain || OPTIONAL_CAUSES.has(cause))?.message;
+/** Undefined while the pod's site has not been read. A pod without a node has nothing to lose. */
+export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefined {
+  if (pod.spec.nodeName === undefined) return [];
+  const site = view.sites?.get(pod.metadata.uid ?? '');
+  if (site === undefined) return undefined;
+  return [...ofReferences(site), ...ofClaims(view, pod, site), ...ofNode(pod, scheduledSuccessor(view, pod), site)];
+}
+
+export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): string | undefined {
+  const awaited = pod.spec.nodeName === undefined ? undefined : awaitedBefore(pod, pods, owners?.get(pod)?.workload);
+  return awaited === undefined
+    ? undefined
+    : `its OrderedReady StatefulSet would not create it again until pod ${awaited} is ready`;
 }
 
 /** Admission adds tolerations, selectors and requests. */
-function scheduledSuccessor(view: StrandingView, pod: Pod): Pod {
+function scheduledSuccessor(view: SuccessorView, pod: Pod): Pod {
   const { admission } = rehearsalOf(view, pod) ?? {};
   if (admission?.kind === 'Admitted' && admission.pod !== undefined) return admission.pod;
-  const next = successorOf(pod, view.owners.get(pod)?.workload);
+  const next = successorOf(pod, view.owners?.get(pod)?.workload);
   const tolerations = [...(next.spec.tolerations ?? []), ...(pod.spec.tolerations ?? [])];
   return { ...next, spec: { ...next.spec, tolerations } };
 }
 
 function ofReferences({ missingReference }: Site): Obstacle[] {
   const message = `its successor would not start without ${missingReference}`;
-  return missingReference === undefined ? [] : [{ message, isCertain: true }];
+  return missingReference === undefined ? [] : [{ message, advice: { text: 'Create that' }, isCertain: true }];
 }
 
-function ofClaims({ owners }: StrandingView, pod: Pod, { claims }: Site): Obstacle[] {
-  const templates = owners.get(pod)?.workload.spec.volumeClaimTemplates ?? [];
+function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstacle[] {
+  const templates = owners?.get(pod)?.workload.spec.volumeClaimTemplates ?? [];
   const isCreatedAgain = (name: string) =>
     templates.some(({ metadata }) => name === `${metadata?.name}-${pod.metadata.name}`);
   return [...claims].flatMap(([name, claim]) => {
@@ -77,6 +80,10 @@ function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
     return [
       {
         message: `${its} ${why}, and its successor ${isBound ? 'can' : 'may be able to'} run only there`,
+        advice:
+          stateOf(node).state === 'Cordoned'
+            ? { text: 'Uncordon the node', action: { kind: 'Uncordon', nodes: [node.metadata.name] } }
+            : { text: 'Correct that' },
         isCertain: isBound,
       },
     ];

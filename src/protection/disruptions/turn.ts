@@ -4,20 +4,24 @@ import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isTerminating, type Pod, PODS } from '../pods/pod.ts';
 
-// Where the operator's budget is not the lock, this one is. Between an answer and the pod's deletion nothing shows that the pod
-// is going, and each replica of the operator answers.
+// The one record of a restart under way. The operator, its webhook and `repair` all take the turn before a pod goes, because
+// until the deletion nothing else shows that it is going.
 
 /** Other webhooks may take that long before the pod is deleted. */
 const TURN_MS = 30_000;
 
+/** The UID of the pod whose turn is recorded on this one. */
+export function turnOn({ metadata }: Pod, nowMs: number): string | undefined {
+  const [uid, at = ''] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
+  return Math.abs(nowMs - Date.parse(at)) < TURN_MS ? uid : undefined;
+}
+
 /** Another pod that has been allowed to go, and has not begun to yet. */
 export function rivalOf(pods: readonly Pod[], pod: Pod, nowMs: number): Pod | undefined {
-  const granted = pods.flatMap(({ metadata }) => {
-    const [uid, at = ''] = metadata.annotations?.[podMarks.turn]?.split(' ') ?? [];
-    return Math.abs(nowMs - Date.parse(at)) < TURN_MS ? [uid] : [];
-  });
+  const granted = pods.map((each) => turnOn(each, nowMs));
   return pods.find(
-    (each) => each.metadata.uid !== pod.metadata.uid && !isTerminating(each) && granted.includes(each.metadata.uid),
+    (each) =>
+      each.metadata.uid !== pod.metadata.uid && !isTerminating(each) && granted.includes(each.metadata.uid ?? ''),
   );
 }
 

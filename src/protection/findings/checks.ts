@@ -99,7 +99,8 @@ function checkIds(evidence: Evidence): Finding[] {
   ];
 }
 
-function checkVolumes({ pods, identities }: Evidence): Finding[] {
+function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Finding[] {
+  const isRefilled = protection?.injectRestore === true && protection.guardRollouts;
   const problemOf = (pod: Pod) => {
     const layout = layoutOf(pod, identities);
     if (!layout.ok) return layout.error.reason;
@@ -121,7 +122,9 @@ function checkVolumes({ pods, identities }: Evidence): Finding[] {
         finding(
           'NoPersistentVolume',
           `The data of ${names} is on no persistent volume, so deleting a pod loses a disk.`,
-          'Mount a PersistentVolumeClaim at the data directory.',
+          isRefilled
+            ? 'Mount a PersistentVolumeClaim at the data directory.'
+            : 'Turn on injectRestore and guardRollouts in spec.protection first, because each new pod starts empty. Then mount a PersistentVolumeClaim at the data directory.',
         ),
     ),
   ];
@@ -182,9 +185,9 @@ function checkWalLength(evidence: Evidence): Finding[] {
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver lacks, and safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
   const stream = hasRestore
-    ? `let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}, and show that with ${restartOne(evidence)}`
-    : `give each pod the restore container: ${setting(evidence, { injectRestore: true, restartPods: true })}`;
-  return [finding('TooMuchWal', message, `Give the safekeepers --remote-storage, or ${stream}.`)];
+    ? `let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}. ${restartOne(evidence, 'A restart shows that it can')}`
+    : `give each pod the restore container: ${setting(evidence, { injectRestore: true, restartPods: true })}.`;
+  return [finding('TooMuchWal', message, `Give the safekeepers --remote-storage, or ${stream}`)];
 }
 
 function checkRollouts(evidence: Evidence): Finding[] {

@@ -3,8 +3,6 @@ import type { GuardPolicyState } from '../disruptions/guard-policy.ts';
 import type { RolloutView } from '../disruptions/rollout-plan.ts';
 import type { EvictionWebhook } from '../proofs/eviction-probe.ts';
 import type { NetworkPolicy } from '../proofs/network-policies.ts';
-import type { Rehearsal } from '../proofs/rehearsals.ts';
-import type { Site } from '../proofs/site.ts';
 import type { OperatorImage } from '../webhook/registration.ts';
 import type { Survey } from './survey.ts';
 import type { Zones } from './zones.ts';
@@ -23,9 +21,6 @@ export interface Evidence extends RolloutView {
   /** Whether an administrator has allowed the operator to change the pods. */
   readonly mayChange?: boolean | undefined;
   readonly guard?: GuardPolicyState | undefined;
-  readonly rehearsals?: readonly Rehearsal[] | undefined;
-  /** By the pod's UID. Read only while a restart is in sight. */
-  readonly sites?: ReadonlyMap<string, Site> | undefined;
   /** UIDs of the pods whose `restore` has responded. */
   readonly restoring?: ReadonlySet<string> | undefined;
   /** Why a controller could not create the successor of the pod that the operator has evicted. */

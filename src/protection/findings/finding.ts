@@ -2,8 +2,11 @@ import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import { type Finding, PROTECTED, type ProtectionStatus } from '../../api/protection.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { cut } from '../../api/bounds.ts';
+import { type Action, type Advice, commandOf, describeAdvice } from '../../domain/advice.ts';
+import type { GateView } from '../disruptions/gate.ts';
+import { adviseRestart } from '../disruptions/restart-advice.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
-import { isTerminating, namePods, type Pod } from '../pods/pod.ts';
+import { namePods, type Pod } from '../pods/pod.ts';
 
 /** Causes come before what follows from them. docs/guides/protection.md explains each. */
 export const FINDING_REASONS = [
@@ -37,22 +40,33 @@ export const FINDING_REASONS = [
   'Undetermined',
 ] as const;
 
-export function applyManifests({ namespace }: Pick<ClusterView, 'namespace'>): string {
-  return `Run \`kubectl safekeepers check -n ${namespace} | kubectl apply -f -\`.`;
+type Named = Pick<ClusterView, 'name' | 'namespace'>;
+
+export function advise({ name, namespace }: Named, advice: Advice): string {
+  return describeAdvice(advice, { namespace, cluster: name });
 }
 
-/** The command that restarts one of the pods, in backticks. Any pod serves as a proof. */
-export function restartOne({ namespace, pods }: Pick<ClusterView, 'namespace' | 'pods'>): string {
-  const [name = 'POD'] = pods
-    .filter((pod) => !isTerminating(pod))
-    .map(({ metadata }) => metadata.name)
-    .sort();
-  return `\`kubectl safekeepers repair -n ${namespace} ${name}\``;
+/** In backticks. */
+export function command({ name, namespace }: Named, action: Action): string {
+  return `\`${commandOf(action, { namespace, cluster: name })}\``;
+}
+
+export function applyManifests(view: Named): string {
+  return `Run ${command(view, { kind: 'Protect' })}.`;
+}
+
+export function applyPatches(view: Named): string {
+  return `Apply what ${command(view, { kind: 'PrintPatches' })} prints.`;
+}
+
+/** Advises the restart of one of the pods, if one may go. */
+export function restartOne(view: GateView, text: string, pods = view.pods): string {
+  return advise(view, adviseRestart(view, pods, text));
 }
 
 /** The command that changes `spec.protection`, in backticks. */
-export function setting({ name, namespace }: Pick<ClusterView, 'name' | 'namespace'>, protection: object): string {
-  return `\`kubectl patch skc ${name} -n ${namespace} --type=merge -p '${JSON.stringify({ spec: { protection } })}'\``;
+export function setting(view: Named, protection: object): string {
+  return command(view, { kind: 'SetCluster', spec: { protection } });
 }
 
 export function finding(reason: (typeof FINDING_REASONS)[number], message: string, fix: string): Finding {
@@ -72,16 +86,16 @@ export function sortFindings(findings: readonly Finding[]): Finding[] {
 }
 
 /** The findings are sorted. */
-export function protectedCondition({
-  findings,
-  accepted = [],
-}: Pick<ProtectionStatus, 'findings' | 'accepted'>): ConditionClaim {
+export function protectedCondition(
+  { findings, accepted = [] }: Pick<ProtectionStatus, 'findings' | 'accepted'>,
+  cluster: Named,
+): ConditionClaim {
   const [first] = findings;
   const note =
     accepted.length === 0 ? '' : ` Accepted: ${[...new Set(accepted.map(({ reason }) => reason))].join(', ')}.`;
   if (first === undefined)
     return { type: PROTECTED, status: 'True', reason: 'LossWouldHeal', message: `A lost disk would be healed.${note}` };
-  const message = cut(`${findings.map((each) => each.message).join(' ')} Run \`kubectl safekeepers check\`.`);
+  const message = cut(`${findings.map((each) => each.message).join(' ')} Run ${command(cluster, { kind: 'Check' })}.`);
   return {
     type: PROTECTED,
     status: first.reason === 'Undetermined' ? 'Unknown' : 'False',

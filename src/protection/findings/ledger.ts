@@ -4,13 +4,13 @@ import { findRestore, mountsLedger, readsRoster, restoreReport } from '../pods/l
 import type { Pod } from '../pods/pod.ts';
 import { successorOf } from '../pods/successor.ts';
 import type { Evidence } from './evidence.ts';
-import { finding, findingFor } from './finding.ts';
+import { applyPatches, finding, findingFor } from './finding.ts';
 
 /** The first `CONTAINER_REVISION` that reads the ledger. */
 const READING_REVISION = 2;
 
 /** A roster has the records of a small cluster. In a larger one, only the ledger keeps old snapshots from voting. */
-export function checkLedger({ pods, owners, status, namespace }: Evidence): Finding[] {
+export function checkLedger({ pods, owners, status, name, namespace }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];
   const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, a volume that went back in time could vote`;
   if (findCondition(status.conditions, 'RecordsIncomplete') !== undefined) {
@@ -23,7 +23,7 @@ export function checkLedger({ pods, owners, status, namespace }: Evidence): Find
       finding(
         'RecordsIncomplete',
         `${risk}, because the restore container of ${names} does not read the ledger.`,
-        `Apply what \`kubectl safekeepers check -n ${namespace} --patch\` prints.`,
+        applyPatches({ name, namespace }),
       ),
   );
 }

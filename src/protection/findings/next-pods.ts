@@ -10,7 +10,7 @@ import { addressOf } from '../pods/roster.ts';
 import { blockingOperator, blockingPeers, operatorIn } from '../proofs/network-policies.ts';
 import type { Rehearsal } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
-import { applyManifests, finding, findingFor, restartOne, setting } from './finding.ts';
+import { applyManifests, command, finding, findingFor, restartOne, setting } from './finding.ts';
 
 /** Would the pod that is created now be admitted, start, have `restore`, pull its image, reach its peers and write its disk? */
 export function checkNextPods(evidence: Evidence): Finding[] {
@@ -69,7 +69,7 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): string {
   const { protection } = evidence.spec;
   const obstacle = pods.map((pod) => whyNotAdopted(evidence, pod)).find((why) => why !== undefined);
   if (protection?.injectRestore === true && obstacle !== undefined)
-    return `Create them again, one at a time. The operator does not, because ${obstacle}.`;
+    return `The operator does not restart them, because ${obstacle}. ${restartOne(evidence, 'Restart one, and check again when it is back', pods)}`;
   const isRefused = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'NotAllowed') === true;
   if (protection?.injectRestore === true && protection.restartPods === true && isRefused)
     return `The operator restarts none, because it may not try their successors in a dry run. ${adviseTrial(evidence)}`;
@@ -79,7 +79,7 @@ function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): string {
 }
 
 function adviseTrial(evidence: Evidence): string {
-  return `Exempt the operator's service account, or show that real pods are admitted by restarting one: ${restartOne(evidence)}.`;
+  return `Exempt the operator's service account. ${restartOne(evidence, 'Or show that real pods are admitted by restarting one')}`;
 }
 
 function checkRegistration(evidence: Evidence): Finding[] {
@@ -109,7 +109,9 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
       return finding(
         'PodRefused',
         `The API server refuses the next pod of ${of} in the operator's dry run: ${admission.message}.`,
-        `Make the pod template and the policy agree. Does the policy depend on who asks? ${adviseTrial(evidence)}`,
+        admission.message.includes('exceeded quota')
+          ? 'Raise the quota, or let the pods request less.'
+          : "Make the pod template and the policy agree. If the policy depends on who asks, exempt the operator's service account.",
       );
     case 'NotAllowed':
       return finding(
@@ -197,16 +199,14 @@ function checkImage(evidence: Evidence): Finding[] {
 }
 
 export function pullSecretMissing(evidence: Evidence, name: string): Finding {
-  const { operator, namespace, spec } = evidence;
-  const copy =
-    `kubectl get secret ${name} -n ${operator?.namespace} -o jsonpath='{.data.\\.dockerconfigjson}' | base64 -d | ` +
-    `kubectl create secret docker-registry ${name} -n ${namespace} --from-file=.dockerconfigjson=/dev/stdin`;
+  const { operator, spec } = evidence;
+  const copy = command(evidence, { kind: 'CopyPullSecret', secret: name, from: operator?.namespace ?? '' });
   const isNamed = spec.protection?.imagePullSecrets?.some((each) => each.name === name) === true;
   const naming = isNamed ? '' : ` Then name it: ${setting(evidence, { imagePullSecrets: [{ name }] })}.`;
   return finding(
     'ImageNotPullable',
     `The operator has the pull secret ${name} for its image ${operator?.image}, and the safekeepers' pods have none for it.${withheldNote(evidence)}`,
-    `Copy it: \`${copy}\`.${naming} If the image needs none, set spec.protection.imagePullSecrets to [].`,
+    `Copy it: ${copy}.${naming} If the image needs none, set spec.protection.imagePullSecrets to [].`,
   );
 }
 
@@ -235,7 +235,6 @@ function checkNetwork(evidence: Evidence): Finding[] {
 /** What the containers have found when their pods started. */
 function checkStarts(evidence: Evidence): Finding[] {
   const { pods, namespace, spec } = evidence;
-  const again = (pod: Pod) => `\`kubectl safekeepers repair -n ${namespace} ${pod.metadata.name}\``;
   const findings = pods.flatMap((pod) => {
     const { problem, proof } = restoreReport(pod) ?? {};
     const whose = `The restore container of ${namePods([pod])}`;
@@ -243,7 +242,7 @@ function checkStarts(evidence: Evidence): Finding[] {
       return finding(
         'RestoreMisconfigured',
         `${whose} could not refill its disk: ${problem}.`,
-        `Correct that, and run ${again(pod)}.`,
+        `Correct that. ${restartOne(evidence, 'Then restart the pod', [pod])}`,
       );
     const startedAtMs = Date.parse(
       restoreState(pod)?.terminated?.startedAt ?? restoreState(pod)?.terminated?.finishedAt ?? '',
@@ -259,7 +258,7 @@ function checkStarts(evidence: Evidence): Finding[] {
     return finding(
       'PeersUnreachable',
       `${whose} could not reach ${missed.url}, which was ready: ${missed.problem}.`,
-      `Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports. Then run ${again(pod)}.`,
+      `Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports. ${restartOne(evidence, 'Then restart the pod', [pod])}`,
     );
   });
   return findings.slice(0, USUAL_MEMBER_COUNT);
@@ -272,15 +271,15 @@ function checkProof(evidence: Evidence): Finding[] {
   const usesRestore = isInjected || rehearsals.some(({ restore }) => restore === 'Template');
   const isSaid = checkContainer(evidence).length + checkStarts(evidence).length > 0;
   if (!usesRestore || isSaid || pods.length < 2) return [];
-  const restart = `Restart one pod: ${restartOne(evidence)}.`;
+  const restart = () => restartOne(evidence, 'Restart one pod');
   if (pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0)) {
     const fix = spec.protection?.restartPods === true ? 'The operator restarts a pod, at most once a day. ' : '';
     return [
-      finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix + restart),
+      finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix + restart()),
     ];
   }
   if (!isInjected || operator === undefined || pods.some((pod) => hasPulled(pod, operator.image))) return [];
   return findingFor(pods, (names) =>
-    finding('Undetermined', `None of ${names} has pulled the image ${operator.image} yet.`, restart),
+    finding('Undetermined', `None of ${names} has pulled the image ${operator.image} yet.`, restart()),
   );
 }

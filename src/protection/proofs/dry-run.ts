@@ -4,8 +4,8 @@ import { KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { findRestore } from '../pods/layout.ts';
 import { type Pod, PODS } from '../pods/pod.ts';
-import { amountOf } from '../pods/scheduling.ts';
 import { type DryRunOrder, ECHO } from '../webhook/admit.ts';
+import { fitsInPlaceOf } from './quota.ts';
 
 /** What the API server would make of a pod. */
 export type Admission =
@@ -26,8 +26,17 @@ type Client = Pick<KubeClient, 'create'>;
 const NAME_LENGTH_MAX = 63;
 const SUFFIX = '-dry-run';
 
-/** Sends the pod through all admission policies and webhooks, and stores nothing. Throws only the signal's reason. */
-export async function dryRun(client: Client, pod: Pod, signal: AbortSignal, order?: DryRunOrder): Promise<Admission> {
+/**
+ * Sends the pod through all admission policies and webhooks, and stores nothing. It may take the place of any of `replaced`.
+ * Throws only the signal's reason.
+ */
+export async function dryRun(
+  client: Client,
+  pod: Pod,
+  signal: AbortSignal,
+  replaced: readonly Pod[],
+  order?: DryRunOrder,
+): Promise<Admission> {
   const { name, annotations } = pod.metadata;
   const metadata = {
     ...pod.metadata,
@@ -41,7 +50,8 @@ export async function dryRun(client: Client, pod: Pod, signal: AbortSignal, orde
     signal.throwIfAborted();
     if (!(error instanceof Failure)) throw error;
     const message = describeError(error).replace(/^POST \S+: /, '');
-    if (message.includes('exceeded quota') && !isOverdrawn(message)) return { kind: 'Admitted', pod: undefined };
+    if (replaced.length > 0 && replaced.every((each) => fitsInPlaceOf(message, pod, each)))
+      return { kind: 'Admitted', pod: undefined };
     if (/failed calling webhook "[^"]*\.safekeeper\.dev"/.test(message)) return { kind: 'NotInjected' };
     const isForbidden = message.includes('cannot create resource "pods"');
     const isRefusal = error instanceof KubeApiError && [400, 403, 422].includes(error.code) && !isForbidden;
@@ -51,23 +61,20 @@ export async function dryRun(client: Client, pod: Pod, signal: AbortSignal, orde
   }
 }
 
-/** Whether a quota was lowered below what is in use, so that it would not even admit a pod in place of another. */
-function isOverdrawn(refusal: string): boolean {
-  const [, used = '', limited = ''] = / used: (\S+), limited: (\S+)/.exec(refusal) ?? [];
-  // Both name the same resources in the same order.
-  const amounts = (list: string) => list.split(',').map((each) => amountOf(each.split('=')[1] ?? ''));
-  return amounts(used).some((amount, index) => amount > (amounts(limited)[index] ?? Infinity));
-}
-
 /** For a pod that the webhook has to give its `restore`. */
-export async function dryRunInjection(client: Client, pod: Pod, signal: AbortSignal): Promise<Admission> {
-  let result = await dryRun(client, pod, signal, 'Inject');
+export async function dryRunInjection(
+  client: Client,
+  pod: Pod,
+  signal: AbortSignal,
+  replaced: readonly Pod[],
+): Promise<Admission> {
+  let result = await dryRun(client, pod, signal, replaced, 'Inject');
   if (result.kind === 'PodRefused') {
-    const control = await dryRun(client, pod, signal, 'Skip');
+    const control = await dryRun(client, pod, signal, replaced, 'Skip');
     if (control.kind === 'PodRefused') return { ...control, missesWebhook: !(await isEchoed(client, pod, signal)) };
     if (control.kind !== 'Admitted') return control;
     // A webhook of others may have been down for a moment, which must cost no pod its `restore`.
-    result = await dryRun(client, pod, signal, 'Inject');
+    result = await dryRun(client, pod, signal, replaced, 'Inject');
     if (result.kind === 'PodRefused') return { ...result, kind: 'RestoreRefused' };
   }
   if (result.kind !== 'Admitted') return result;
@@ -77,6 +84,6 @@ export async function dryRunInjection(client: Client, pod: Pod, signal: AbortSig
 }
 
 async function isEchoed(client: Client, pod: Pod, signal: AbortSignal): Promise<boolean> {
-  const echo = await dryRun(client, pod, signal, 'Echo');
+  const echo = await dryRun(client, pod, signal, [], 'Echo');
   return echo.kind === 'PodRefused' && echo.message.includes(ECHO);
 }

@@ -50,7 +50,10 @@ function rehearsalName(pod: Pod, owners: Owners): string {
 }
 
 export function rehearsalOf(
-  { rehearsals, owners }: { readonly rehearsals?: readonly Rehearsal[] | undefined; readonly owners: Owners },
+  {
+    rehearsals,
+    owners = new Map(),
+  }: { readonly rehearsals?: readonly Rehearsal[] | undefined; readonly owners?: Owners },
   pod: Pod,
 ): Rehearsal | undefined {
   return rehearsals?.find(({ of }) => of === rehearsalName(pod, owners));
@@ -68,6 +71,15 @@ export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
     const isInjected = protection?.injectRestore === true && layoutOf(next, view.identities).ok;
     return { of, next, restore: isInjected ? 'Webhook' : 'None' };
   });
+}
+
+/** The pods whose share of a quota `next` would get. While one is missing, it has to fit beside all. */
+export function replacedBy(view: ClusterView, next: Pod): Pod[] {
+  return hasAllPods(view) ? view.pods.filter((pod) => workloadOf(pod)?.name === workloadOf(next)?.name) : [];
+}
+
+function hasAllPods(view: ClusterView): boolean {
+  return neededIds(view).every((id) => view.pods.some((pod) => idOf(view, pod) === id));
 }
 
 /** Without the parts of a pod in which the API server generates names and times. */
@@ -93,7 +105,7 @@ export class Rehearsals {
   update(view: ClusterView, owners: Owners, operator: OperatorImage | undefined): Rehearsal[] {
     const planned = planRehearsals(view, owners);
     // A workload whose pod is refused has none, and its finding must not vanish with it.
-    const isComplete = neededIds(view).every((id) => view.pods.some((pod) => idOf(view, pod) === id));
+    const isComplete = hasAllPods(view);
     for (const name of this.entries.keys())
       if (isComplete && planned.every(({ of }) => of !== name)) this.entries.delete(name);
     for (const rehearsal of planned) {
@@ -138,16 +150,13 @@ export class Rehearsals {
     if (!stop.aborted) requestReconcile(resultsOf(due) === before ? this.untilDueMs() : 0);
   }
 
-  private async rehearse(
-    { next, restore }: Rehearsal,
-    { pods, spec }: ClusterView,
-    operator: OperatorImage | undefined,
-  ) {
+  private async rehearse({ next, restore }: Rehearsal, view: ClusterView, operator: OperatorImage | undefined) {
     const { client, stop } = this.options;
+    const { pods, spec } = view;
     const isInjected = restore === 'Webhook' && operator !== undefined;
     const admission = await discountAsker(
       this.options,
-      await (isInjected ? dryRunInjection : dryRun)(client, next, stop),
+      await (isInjected ? dryRunInjection : dryRun)(client, next, stop, replacedBy(view, next)),
       stop,
     );
     const missingReference = await findMissingReference(client, next, stop);

@@ -5,6 +5,8 @@ import type { KubeObject, ObjectName, ResourceType } from '../../kube/object.ts'
 import { getIfPossible } from '../api-calls.ts';
 import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
 import { type Pod, PODS } from '../pods/pod.ts';
+import { successorOf } from '../pods/successor.ts';
+import type { Owners } from '../pods/workloads.ts';
 import { findMissingReference } from './references.ts';
 
 /** What decides whether the successor of a pod gets a node, and starts there. What may not be read is absent. */
@@ -25,8 +27,22 @@ export function claimNames({ spec }: Pod): string[] {
   return spec.volumes?.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []) ?? [];
 }
 
-/** `pods` are those of the cluster. */
-export async function readSite(
+/** The sites of `some` of a cluster's pods, by their UIDs. */
+export async function readSites(
+  client: Pick<KubeClient, 'get' | 'list'>,
+  { pods, owners }: { readonly pods: readonly Pod[]; readonly owners: Owners },
+  some: readonly Pod[],
+  signal: AbortSignal,
+): Promise<Map<string, Site>> {
+  const sites = new Map<string, Site>();
+  for (const pod of some) {
+    const next = successorOf(pod, owners.get(pod)?.workload);
+    sites.set(pod.metadata.uid ?? '', await readSite(client, { pod, next, pods }, signal));
+  }
+  return sites;
+}
+
+async function readSite(
   client: Pick<KubeClient, 'get' | 'list'>,
   { pod, next, pods }: { readonly pod: Pod; readonly next: Pod; readonly pods: readonly Pod[] },
   signal: AbortSignal,

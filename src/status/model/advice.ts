@@ -6,6 +6,7 @@ import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { describePosition, storyOf } from './rescue-story.ts';
 import type { ViewContext } from './view-context.ts';
+import { type Action, commandOf } from '../../domain/advice.ts';
 
 /** A sentence, a command, or a sentence and the command that follows from it. */
 export interface Advice {
@@ -15,17 +16,21 @@ export interface Advice {
 
 /** Commands that help an object, with their cost. Its message has other advice. */
 export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context: ViewContext): Advice[] {
-  const note = (verb: string) => ({ command: commandFor(object, `${verb}${object.metadata.name}`, context) });
+  const note = (action: Action) => ({ command: commandFor(object, action, context) });
   const isCluster = object.kind === CLUSTER_NAMES.kind;
   const proposal = isCluster ? undefined : object.status?.proposal;
   const loss = `This gives up ${describeLoss(proposal?.walLostBytes)}:`;
   const isPlanned = !isCluster && object.status?.rescue?.phase === 'Planned';
-  const forced = isPlanned ? [] : [{ text: loss, ...note('force-donor ') }];
+  const forced = isPlanned ? [] : [{ text: loss, ...note({ kind: 'ForceDonor' }) }];
+  const advised = isCluster || isPlanned ? {} : advisedCommand(object, context);
   return [
+    ...(advised.command === undefined ? [] : [advised]),
     ...(isCluster ? [] : rescueNotes(object.status?.rescue, context.nowMs)),
-    ...(isPlanned ? [{ text: 'This asks, and then goes on:', ...note('rescue ') }] : []),
-    ...(proposal === undefined ? [] : proposal.forced ? forced : [note('approve ')]),
-    ...(isPausedItself(object, context.nowMs) ? [note(`resume ${isCluster ? 'skc' : 'skt'}/`)] : []),
+    ...(isPlanned ? [{ text: 'This asks, and then goes on:', ...note({ kind: 'RescueTimeline' }) }] : []),
+    ...(proposal === undefined ? [] : proposal.forced ? forced : [note({ kind: 'Approve' })]),
+    ...(isPausedItself(object, context.nowMs)
+      ? [note({ kind: 'Resume', of: isCluster ? 'Cluster' : 'Timeline' })]
+      : []),
   ];
 }
 
@@ -42,14 +47,24 @@ function rescueNotes(entry: RescueEntry | undefined, nowMs: number): Advice[] {
   return [heading, ...parts].map((text) => ({ text }));
 }
 
-/** A command line that reaches the object's namespace. */
+/** A command line that reaches the object. */
 export function commandFor(
-  { metadata }: SafekeeperTimeline | SafekeeperCluster,
-  words: string,
+  object: SafekeeperTimeline | SafekeeperCluster,
+  action: Action,
   context: ViewContext,
 ): string {
-  const namespace = context.isContextNamespace ? '' : ` -n ${metadata.namespace}`;
-  return `${context.program} ${words}${namespace}${context.connectionArguments}`;
+  const { name, namespace } = object.metadata;
+  const names =
+    object.kind === CLUSTER_NAMES.kind ? { cluster: name } : { cluster: object.spec.clusterRef.name, object: name };
+  return commandOf(action, { ...context, ...names, namespace: context.isContextNamespace ? undefined : namespace });
+}
+
+/** The command that the operator advises for a timeline. It goes to the API server that the status came from. */
+export function advisedCommand({ status }: SafekeeperTimeline, { connectionArguments }: ViewContext): Advice {
+  const { command } = status?.advice ?? {};
+  return command === undefined
+    ? {}
+    : { command: command + (command.startsWith('kubectl ') ? connectionArguments : '') };
 }
 
 /** Whether the object itself is paused. A timeline may also be paused by its cluster. */

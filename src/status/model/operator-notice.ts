@@ -4,6 +4,8 @@ import type { Line } from '../../terminal/line.ts';
 import { ageOf } from '../../terminal/quantities.ts';
 import type { ViewContext } from './view-context.ts';
 import { wrapBehind } from './wrap.ts';
+import { commandOf } from '../../domain/advice.ts';
+import { sentence } from '../../base/text.ts';
 
 /** Why a status may be outdated. */
 export type OperatorNotice =
@@ -34,8 +36,8 @@ export function isSameNotice(a: OperatorNotice, b: OperatorNotice): boolean {
 export function describeNotice(notice: OperatorNotice, nowMs: number): string {
   if (notice.kind === 'Unknown') return `It is not known whether an operator is running: ${notice.problem}.`;
   if (notice.kind === 'NotStarting') {
-    const command = `kubectl describe deployments,pods -n ${notice.namespace}`;
-    return `The operator's pods cannot start: ${notice.problem.replace(/\.$/, '')}. Run \`${command}\`.`;
+    const command = commandOf({ kind: 'DescribeWorkloads' }, notice);
+    return `The operator's pods cannot start: ${sentence(notice.problem)} Run \`${command}\`.`;
   }
   const { lease, renewedAt, clusters } = notice;
   const whom = clusters.length === 1 ? `cluster ${clusters[0]}` : `${clusters.length} clusters`;

@@ -1,17 +1,19 @@
 import { labels } from '../../api/names.ts';
 import { describeOutages } from '../../api/outage-messages.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
-import { countOf, nameAll, shellWord } from '../../base/text.ts';
+import { countOf, nameAll } from '../../base/text.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
-import { adviceOf, commandFor, isPausedItself } from './advice.ts';
+import { adviceOf, advisedCommand, commandFor, isPausedItself } from './advice.ts';
 import { isUnavailable } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
 import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, waitingIds } from './answer.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { needsNewList } from './timeline.ts';
 import { firstSentence, nameSafekeepers } from './words.ts';
+import { MAKE_OBJECTS } from '../../domain/advice.ts';
+import { RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
 
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
@@ -32,6 +34,8 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
     ...bringBackSteps(cluster, away, context),
     ...restoreSteps(facts, context),
     ...decisions,
+    ...waitingSteps(facts, context),
+    ...objectSteps(facts, context),
     ...pauseSteps(facts, context),
     ...newListSteps(facts),
     ...installationSteps(cluster, context),
@@ -54,7 +58,7 @@ function rescueSteps({ cluster, groups }: ClusterFacts, context: ViewContext): N
   if (lost[0] === undefined) return [];
   const who = lost.length === 1 ? nameOfGroup(lost[0]) : countOf(sizeOf(lost), 'timeline');
   const text = `Do not stop a compute, and do not let a pageserver crash. Bring back the lost disks of ${who}, or go on from what is left.`;
-  return [{ text, command: commandFor(cluster, 'rescue', context), group: lost[0] }];
+  return [{ text, command: commandFor(cluster, { kind: 'Rescue' }, context), group: lost[0] }];
 }
 
 function needsRescue(group: TimelineGroup): boolean {
@@ -68,7 +72,11 @@ function restoreSteps({ cluster }: ClusterFacts, context: ViewContext): Note[] {
   if (ids.length === 0 || isOnTime) return [];
   const text = `The log of restore says what ${nameSafekeepers(ids)} ${ids.length === 1 ? 'waits' : 'wait'} for.`;
   const [pod] = podsOf(cluster, ids);
-  return [pod === undefined ? { text } : { text, command: kubectl(cluster, `logs ${pod} -c restore`, context) }];
+  return [
+    pod === undefined
+      ? { text }
+      : { text, command: commandFor(cluster, { kind: 'Logs', pod, container: 'restore' }, context) },
+  ];
 }
 
 /** A pod that is gone cannot be described, so the command lists all. */
@@ -76,13 +84,11 @@ function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], cont
   const pods = podsOf(cluster, ids);
   const what = pods.length === ids.length ? `${nameAll('pod', pods)}, node and network` : 'pod, node and network';
   const text = `Bring back ${nameSafekeepers(ids)}: check ${what}.`;
-  return ids.length === 0 ? [] : [{ text, command: kubectl(cluster, 'get pods -o wide', context) }];
+  return ids.length === 0 ? [] : [{ text, command: commandFor(cluster, { kind: 'ListPods' }, context) }];
 }
 
 function podsOf({ status }: SafekeeperCluster, ids: readonly number[]): string[] {
-  return (status?.safekeepers ?? []).flatMap(({ id, pod }) =>
-    ids.includes(id) && pod !== undefined ? shellWord(pod) : [],
-  );
+  return (status?.safekeepers ?? []).flatMap(({ id, pod }) => (ids.includes(id) && pod !== undefined ? pod : []));
 }
 
 /** Problems of the cluster itself, and of timelines that are not among the groups. */
@@ -98,6 +104,10 @@ function clusterSteps({ cluster, groups }: ClusterFacts, context: ViewContext): 
   const isCovered = (group: TimelineGroup) =>
     group.reason === stalled?.reason || (stalled?.reason === 'StormBrake' && needsRescue(group));
   if (stalled?.status === 'True' && !groups.some(isCovered)) {
+    if (stalled.reason === 'StormBrake')
+      return [
+        { text: `StormBrake: ${RELEASE_BRAKE.text}.`, command: commandFor(cluster, RELEASE_BRAKE.action, context) },
+      ];
     return [{ text: `${stalled.reason}: ${firstStep(stalled.reason)}`, command }];
   }
   const unseen = Math.min(
@@ -118,14 +128,23 @@ function timelineSteps({ groups }: ClusterFacts, context: ViewContext): Note[] {
 
 function stepOf(group: TimelineGroup, context: ViewContext): Note {
   const { example, count, reason } = group;
-  const { name } = example.metadata;
   const who = nameOfGroup(group);
   if (example.status?.proposal?.forced === false) {
-    const target = count === 1 ? name : `-l ${labels.cluster}=${example.spec.clusterRef.name}`;
-    return { text: `Approve the recovery of ${who}.`, command: commandFor(example, `approve ${target}`, context) };
+    const selector = `${labels.cluster}=${example.spec.clusterRef.name}`;
+    return {
+      text: `Approve the recovery of ${who}.`,
+      command: commandFor(example, count === 1 ? { kind: 'Approve' } : { kind: 'ApproveAll', selector }, context),
+    };
   }
-  const text = `${reason} of ${who}: ${firstStep(reason)}`;
-  return { text, command: commandFor(example, `status skt/${name}`, context) };
+  // To delete an object or to name its members is right only in the cases that its message names.
+  const advice = ['DeleteObject', 'NameMembers'].includes(example.status?.remedy ?? '')
+    ? undefined
+    : example.status?.advice;
+  return {
+    text: `${reason} of ${who}: ${advice?.text ?? firstStep(reason)}`,
+    command: commandFor(example, { kind: 'ShowTimeline' }, context),
+    ...(advice === undefined || reason === 'TimelineDeleted' ? {} : advisedCommand(example, context)),
+  };
 }
 
 /** The first sentence of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
@@ -142,6 +161,22 @@ function needsPerson({ example, severity, recoveries }: TimelineGroup): boolean 
   return isStalled || (severity === 'QuorumLost' && recoveries.length === 0 && !isRescued);
 }
 
+/** With fencing Never a wait for the compute may not end. */
+function waitingSteps({ groups }: ClusterFacts, context: ViewContext): Note[] {
+  return groups
+    .filter(({ reason, example }) => reason === 'WaitingForCompute' && example.status?.advice !== undefined)
+    .slice(0, GROUPS_MAX)
+    .map((group) => ({ ...stepOf(group, context), group }));
+}
+
+/** The advice for a timeline stands in its object. */
+function objectSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
+  const unshown = (cluster.status?.timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson));
+  if (unshown <= 0 || cluster.spec.inventory?.timelines !== 'None') return [];
+  const text = 'Give the blocked timelines objects, which say what each needs.';
+  return [{ text, command: commandFor(cluster, MAKE_OBJECTS, context) }];
+}
+
 function pauseSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
   const held = groups.filter(
     ({ severity, example }) => severity !== 'Redundant' && isPausedItself(example, context.nowMs),
@@ -150,7 +185,7 @@ function pauseSteps({ cluster, groups }: ClusterFacts, context: ViewContext): No
     ...adviceOf(cluster, context).map((note) => ({ ...note, text: 'Resume recoveries when your work is done.' })),
     ...held.slice(0, GROUPS_MAX).map((group) => ({
       text: `Resume the recovery of ${nameOfGroup(group)}${group.count === 1 ? '' : ', each like this one'}.`,
-      command: commandFor(cluster, `resume skt/${group.example.metadata.name}`, context),
+      command: commandFor(group.example, { kind: 'Resume', of: 'Timeline' }, context),
       group,
     })),
   ];
@@ -170,16 +205,12 @@ function installationSteps(cluster: SafekeeperCluster, context: ViewContext): No
   return (cluster.status?.conditions ?? []).flatMap(({ type, status, reason, message }): Note[] => {
     if (type === 'Protected') {
       const text = 'See what keeps the cluster from being protected.';
-      return status === 'False' ? [{ text, command: commandFor(cluster, 'check', context) }] : [];
+      return status === 'False' ? [{ text, command: commandFor(cluster, { kind: 'Check' }, context) }] : [];
     }
     return type === reason && status === 'True' && type !== 'Paused' && type !== 'Available' ? [{ text: message }] : [];
   });
 }
 
 function eventsCommand(cluster: SafekeeperCluster, context: ViewContext): string {
-  return kubectl(cluster, `describe skc ${cluster.metadata.name}`, context);
-}
-
-function kubectl(cluster: SafekeeperCluster, words: string, context: ViewContext): string {
-  return commandFor(cluster, words, { ...context, program: 'kubectl' });
+  return commandFor(cluster, { kind: 'DescribeCluster' }, context);
 }

@@ -38,7 +38,10 @@ export function timelinePage(
     const found = safekeepers?.find(({ id }) => id === entry.safekeeperId);
     return found === undefined ? [] : [found.url, ...viewSafekeeper(found, context.nowMs).facts];
   };
-  const advice = [...guideOf(reasonOf(timeline)), ...adviceOf(timeline, context)];
+  const advice = [
+    ...(status.advice === undefined ? guideOf(reasonOf(timeline)) : [{ text: status.advice.text }]),
+    ...adviceOf(timeline, context),
+  ];
   return document(
     { title: `${keyOf(timeline)}: ${describeState(timeline)}`, nowMs: context.nowMs, notices },
     html`<section><h2>${mark(severity)} ${keyOf(timeline)}</h2>

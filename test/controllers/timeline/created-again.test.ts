@@ -39,7 +39,7 @@ test.each(['Empty', 'WithLaterStart'] as const)(
     await untilChecked(world, 2);
     replace(world, 2, CREATED[how]);
     const alarm = await world.untilTimeline(2, 'an alarm', (skt) => reasonsOf(skt) === QUORUM_LOST);
-    expect(alarm.status?.message).toContain('delete this object (kubectl delete ');
+    expect(alarm.status?.message).toContain('If you delete this object instead');
     expect(alarm.status?.message).toContain(how === 'Empty' ? 'all were rolled back' : 'created again');
     await world.untilCluster('it tells', (skc) => reasonsOf(skc) === QUORUM_LOST);
     await world.stopOperator();

@@ -43,7 +43,7 @@ test('disks that were all taken back on purpose are taken as they are once the o
   const areAllBack = (skt: Parameters<typeof reasonsOf>[0]) =>
     reasonsOf(skt) === 'QuorumLost/-/QuorumLost' && skt.status?.message?.includes('3: Hollow') === true;
   const { metadata, status } = await world.untilTimeline(1, 'told', areAllBack);
-  const command = `kubectl delete -n ${metadata.namespace} skt ${metadata.name}`;
+  const command = `kubectl safekeepers rescue -n ${metadata.namespace}`;
   expect(status?.message).toContain('If you delete this object instead');
   expect(status?.message).toContain(command);
   world.deleteTimeline(1);

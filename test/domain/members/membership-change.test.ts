@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest';
 import type { Membership } from '../../../src/domain/membership.ts';
 import type { Answer } from '../../../src/domain/observation.ts';
 import { confirmIntent } from '../../../src/domain/recovery/recovery-confirm.ts';
-import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import {
   configuration,
   DELETED,
@@ -17,6 +16,7 @@ import {
   PROCESS,
   SILENT,
 } from '../../support/domain/observations.ts';
+import { planAsTold } from '../../support/domain/told.ts';
 
 const OLD = configuration(1, [1, 2, 4]);
 const JOINT = configuration(2, [1, 2, 4], [1, 2, 3]);
@@ -26,7 +26,7 @@ const SOURCES = { declared: undefined, cluster: ids(1, 2, 3, 4) };
 const at = (membership: Membership): Answer => present({ membership });
 
 function planOf(answers: Readonly<Record<number, Answer>>, changes: Parameters<typeof planInput>[1] = {}) {
-  return planRecovery(planInput(answers, { sources: SOURCES, ...changes }));
+  return planAsTold(planInput(answers, { sources: SOURCES, ...changes }));
 }
 
 describe('a finished change that a member has missed', () => {
@@ -105,7 +105,7 @@ describe('a replica that a compute without generations created again', () => {
     const { missed, plan } = planOf({ 1: at(NEW), 2: at(NEW), 3: EMPTY }, { policy: { unknownTimeoutMs: NOW_MS } });
     expect([missed, plan]).toMatchObject([undefined, { kind: 'Blocked', reason: 'ReplicaHollow' }]);
     const { message } = plan as Extract<typeof plan, { kind: 'Blocked' }>;
-    expect(message).toMatch(/does not get .*generation 3.*stop it and run restore --repair.*g#N:/);
+    expect(message).toMatch(/does not get .*generation 3.*run restore --repair.*g#N:/);
   });
 
   test('gets no joint configuration either, and the other members get theirs', () => {
@@ -161,7 +161,7 @@ describe('a change that hangs while every member is there', () => {
     const { message } = plan as Extract<typeof plan, { kind: 'Blocked' }>;
     expect(message).toContain('from safekeepers 1, 2, 3 to 1, 2, 4, unchanged since 2025-12-31T23:59:50Z');
     expect(message).toMatch(
-      /safekeeper_migrate {"new_sk_set": \[1, 2, 4\]}.* until it returns 200.*safekeeper_migrate_abort/,
+      /until it returns 200.*safekeeper_migrate {"new_sk_set": \[1, 2, 4\]}.*safekeeper_migrate_abort/,
     );
   });
 

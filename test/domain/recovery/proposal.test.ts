@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
-import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { id, inspected, LOST, observe, planInput, present, SILENT } from '../../support/domain/observations.ts';
+import { planAsTold } from '../../support/domain/told.ts';
 
-const plan = (...args: Parameters<typeof planInput>) => planRecovery(planInput(...args)).plan;
+const plan = (...args: Parameters<typeof planInput>) => planAsTold(planInput(...args)).plan;
 const OK = present();
 const STREAMING = present({ compute: 'Streaming' });
 const WAITING = { kind: 'Wait', reason: 'WaitingForCompute' };

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { Answer, RecordedReplica } from '../../../src/domain/observation.ts';
-import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { RECHECK_MS } from '../../../src/domain/recovery/recovery-rules.ts';
 import {
   CORRUPT,
@@ -16,8 +15,9 @@ import {
   type StatusValues,
   statusOf,
 } from '../../support/domain/observations.ts';
+import { planAsTold } from '../../support/domain/told.ts';
 
-const plan = (...args: Parameters<typeof planInput>) => planRecovery(planInput(...args)).plan;
+const plan = (...args: Parameters<typeof planInput>) => planAsTold(planInput(...args)).plan;
 const OK = present();
 
 test('a whole timeline is fine though its members are not sure; with a loss a person is asked in the end', () => {
@@ -50,7 +50,7 @@ test('a replica that has caught up counts again, another one that went back does
     [id(1), earlier({ flushLsn: 1_100 })],
     [id(2), earlier({ flushLsn: 1_100 })],
   ]);
-  const found = planRecovery(planInput({ 1: OK, 2: present({ flushLsn: 500 }), 3: OK, 4: OK, 5: OK }, { recorded }));
+  const found = planAsTold(planInput({ 1: OK, 2: present({ flushLsn: 500 }), 3: OK, 4: OK, 5: OK }, { recorded }));
   expect(found.replicas.map(({ state }) => state)).toEqual(['Present', 'Hollow', 'Present', 'Present', 'Present']);
   expect(found.plan).toMatchObject({ reason: 'ReplicaHollow' });
 });

@@ -4,7 +4,6 @@ import type { SafekeeperId } from '../../../src/domain/ids.ts';
 import { lsn } from '../../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { Answer, OwnershipEvidence, ProcessStart } from '../../../src/domain/observation.ts';
-import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { term } from '../../../src/domain/term.ts';
 import {
   CORRUPT,
@@ -29,8 +28,9 @@ import {
   UNCLEAR,
   WALL_MS,
 } from '../../support/domain/observations.ts';
+import { planAsTold } from '../../support/domain/told.ts';
 
-const plan = (...args: Parameters<typeof planInput>) => planRecovery(planInput(...args)).plan;
+const plan = (...args: Parameters<typeof planInput>) => planAsTold(planInput(...args)).plan;
 const OK = present();
 const ONE_LOST: Record<number, Answer> = { 1: OK, 2: OK, 3: LOST };
 
@@ -283,7 +283,7 @@ test('a copy that was broken off while it was installed needs a restart of its s
   const policy = { ...POLICY, witnesses: 'Quorum' } as const;
   expect(plan(answers, { policy })).toMatchObject({
     reason: 'ReplicaCorrupt',
-    message: expect.stringMatching(/^Safekeeper 3 .* Restart the safekeeper\.$/) as string,
+    message: expect.stringMatching(/^Safekeeper 3 .* Restart safekeeper 3\.$/) as string,
   });
   const memory = seenSince(observe(answers), NOW_MS - GRACE_MS + 1);
   expect(plan(answers, { policy, memory })).toMatchObject({ kind: 'Wait', ready: 'ReplicaUnreachable' });
@@ -523,7 +523,7 @@ test('waits for a silent member, without an alarm when the bound holds', () => {
 test('never guesses members', () => {
   const answers = { 1: OK, 2: OK, 3: OK, 4: LOST };
   const sources = { declared: undefined, cluster: ids(1, 2, 3, 4) };
-  expect(planRecovery(planInput(answers, { sources }))).toMatchObject({
+  expect(planAsTold(planInput(answers, { sources }))).toMatchObject({
     plan: { kind: 'Blocked', reason: 'MembersUnknown' },
     members: undefined,
     replicas: [{ state: 'Present' }, { state: 'Present' }, { state: 'Present' }, { state: 'Lost' }],
@@ -539,10 +539,10 @@ test('never guesses members', () => {
 test('an old replica that was put back counts once its object is deleted, and the message says so', () => {
   const answers = { 1: LOST, 2: present({ term: 3 }), 3: LOST };
   const recorded = new Map([[id(2), { generation: NO_MEMBERSHIP.generation, ...statusOf({ term: 9 }) }]]);
-  const { plan } = planRecovery(planInput(answers, { recorded }));
+  const { plan } = planAsTold(planInput(answers, { recorded }));
   expect(plan).toMatchObject({ kind: 'Blocked', reason: 'QuorumLost', proposal: undefined });
   expect(plan).toMatchObject({
     message: expect.stringMatching(/The replica of safekeeper 2 was rolled back.* delete this object/),
   });
-  expect(planRecovery(planInput(answers)).plan).toMatchObject({ reason: 'QuorumLost', proposal: { donor: id(2) } });
+  expect(planAsTold(planInput(answers)).plan).toMatchObject({ reason: 'QuorumLost', proposal: { donor: id(2) } });
 });

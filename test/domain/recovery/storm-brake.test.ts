@@ -51,7 +51,7 @@ test('brakes when more than maxUnavailable of the safekeepers do not answer', ()
   expect(brake({ safekeeperCount: 4, unreachableCount: 2 })).toBeUndefined();
 });
 
-test('counts the whole storm, and offers maxLost only while every timeline has its quorum', () => {
+test('counts the whole storm, and asks for a check only while every timeline has its quorum', () => {
   expect(brake({ lost: [...many(1, 14), ...many(2, 14)] })).toMatch(/^14 timelines .* Keep computes/);
-  expect(brake({ lost: [replica(2, 50), ...many(1, 14)] })).toMatch(/^15 timelines .*maxLost/);
+  expect(brake({ lost: [replica(2, 50), ...many(1, 14)] })).toMatch(/^15 timelines .*Check the safekeepers/);
 });

@@ -3,7 +3,6 @@ import type { Fence } from '../../../src/domain/recovery/fence.ts';
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { ProcessStart } from '../../../src/domain/observation.ts';
 import type { Plan } from '../../../src/domain/recovery/plan.ts';
-import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import {
   configuration,
   GRACE_MS,
@@ -20,8 +19,9 @@ import {
   statusOf,
   WALL_MS,
 } from '../../support/domain/observations.ts';
+import { planAsTold } from '../../support/domain/told.ts';
 
-const plan = (...input: Parameters<typeof planInput>): Plan => planRecovery(planInput(...input)).plan;
+const plan = (...input: Parameters<typeof planInput>): Plan => planAsTold(planInput(...input)).plan;
 
 /** The fence that this plan raises without giving anybody a configuration. */
 function fenceOf(found: Plan): Fence {
@@ -48,7 +48,7 @@ describe('a replica that a compute created again without generations', () => {
     const behind = { ...hollow, 1: elected, 2: elected };
     expect(plan(behind, { fence })).toMatchObject(REFILLING);
     const later = plan(behind, { fence, wallTimeMs: WALL_MS + GRACE_MS });
-    expect(later).toMatchObject({ ...HOLLOW, message: expect.stringContaining('stop it and run restore') });
+    expect(later).toMatchObject({ ...HOLLOW, message: expect.stringContaining('run restore') });
   });
 
   test('gets the fence again that was decided, but did not reach every member', () => {
@@ -72,7 +72,7 @@ describe('a replica that a compute created again without generations', () => {
     const recorded = new Map([
       [id(3), { ...statusOf({ flushLsn: 10 }), generation: NO_MEMBERSHIP.generation, isHollow: true }],
     ]);
-    const behind = planRecovery(planInput({ ...hollow, 3: present({ flushLsn: 999 }) }, { recorded }));
+    const behind = planAsTold(planInput({ ...hollow, 3: present({ flushLsn: 999 }) }, { recorded }));
     expect(behind.replicas[2]).toMatchObject({
       state: 'Hollow',
       message: expect.stringContaining('which is committed'),
@@ -117,7 +117,7 @@ describe('a replica that a compute created again in a timeline with generations'
   });
 
   test('waits for a person while another member is not there, the members change, or no compute is connected', () => {
-    const PERSON = { kind: 'Blocked', message: expect.stringContaining('stop it and run restore') };
+    const PERSON = { kind: 'Blocked', message: expect.stringContaining('run restore') };
     const five = configuration(2, [1, 2, 3, 4, 5]);
     const of = (values: StatusValues = {}) => led({ membership: five, ...values });
     expect(plan({ 1: of(), 2: of(), 3: created(), 4: of(), 5: SILENT })).toMatchObject(PERSON);
@@ -132,7 +132,7 @@ describe('a replica that a compute created again in a timeline with generations'
   test('is no reason for advice about computes when it has the configuration: its disk is an old one', () => {
     const [idle, old] = [led({ compute: 'None', peerHorizonLsn: 600 }), created({ membership, flushLsn: 500 })];
     const { message } = plan({ 1: idle, 2: idle, 3: old }) as Extract<Plan, { kind: 'Blocked' }>;
-    expect(message).toMatch(/stop it and run restore --repair\.$/);
+    expect(message).toMatch(/run restore --repair on its disk, and start it again\.$/);
     const missing = plan({ 1: idle, 2: idle, 3: created() }) as Extract<Plan, { kind: 'Blocked' }>;
     expect(missing.message).toContain('with g#N:');
   });

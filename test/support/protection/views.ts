@@ -1,7 +1,9 @@
 import { clusterSpecSchema } from '../../../src/api/cluster-spec.ts';
+import type { GateView } from '../../../src/protection/disruptions/gate.ts';
 import type { ClusterView } from '../../../src/protection/pods/cluster-view.ts';
 import { learnIdentities } from '../../../src/protection/pods/identities.ts';
 import type { Container, Pod } from '../../../src/protection/pods/pod.ts';
+import { planRehearsals } from '../../../src/protection/proofs/rehearsals.ts';
 
 export const SELECTOR = { matchLabels: { app: 'sk' } };
 export const VERIFIED = { 'safekeeper.dev/verified': 'main' };
@@ -63,5 +65,29 @@ export function viewOf(pods = threePods(), spec: object = {}): ClusterView {
     status,
     pods,
     identities: learnIdentities([], status, pods, () => undefined),
+  };
+}
+
+export const EMPTY_SITE = {
+  nodes: [],
+  claims: new Map(),
+  volumes: [],
+  neighbours: [],
+  unscheduled: [],
+  missingReference: undefined,
+};
+
+/** The operator has its budget, and has found nothing against any successor. */
+export function rehearsed(view: ClusterView, nowMs = 0, owners = new Map()): GateView {
+  return {
+    ...view,
+    nowMs,
+    owners,
+    budgets: { own: {} as never, foreign: [] },
+    sites: new Map(view.pods.map(({ metadata }) => [metadata.uid!, EMPTY_SITE])),
+    rehearsals: planRehearsals(view, owners).map((each) => ({
+      ...each,
+      admission: { kind: 'Admitted', pod: undefined },
+    })),
   };
 }

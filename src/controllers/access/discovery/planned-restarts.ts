@@ -12,7 +12,7 @@ interface Planned {
   isBack: boolean;
 }
 
-/** The one restart that the operator or a drain has begun. It changes what people are told, and never a decision. */
+/** The last restart that began with a turn or an eviction, as the pods show it. It changes what people are told, and never a decision. */
 export class PlannedRestarts {
   private last: Planned | undefined;
 
@@ -30,11 +30,6 @@ export class PlannedRestarts {
     if (this.last?.uid === uid) return;
     const untilMs = clock.monotonicMs() + RESTART_MS;
     this.last = { id, uid, isDue: () => clock.monotonicMs() >= untilMs, isBack: false };
-  }
-
-  /** The pod has stayed after all. */
-  cancel(uid: string): void {
-    if (this.last?.uid === uid) this.last = undefined;
   }
 
   noteReady(id: SafekeeperId, uid: string): void {

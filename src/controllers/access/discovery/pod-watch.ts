@@ -1,10 +1,12 @@
 import { formatSelector, type PodSelector } from '../../../api/pod-selection.ts';
+import { podMarks } from '../../../api/protection.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { isReady, isTerminating, type Pod, PODS, restartsOf } from '../../../kube/core-objects.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import type { Runtime } from '../../../kube/runtime.ts';
 import { Reflector } from '../../../kube/watching/reflector.ts';
 import type { Change } from '../../../kube/watching/store.ts';
+import { turnOn } from '../../../protection/disruptions/turn.ts';
 import type { Discovery } from './pod-directory.ts';
 import { PlannedRestarts } from './planned-restarts.ts';
 import type { SafekeeperPod } from './pods.ts';
@@ -36,6 +38,8 @@ export class PodWatch {
   private scanned: ReadonlyMap<SafekeeperId, PodRun> = new Map();
   /** By UID, the runs that have ended: all up to this number of restarts. */
   private readonly ended = new Map<string, number>();
+  /** The pod on which the last turn was recorded. */
+  private turnKeeper: Pod | undefined;
   private watching: { readonly selector: string; readonly stop: AbortController } | undefined;
 
   runOf(id: SafekeeperId): PodRun | undefined {
@@ -77,7 +81,7 @@ export class PodWatch {
     const selection = { namespace, labelSelector: this.watching.selector };
     const reflector = new Reflector<Pod>({ client, runtime, type: PODS, selection, transform: withoutSpec });
     reflector.store.subscribe((change) => {
-      this.followEviction(change.object, runtime.clock);
+      this.followRestart(change, runtime.clock);
       const kind = this.take(change);
       if (kind !== undefined) onChange(kind);
     });
@@ -85,13 +89,18 @@ export class PodWatch {
   }
 
   /** A drain is planned, too. The kubelet and the node controller give other reasons. */
-  private followEviction(pod: Pod, clock: Runtime['clock']): void {
+  private followRestart(change: Change<Pod>, clock: Runtime['clock']): void {
+    const { object: pod } = change;
     const { uid = '' } = pod.metadata;
+    if (turnOn(pod, clock.wallTimeMs()) !== undefined) this.turnKeeper = pod;
+    const hasTurn = this.turnKeeper !== undefined && turnOn(this.turnKeeper, clock.wallTimeMs()) === uid;
+    const isOrdered = hasTurn && (change.kind === 'Deleted' || isTerminating(pod));
     const isEvicted = pod.status?.conditions?.some(
       (each) => each.type === 'DisruptionTarget' && each.status === 'True' && each.reason === 'EvictionByEvictionAPI',
     );
     const [id] = [...this.scanned].find(([, run]) => run.uid === uid) ?? [];
-    if (isEvicted === true && isReady(pod) && id !== undefined) this.restarts.begin(id, uid, clock);
+    // One that was down before stays an incident.
+    if ((isOrdered || isEvicted === true) && isReady(pod) && id !== undefined) this.restarts.begin(id, uid, clock);
   }
 
   private take(change: Change<Pod>): PodChange | undefined {
@@ -115,7 +124,11 @@ function withoutSpec({ apiVersion, kind, metadata, status = {} }: Pod): Pod {
   return {
     apiVersion,
     kind,
-    metadata: { ...metadata, annotations: {}, managedFields: [] },
+    metadata: {
+      ...metadata,
+      annotations: { [podMarks.turn]: metadata.annotations?.[podMarks.turn] ?? '' },
+      managedFields: [],
+    },
     spec: { containers: [] },
     status,
   };

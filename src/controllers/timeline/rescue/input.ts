@@ -63,7 +63,7 @@ export async function gatherInput(
     remoteLsn,
     membership,
     managed,
-    unrestartable: managed.filter((id) => cluster.repairOutlooks.of(id).stranding !== undefined),
+    unrestartable: managed.filter((id) => cluster.repairOutlooks.strandingOf(id) !== undefined),
     readers: findReaders(observed, managed, hasLastingTombstones),
     quarantined: new Map(managed.map((id) => [id, findQuarantinedEnd(observed, id)])),
     hasLastingTombstones,

@@ -17,6 +17,9 @@ import {
 } from '../../../domain/rescue/rescue.ts';
 import type { Acted, Observed, Rescuing } from '../steps.ts';
 import { withIgnored, describeLoss, describeRetirement, describeStep, type Obstacle } from './wording.ts';
+import { commandOf } from '../../../domain/advice.ts';
+import { adviseRescue } from '../../../domain/recovery/quorum-lost.ts';
+import { addressOf } from '../advise.ts';
 
 // How a rescue shows in a reconcile's result: planned, in progress, ended or retired.
 
@@ -48,7 +51,7 @@ const RESCUE_MS_MAX = 15 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
 const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'ForceUpload', 'SetCommit']);
 
-export function planned(observed: Observed, acted: Acted, input: RescueInput, plan: RescuePlan, offer: Offer): Acted {
+export function planned(acted: Acted, input: RescueInput, plan: RescuePlan, offer: Offer): Acted {
   const { decision, obstacle, ignored, handled } = offer;
   const rescuing = {
     entry: { ...offer.entry, ...(obstacle === undefined ? { decision } : stored(obstacle)) },
@@ -58,12 +61,12 @@ export function planned(observed: Observed, acted: Acted, input: RescueInput, pl
   if (ordinary.kind !== 'Blocked') return { ...acted, rescuing };
   const isPast = plan.survivor === undefined && plan.pageserverLsn !== undefined;
   // It offers one command, also where force-donor could copy the survivor.
-  const message =
+  const isOnlyWay =
     (isPast && acted.planned.baseline?.conflict === undefined) ||
-    (ordinary.proposal !== undefined && obstacle === undefined)
-      ? describeLoss(observed, input, plan)
-      : ordinary.message;
-  const advised = { ...ordinary, message, remedy: isPast ? 'Rescue' : ordinary.remedy };
+    (ordinary.proposal !== undefined && obstacle === undefined);
+  const message = isOnlyWay ? describeLoss(input, plan) : ordinary.message;
+  const advice = isOnlyWay && ordinary.reason !== 'AllReplicasLost' ? adviseRescue() : ordinary.advice;
+  const advised = { ...ordinary, advice, remedy: isPast ? 'Rescue' : ordinary.remedy };
   return {
     ...acted,
     planned: { ...acted.planned, plan: { ...advised, message: withIgnored(message, ignored) } },
@@ -85,7 +88,7 @@ export function inProgress(
   if (rescue.phase === 'Retired') return retired(observed, ordinary, { ...entry, lostWith: input.ancestry?.lostWith });
   const doing = `The rescue ${describeStep(step, rescue, input)}`;
   const isLate = isOverdue(input, rescue);
-  const late = isLate && step.kind !== 'SaveState' ? { problem: `${doing}, ${whyLate(observed, step)}.` } : undefined;
+  const late = isLate && step.kind !== 'SaveState' ? describeLate(observed, step, doing) : undefined;
   const problem = obstacle ?? late;
   const plan: Plan = {
     kind: 'Wait',
@@ -214,13 +217,19 @@ function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
 }
 
 function describeProblem(obstacle: Obstacle | undefined, late: Obstacle | undefined): string | undefined {
-  if (obstacle === undefined) return late?.problem;
-  return `The rescue cannot go on. ${obstacle.problem}${obstacle.command === undefined ? '' : ` Run: ${obstacle.command}`}`;
+  const { problem, command } = obstacle ?? late ?? {};
+  if (problem === undefined) return undefined;
+  return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem}${command === undefined ? '' : ` Run \`${command}\`.`}`;
 }
 
-function whyLate({ cluster }: Observed, step: RescueStep): string {
-  const obstacle = step.kind === 'Restart' ? cluster.repairOutlooks.of(step.id).obstacle : undefined;
-  return obstacle === undefined ? 'which takes long' : `which the operator does not do because ${obstacle}`;
+function describeLate(observed: Observed, step: RescueStep, doing: string): Obstacle {
+  const [blocker] = step.kind === 'Restart' ? observed.cluster.repairOutlooks.of(step.id).obstacles : [];
+  if (blocker === undefined) return { problem: `${doing}, which takes long.` };
+  const { text, action } = blocker.advice ?? {};
+  return {
+    problem: `${doing}, which the operator does not do because ${blocker.message}.${text === undefined ? '' : ` ${text}.`}`,
+    command: action === undefined ? undefined : commandOf(action, addressOf(observed)),
+  };
 }
 
 function stored({ refusal, problem, command }: Obstacle): Pick<RescueEntry, 'refusal' | 'problem' | 'command'> {

@@ -36,7 +36,7 @@ import {
   describeReopen,
   describeStep,
   describeUnreadStorage,
-  DISABLED,
+  describeDisabled,
 } from './wording.ts';
 
 export interface RescuerOptions {
@@ -117,11 +117,11 @@ export class Rescuer {
         rescuing: { ...begun.rescuing, handled: isAutomatic ? handled : pendingAnnotation(observed) },
       };
     }
-    const disabled = veto === 'RecoveryDisabled' ? DISABLED : undefined;
+    const disabled = veto === 'RecoveryDisabled' ? describeDisabled(observed) : undefined;
     const obstacle = plan.refusal === undefined ? disabled : describeRefusal(observed, input, plan.refusal);
     const ignored = verdict === 'Decided' ? undefined : annotationOf(object, annotations.rescue);
     const decision = decisionFor(input.timeline, plan);
-    return planned(observed, acted, input, plan, { entry, decision, obstacle, ignored, handled });
+    return planned(acted, input, plan, { entry, decision, obstacle, ignored, handled });
   }
 
   private async take(
@@ -144,7 +144,7 @@ export class Rescuer {
           );
         return { step, rescue: step.rescue };
       case 'Wait':
-        return { step, rescue, obstacle: veto === 'RecoveryDisabled' ? DISABLED : undefined };
+        return { step, rescue, obstacle: veto === 'RecoveryDisabled' ? describeDisabled(observed) : undefined };
       case 'Copy':
         return { step, rescue };
       case 'Restart':

@@ -8,20 +8,25 @@ import { successorOf } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue, RescueStep, RescueWait } from '../../../domain/rescue/rescue.ts';
 import type { Observed } from '../steps.ts';
+import { type Action, commandOf } from '../../../domain/advice.ts';
+import { addressOf, setRecovery } from '../advise.ts';
 
 /** What a person has to do. */
 export type Obstacle = Pick<RescueEntry, 'refusal' | 'command'> & { readonly problem: string };
 
-export const DISABLED: Obstacle = {
-  problem: 'spec.recovery.mode is Disabled. Set it to Propose, with which nothing else is done without you.',
-};
+export function describeDisabled(observed: Observed): Obstacle {
+  return {
+    problem: 'spec.recovery.mode is Disabled. Set it to Propose, with which nothing else is done without you.',
+    command: commandOf(setRecovery(observed, 'mode', 'Propose'), addressOf(observed)),
+  };
+}
+
 const BRANCH_POINT_LOST =
   'It branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete it in Neon, and create it again.';
 const BRANCH_POINT_REPLACED =
   'It branches off where its ancestor has changed to another history. Unless it was created after that change, a compute on it reads rows of both. Save what you need of it, delete it in Neon, and create it again.';
 
-/** What happened, what not to do, and the one command. */
-export function describeLoss({ cluster }: Observed, { replicas }: RescueInput, plan: RescuePlan): string {
+export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): string {
   const what = replicas.every(({ state }) => state === 'Lost')
     ? 'No member has this timeline any more.'
     : `Too few intact replicas are left (${summary(replicas)}).`;
@@ -29,15 +34,17 @@ export function describeLoss({ cluster }: Observed, { replicas }: RescueInput, p
     plan.survivor === undefined && plan.source === undefined && plan.pageserverLsn !== undefined
       ? ` No replica reaches the pageserver's position, ${formatLsn(plan.pageserverLsn)}, so none can be a donor, and forgetting the loss would leave a database that does not start.`
       : '';
-  const command = `kubectl safekeepers rescue -n ${cluster.namespace}`;
-  return `${what}${ahead} Keep computes and pageservers running. Bring a lost disk back, or run "${command}".`;
+  return what + ahead;
 }
 
 export function describeRefusal(observed: Observed, input: RescueInput, refusal: RescueRefusal): Obstacle {
   const { cluster, timeline } = observed;
   const { pageserver } = input;
-  const flags = `-n ${cluster.namespace}`;
-  const refuse = (problem: string, command: string) => ({ refusal, problem, command });
+  const refuse = (problem: string, how: Action | string) => ({
+    refusal,
+    problem,
+    command: typeof how === 'string' ? how : commandOf(how, addressOf(observed)),
+  });
   const branch = (why: string) =>
     refuse(
       `${why} Dump the data of a running compute, and go on in a branch, which retires this timeline.`,
@@ -45,14 +52,14 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
     );
   switch (refusal) {
     case 'PageserverNotNamed':
-      return refuse(
-        'No replica is known to be usable, and spec.pageservers does not say where the pageserver is.',
-        `kubectl patch skc ${cluster.name} ${flags} --type merge -p '{"spec":{"pageservers":${cluster.spec.storageController === undefined ? '{"urls":["http://PAGESERVER:9898"]}' : '{}'}}}'`,
-      );
+      return refuse('No replica is known to be usable, and spec.pageservers does not say where the pageserver is.', {
+        kind: 'SetCluster',
+        spec: { pageservers: cluster.spec.storageController === undefined ? { urls: ['http://PAGESERVER:9898'] } : {} },
+      });
     case 'PageserverUnreachable':
       return refuse(
         `The pageserver's position is unknown: ${pageserver.kind === 'Unknown' ? pageserver.problem : 'it does not respond'}. Do not restart a pageserver that runs.`,
-        `kubectl get skc ${cluster.name} ${flags} -o jsonpath='{.spec.pageservers}'`,
+        { kind: 'ShowSetting', field: 'pageservers' },
       );
     case 'NotOnPageserver':
       return refuse(
@@ -60,10 +67,9 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
         curl(observed, 'PUT', `timeline/${timeline.timelineId}/archival_config`, { state: 'Unarchived' }),
       );
     case 'TooFewSafekeepers':
-      return refuse(
-        'No majority of its safekeepers runs. Start them, if need be on empty disks.',
-        `kubectl get pods ${flags} -o wide`,
-      );
+      return refuse('No majority of its safekeepers runs. Start them, if need be on empty disks.', {
+        kind: 'ListPods',
+      });
     case 'ConfigurationUnknown':
       return refuse(
         'Its membership configuration is unknown, or is being changed. The storage controller has to name the members that it had.',
@@ -82,11 +88,16 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
     case 'SafekeeperTooOld':
       return refuse(
         'Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. Upgrade them, or give their pods restore, which replaces the replicas.',
-        `kubectl safekeepers check ${flags}`,
+        { kind: 'Check' },
       );
     case 'PodNotRestartable': {
-      const [why] = (input.unrestartable ?? []).map((id) => `${id}, but ${cluster.repairOutlooks.of(id).stranding}`);
-      return refuse(`It has to restart safekeeper ${why}.`, `kubectl get pods ${flags} -o wide`);
+      const [id] = input.unrestartable ?? [];
+      const { message, advice } = (id === undefined ? undefined : cluster.repairOutlooks.strandingOf(id)) ?? {};
+      const remedy = advice === undefined ? '' : ` ${advice.text}.`;
+      return refuse(
+        `It has to restart safekeeper ${id}, but ${message}.${remedy}`,
+        advice?.action ?? { kind: 'ListPods' },
+      );
     }
     case 'BranchPointLost':
       return { refusal, problem: BRANCH_POINT_LOST };
@@ -118,7 +129,7 @@ export function describeReopen(id: SafekeeperId): Obstacle {
 
 /** Undefined unless a probe has failed. The restart is tried again meanwhile. */
 export function describeUnreadStorage(
-  { cluster, object }: Observed,
+  observed: Observed,
   { readers }: RescueInput,
   rescue: Rescue,
   step: Extract<RescueStep, { kind: 'Restart' | 'CannotProbe' }>,
@@ -128,14 +139,17 @@ export function describeUnreadStorage(
   if (why === undefined) return undefined;
   return {
     problem: `Safekeeper ${step.id} cannot look for partial segments in remote storage. Correct that, or give up their commits with the command. ${why}`,
-    command: `kubectl annotate --overwrite safekeepertimeline ${object?.metadata.name} -n ${cluster.namespace} safekeeper.dev/rescue='${rescue.id} skip-partial-segments'`,
+    command: commandOf(
+      { kind: 'AnnotateTimeline', key: 'safekeeper.dev/rescue', value: `${rescue.id} skip-partial-segments` },
+      addressOf(observed),
+    ),
   };
 }
 
-export function describeObjection({ cluster, object }: Observed, { id }: Rescue): Obstacle {
+export function describeObjection(observed: Observed, { id }: Rescue): Obstacle {
   return {
     problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to end it. Write "${id} cancel" for that, or remove the annotation to go on.`,
-    command: `kubectl safekeepers rescue skt/${object?.metadata.name} -n ${cluster.namespace} --cancel`,
+    command: commandOf({ kind: 'CancelRescue' }, addressOf(observed)),
   };
 }
 

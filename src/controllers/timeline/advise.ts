@@ -1,0 +1,87 @@
+import { bounds, cut } from '../../api/bounds.ts';
+import type { SafekeeperTimeline } from '../../api/resources.ts';
+import { type Action, type Address, type Advice, describeAdvice } from '../../domain/advice.ts';
+import type { Outcome } from '../../domain/conditions/conditions.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
+import { areTooManyAway, RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
+import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
+import type { ReconcileContext } from './steps.ts';
+
+// Plans know no objects. This adds the advice that changes one, and writes all advice into the message.
+
+export function addressOf(context: ReconcileContext, object = context.object): Address {
+  const { cluster, timeline } = context;
+  return { namespace: cluster.namespace, cluster: cluster.name, object: object?.metadata.name, timeline };
+}
+
+export function addressOfObject({ metadata, spec }: SafekeeperTimeline): Address {
+  return { namespace: metadata.namespace, cluster: spec.clusterRef.name, object: metadata.name };
+}
+
+/** The outcome as people read it. Of a message that is too long the advice stays whole. */
+export function withAdvice(outcome: Outcome, address: Address, replicas: readonly Replica[] = []): Outcome {
+  if (outcome.kind !== 'Wait' && outcome.kind !== 'Blocked' && outcome.kind !== 'Problem') return outcome;
+  const advice =
+    outcome.advice ?? (outcome.kind === 'Wait' ? undefined : aboutObject(outcome.remedy, address, replicas));
+  if (advice === undefined) return outcome;
+  const message = `${cut(outcome.message, bounds.messageLengthMax / 2)} ${describeAdvice(advice, address)}`;
+  return { ...outcome, advice, message };
+}
+
+/** For an outcome that a setting holds. */
+export function withSetting(context: ReconcileContext, outcome: Outcome): Outcome {
+  if (outcome.kind === 'Wait' && outcome.reason === 'WaitingForCompute' && context.settings.fencing === 'Never')
+    return { ...outcome, advice: allowFence(context) };
+  if (outcome.kind !== 'Blocked') return outcome;
+  if (outcome.reason === 'RecoveryDisabled') {
+    const action = setRecovery(context, 'mode', 'Automatic');
+    return { ...outcome, advice: { text: 'Restore it by hand, or change the mode', action } };
+  }
+  if (outcome.reason !== 'StormBrake') return outcome;
+  const { expected, spec } = context.cluster;
+  const areAway = areTooManyAway({
+    safekeeperCount: expected.length,
+    unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
+    maxUnavailable: spec.recovery.maxUnavailablePercent / 100,
+  });
+  return areAway ? outcome : { ...outcome, advice: RELEASE_BRAKE };
+}
+
+export function allowFence(context: ReconcileContext): Advice {
+  return {
+    text: 'Stop the compute until the replica is restored, or allow a short pause of its commits',
+    action: setRecovery(context, 'fencing', 'Always'),
+  };
+}
+
+/** Changes the object that the present value comes from. */
+export function setRecovery({ spec }: ReconcileContext, field: 'mode' | 'fencing', value: string): Action {
+  const isOwn = (spec?.recovery[field] ?? value) !== value;
+  return { kind: isOwn ? 'SetTimeline' : 'SetCluster', spec: { recovery: { [field]: value } } };
+}
+
+function aboutObject(
+  remedy: string | undefined,
+  { object }: Address,
+  replicas: readonly Replica[],
+): Advice | undefined {
+  if (remedy !== 'DeleteObject' && remedy !== 'NameMembers') return undefined;
+  if (object === undefined) return { text: 'The timeline has no object. Create a SafekeeperTimeline for it first' };
+  if (remedy === 'DeleteObject')
+    return { text: 'No timeline is deleted when you delete this object', action: { kind: 'DeleteObject' } };
+  const members = suggestedMembers(replicas);
+  const explained = members.includes(PLACEHOLDER) ? `, with an id in place of each "${PLACEHOLDER}"` : '';
+  return { text: `A patch sets the members${explained}`, action: { kind: 'SetTimeline', spec: { members } } };
+}
+
+/** Makes the patch invalid, so that nobody applies it unread. */
+const PLACEHOLDER = 'ID';
+/**
+ * The safekeepers that have the timeline, and a placeholder for each that must have lost it: members are an odd number, and
+ * usually three. Without the lost one the timeline would count as safe.
+ */
+function suggestedMembers(replicas: readonly Replica[]): Array<number | string> {
+  const members: Array<number | string> = replicas.filter(isWitness).map(({ id }) => Number(id));
+  while (members.length < USUAL_MEMBER_COUNT || members.length % 2 === 0) members.push(PLACEHOLDER);
+  return members;
+}

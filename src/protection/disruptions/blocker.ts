@@ -1,0 +1,37 @@
+import type { Advice } from '../../domain/advice.ts';
+
+/** The rules of gate.ts. */
+export type BlockerReason =
+  | 'NotPermitted'
+  | 'NoController'
+  | 'Unmanaged'
+  | 'WouldUpdate'
+  | 'Doubted'
+  | 'NotRefilled'
+  | 'SuccessorRefused'
+  | 'NoRestore'
+  | 'OutOfOrder'
+  | 'Stranded'
+  | 'MayStrand'
+  | 'Paused'
+  | 'Needed'
+  | 'DiskNeeded'
+  | 'WitnessAway'
+  | 'BudgetClosed'
+  | 'RestartUnderWay'
+  | 'Unproven'
+  | 'Untried'
+  | 'Unlocked'
+  | 'SiteUnread';
+
+export interface Objection {
+  /** Follows "because". */
+  readonly message: string;
+  readonly advice?: Advice | undefined;
+}
+
+export interface Blocker extends Objection {
+  readonly reason: BlockerReason;
+  /** It ends by itself, or with an incident that has its own advice. */
+  readonly isPassing: boolean;
+}

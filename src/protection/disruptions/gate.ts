@@ -1,0 +1,156 @@
+import type { Finding } from '../../api/protection.ts';
+import { idOf } from '../pods/cluster-view.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { isPersistent } from '../pods/layout.ts';
+import { type Pod, workloadOf } from '../pods/pod.ts';
+import { whyNotRestartable } from '../pods/restartable.ts';
+import type { EvictionWebhook } from '../proofs/eviction-probe.ts';
+import type { Blocker, BlockerReason, Objection } from './blocker.ts';
+import { whyBudgetHolds } from './budget-plan.ts';
+import type { Budgets } from './budget.ts';
+import { absentIds, objectionTo, whyDiskStays } from './may-go.ts';
+import type { RolloutStates } from './rollout-state.ts';
+import { obstaclesAt, whyOutOfOrder } from './stranding.ts';
+import {
+  doubtAboutSuccessor,
+  type SuccessorView,
+  whyNoRestore,
+  whyRefused,
+  whyUnproven,
+  whyUntried,
+} from './successor-rules.ts';
+import { rivalOf } from './turn.ts';
+
+export type Purpose =
+  /** The operator gives a pod `restore`, or has one prove it. */
+  | 'Adopt'
+  | 'Rollout'
+  /** The operator has `restore` replace bad replicas, also for a rescue. */
+  | 'Repair'
+  /** The command `repair`, and all advice to restart a pod. */
+  | 'Request'
+  /** The pod does not serve, and its successor differs: it is updated, or has no `restore`. */
+  | 'Revive'
+  | 'NewVolume'
+  | 'Drain';
+
+/** What is not known is absent. */
+export interface GateView extends SuccessorView {
+  readonly nowMs: number;
+  readonly rolloutStates?: RolloutStates;
+  readonly budgets?: Budgets | undefined;
+  readonly evictionWebhook?: EvictionWebhook | undefined;
+  readonly mayChange?: boolean | undefined;
+  readonly mayRestart?: boolean;
+}
+
+interface Rule {
+  readonly ask: (view: GateView, pod: Pod, losesDisk: boolean) => Objection | string | false | undefined;
+  /** A rule holds for every purpose that is not named here. */
+  readonly except: readonly Purpose[];
+  readonly isPassing?: boolean;
+}
+
+/** Others have chosen the moment. The operator's own new volume has its limits in new-disk-plan.ts. */
+const ORDERED = ['Request', 'NewVolume', 'Drain'] as const;
+/** The pod is meant to leave its node, or has nothing to lose there. */
+const LEAVING = ['Revive', 'NewVolume', 'Drain'] as const;
+/** These are not for the sake of the successor's `restore`. */
+const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
+/** Nothing is lost by leaving out an adoption, so a doubt is reason enough against it. */
+const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'Request'] as const;
+
+/** In the order in which people need to hear of them. */
+const RULES: Readonly<Record<BlockerReason, Rule>> = {
+  NotPermitted: { ask: whyNoMandate, except: [...ORDERED, ...PLAIN, 'Adopt'] },
+  NoController: {
+    ask: (_, pod) => workloadOf(pod) === undefined && `nothing would create pod ${pod.metadata.name} again`,
+    except: ['Drain'],
+  },
+  Unmanaged: { ask: whyNotRestartable, except: [...ORDERED, ...PLAIN] },
+  WouldUpdate: {
+    ask: (view, pod) => view.rolloutStates?.get(pod) === 'OnDelete' && 'a restart would also update it (OnDelete)',
+    except: NECESSARY,
+  },
+  Doubted: { ask: (view) => nameFinding(doubtAboutSuccessor(view, 'TooFewSafekeepers')), except: NECESSARY },
+  NotRefilled: { ask: (view, pod, losesDisk) => losesDisk && whyNotRefilled(view, pod), except: PLAIN },
+  SuccessorRefused: { ask: whyRefused, except: ['Revive', 'Drain'] },
+  NoRestore: { ask: whyNoRestore, except: PLAIN },
+  OutOfOrder: { ask: whyOutOfOrder, except: LEAVING },
+  Stranded: { ask: (view, pod) => obstaclesAt(view, pod)?.find(({ isCertain }) => isCertain), except: LEAVING },
+  MayStrand: { ask: (view, pod) => obstaclesAt(view, pod)?.find(({ isCertain }) => !isCertain), except: NECESSARY },
+  Paused: {
+    ask: (view) => view.mayRestart === false && 'the cluster is paused, or cannot be scanned',
+    except: ORDERED,
+    isPassing: true,
+  },
+  Needed: { ask: objectionTo, except: ['Drain'], isPassing: true },
+  DiskNeeded: {
+    ask: (view, pod, losesDisk) => losesDisk && whyDiskStays(view, idOf(view, pod)),
+    except: PLAIN,
+    isPassing: true,
+  },
+  WitnessAway: {
+    ask: (view, pod) => absentIds(view, idOf(view, pod)).length > 0 && 'its repair needs all other safekeepers',
+    except: [...ORDERED, ...PLAIN, 'Adopt'],
+    isPassing: true,
+  },
+  BudgetClosed: {
+    ask: whyBudgetHolds,
+    // They ask whether this very pod is needed.
+    except: ['Adopt', 'Rollout', 'Repair', 'Request', 'Revive', 'NewVolume'],
+    isPassing: true,
+  },
+  RestartUnderWay: { ask: whyNotItsTurn, except: [], isPassing: true },
+  Unproven: { ask: whyUnproven, except: NECESSARY, isPassing: true },
+  Untried: { ask: whyUntried, except: [...ORDERED, 'Revive'], isPassing: true },
+  Unlocked: { ask: whyUnlocked, except: [...ORDERED, ...PLAIN, 'Adopt'], isPassing: true },
+  SiteUnread: {
+    ask: (view, pod) => obstaclesAt(view, pod) === undefined && 'its node and volumes have not been read',
+    except: LEAVING,
+    isPassing: true,
+  },
+};
+
+/** All that speaks against the removal of a pod. A pure function. Nobody removes a pod, or advises that, without asking it. */
+export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[] {
+  const losesDisk = purpose === 'NewVolume' || !isPersistent(layoutOf(pod, view.identities));
+  return (Object.keys(RULES) as BlockerReason[]).flatMap((reason) => {
+    const { ask, except, isPassing = false } = RULES[reason];
+    const found = except.includes(purpose) ? undefined : ask(view, pod, losesDisk);
+    if (found === undefined || found === false) return [];
+    const { message, advice }: Objection = typeof found === 'string' ? { message: found } : found;
+    return { reason, message, advice, isPassing };
+  });
+}
+
+function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): string | undefined {
+  if (spec.protection?.injectRestore !== true) return 'spec.protection.injectRestore is off';
+  if (mayChange === false) return 'it has no permission to change pods';
+  // Nothing else keeps a drain from taking a second pod meanwhile.
+  if (evictionWebhook?.kind === 'Unavailable')
+    return 'neither its PodDisruptionBudget nor its webhook holds drains back';
+  const hasBudget = spec.source.kind === 'pods' && spec.source.disruptionBudget;
+  return hasBudget ? undefined : 'it has no PodDisruptionBudget of its own';
+}
+
+function whyUnlocked({ budgets, evictionWebhook }: GateView): string | false {
+  const holdsDrains = evictionWebhook === undefined ? budgets?.own !== undefined : evictionWebhook.kind === 'Answers';
+  return !holdsDrains && 'nothing holds drains back yet';
+}
+
+function whyNotRefilled(view: GateView, pod: Pod): Objection | undefined {
+  const why = nameFinding(doubtAboutSuccessor(view)) ?? whyNoRestore(view, pod);
+  return why === undefined ? undefined : { ...why, message: `its data would go with it, and ${why.message}` };
+}
+
+function whyNotItsTurn({ pods, nowMs }: GateView, pod: Pod): string | undefined {
+  const rival = rivalOf(pods, pod, nowMs);
+  return rival === undefined ? undefined : `pod ${rival.metadata.name} is about to go`;
+}
+
+function nameFinding(finding: Finding | undefined): Objection | undefined {
+  if (finding === undefined) return undefined;
+  const advice = { text: `${finding.message} See how to correct that`, action: { kind: 'Check' } } as const;
+  return { message: `the finding ${finding.reason} stands against its successor`, advice };
+}

@@ -1,0 +1,23 @@
+import type { Advice } from '../../domain/advice.ts';
+import { idOf } from '../pods/cluster-view.ts';
+import { isTerminating, type Pod } from '../pods/pod.ts';
+import type { Blocker } from './blocker.ts';
+import { blockersOf, type GateView } from './gate.ts';
+
+/** `text` with the command that restarts the first of `pods` that may go. If none may, what has to happen first. */
+export function adviseRestart(view: GateView, pods: readonly Pod[], text: string): Advice {
+  const asked = pods
+    .filter((pod) => !isTerminating(pod))
+    .toSorted((a, b) => a.metadata.name.localeCompare(b.metadata.name))
+    .map((pod) => ({ pod, blocker: blockersOf(view, pod, 'Request')[0] }));
+  const { pod, blocker } = asked.find((each) => each.blocker === undefined) ?? asked[0] ?? {};
+  if (pod === undefined) return { text: 'Wait for the next pod' };
+  return blocker === undefined
+    ? { text, action: { kind: 'Repair', safekeeper: idOf(view, pod) ?? pod.metadata.name } }
+    : adviseAgainst(pod.metadata.name, blocker);
+}
+
+export function adviseAgainst(pod: string, { message, advice, isPassing }: Blocker): Advice {
+  const text = `Pod ${pod} must not be restarted${isPassing ? ' yet' : ''}, because ${message}`;
+  return advice === undefined ? { text } : { ...advice, text: `${text}. ${advice.text}` };
+}

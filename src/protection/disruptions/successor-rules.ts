@@ -1,0 +1,98 @@
+import type { Finding } from '../../api/protection.ts';
+import type { Advice } from '../../domain/advice.ts';
+import { type ClusterView, idOf, isReplaced, isWithheldFrom } from '../pods/cluster-view.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { findRestore } from '../pods/layout.ts';
+import type { Pod } from '../pods/pod.ts';
+import { successorOf } from '../pods/successor.ts';
+import type { Owners } from '../pods/workloads.ts';
+import { type Rehearsal, rehearsalOf } from '../proofs/rehearsals.ts';
+import type { Site } from '../proofs/site.ts';
+
+// Rules of the gate: would the pod's successor be created, and have a working `restore`? The operator knows that from its dry
+// runs, and commands know it from the operator's findings.
+
+export interface SuccessorView extends ClusterView {
+  readonly owners?: Owners;
+  readonly rehearsals?: readonly Rehearsal[] | undefined;
+  /** By the pod's UID. */
+  readonly sites?: ReadonlyMap<string, Site> | undefined;
+  readonly registration?: { readonly problem: string | undefined } | undefined;
+  /** Those that are not accepted, if they are newer than the status. */
+  readonly findings?: readonly Finding[];
+}
+
+/** Findings with which the next pod may not start, or not refill its disk. */
+const OF_SUCCESSORS = [
+  'WebhookUnavailable',
+  'PodRefused',
+  'PodWouldNotStart',
+  'RestoreDoesNotRun',
+  'RestoreRefused',
+  'ImageNotPullable',
+  'NetworkPolicyMissing',
+  'RestoreMisconfigured',
+  'PeersUnreachable',
+];
+
+const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
+
+/** The first finding against any pod's successor, or with one of `more` reasons. */
+export function doubtAboutSuccessor(view: SuccessorView, ...more: string[]): Finding | undefined {
+  return findingOf(view, ...OF_SUCCESSORS, ...more);
+}
+
+export function whyRefused(view: SuccessorView, pod: Pod) {
+  const kind = admissionOf(view, pod);
+  const isRefused =
+    kind === 'PodRefused' ||
+    (kind === 'RestoreRefused' && !isWithheld(view, pod)) ||
+    (kind === 'NotInjected' && view.spec.protection?.failurePolicy === 'Fail');
+  return isRefused ? { message: 'its successor would be refused', advice: CHECK } : undefined;
+}
+
+export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; advice: Advice } | undefined {
+  const [workload, injects] = [view.owners?.get(pod)?.workload, view.spec.protection?.injectRestore === true];
+  const next = workload === undefined && !injects ? pod : successorOf(pod, workload);
+  const isSelected = rehearsalOf(view, pod)?.restore !== 'Unselected';
+  const isInjected =
+    injects &&
+    layoutOf(next, view.identities).ok &&
+    view.registration?.problem === undefined &&
+    !isWithheld(view, pod) &&
+    !['NotInjected', 'RestoreRefused'].includes(admissionOf(view, pod) ?? '');
+  if (isSelected && (findRestore(next) !== undefined || isInjected)) return undefined;
+  const advice: Advice = injects
+    ? CHECK
+    : {
+        text: 'Set spec.protection.injectRestore',
+        action: { kind: 'SetCluster', spec: { protection: { injectRestore: true } } },
+      };
+  return { message: 'its successor would have no restore container', advice };
+}
+
+/** Any result will do: without the permission for dry runs, as after an upgrade of the image alone, restarts go on. */
+export function whyUntried(view: SuccessorView, pod: Pod): string | false {
+  const { restore, admission } = rehearsalOf(view, pod) ?? {};
+  const isNeverTried =
+    (restore === 'Webhook' && view.registration?.problem !== undefined) || isReplaced(view, idOf(view, pod));
+  return admission === undefined && !isNeverTried && 'its successor has not been tried yet';
+}
+
+export function whyUnproven(view: SuccessorView, pod: Pod): string | false {
+  return admissionOf(view, pod) !== 'Admitted' && 'no dry run has shown that its successor is admitted';
+}
+
+function admissionOf(view: SuccessorView, pod: Pod) {
+  if (view.rehearsals !== undefined) return rehearsalOf(view, pod)?.admission?.kind;
+  const { reason } = findingOf(view, 'PodRefused', 'RestoreRefused') ?? {};
+  return reason ?? (findingOf(view, 'WebhookUnavailable') === undefined ? undefined : 'NotInjected');
+}
+
+function findingOf({ findings, status }: SuccessorView, ...reasons: string[]): Finding | undefined {
+  return (findings ?? status.protection?.findings)?.find(({ reason }) => reasons.includes(reason));
+}
+
+function isWithheld(view: ClusterView, pod: Pod): boolean {
+  return isWithheldFrom(view.status.protection?.withheld, idOf(view, pod));
+}
