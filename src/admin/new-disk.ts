@@ -4,12 +4,19 @@ import { parseClusterSpec } from '../api/parse.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { formatTimestamp } from '../base/clock.ts';
 import { Failure, refused } from '../base/failure.ts';
-import { claimNameOf, type DiskFacts, podsOf, readDisk, readSurroundings } from '../protection/nodes/facts.ts';
-import { type DiskStep, notSilent, planNewDisk } from '../protection/nodes/new-disk-plan.ts';
+import { type Action, commandOf } from '../domain/advice.ts';
+import {
+  claimNameOf,
+  type DiskFacts,
+  earlierDisk,
+  podsOf,
+  readDisk,
+  readSurroundings,
+} from '../protection/nodes/facts.ts';
+import { type DiskStep, notSilent, planNewDisk, whyIndispensable } from '../protection/nodes/new-disk-plan.ts';
 import { isWrite, takeStep } from '../protection/nodes/new-disk-steps.ts';
-import { homeOf } from '../protection/nodes/placement.ts';
-import { doubtAboutSuccessor } from '../protection/nodes/successor-problem.ts';
-import { findRestore } from '../protection/pods/layout.ts';
+import { homeOf, placeSuccessor } from '../protection/nodes/placement.ts';
+import { whyCommandDoubts } from '../protection/nodes/successor-problem.ts';
 import { isUp, nodeOfVolume } from '../protection/pods/nodes.ts';
 import { readView } from '../protection/pods/read-view.ts';
 import { findCluster } from './find.ts';
@@ -18,6 +25,8 @@ import { confirm, type Session } from './session.ts';
 
 export interface NewDiskOptions {
   readonly cluster?: string;
+  /** Gives the disk up, although timelines need it. */
+  readonly acceptLoss?: boolean;
   readonly yes?: boolean;
 }
 
@@ -38,6 +47,8 @@ export async function giveNewDisk(session: Session, id: number, flags: NewDiskOp
   const { disk, facts } = flags.yes === true ? first : await decide(session, id, flags);
   if (disk.claimUid !== first.disk.claimUid)
     throw refused(`claim ${disk.claim} was replaced meanwhile, nothing was deleted`);
+  if (disk.acceptsLoss === true && first.disk.acceptsLoss !== true)
+    throw refused(`timelines need claim ${disk.claim} now, nothing was deleted`);
   if (flags.yes !== true) await requireOperator(session);
   const store = (value: string | null) =>
     client.mergePatch(
@@ -68,13 +79,28 @@ async function decide(
     const facts = await readFacts(session, await findCluster(session, flags.cluster), id, undefined);
     if (facts.decided !== undefined)
       return { facts, disk: { ...facts.decided, decidedAt: formatTimestamp(facts.nowMs), isOver: undefined } };
-    const step = planNewDisk(facts);
+    // A person at a terminal confirms the loss after reading of it.
+    const isOffered = facts.outage?.remedy === 'GiveUpDisk' && flags.yes !== true;
+    const acceptsLoss = (flags.acceptLoss === true || isOffered) && whyIndispensable(facts.view, id) !== undefined;
+    const step = planNewDisk({ ...facts, acceptsLoss: acceptsLoss || undefined });
     if (step.kind === 'Decide') return { facts, disk: step.disk };
     const why = step.kind === 'Refuse' ? step.why : step.kind;
-    if (why !== notSilent(id)) throw refused(why);
+    if (why !== notSilent(id)) throw refused(why + alternativeTo(session, facts, why));
     await requireOperator(session);
     if (clock.monotonicMs() >= endMs) throw refused(`${why}. If it is older than this command, upgrade it`);
   }
+}
+
+/** What overrules the refusal, if anything does. */
+function alternativeTo({ namespace, connectionArguments }: Session, facts: DiskFacts, why: string): string {
+  const { view, id, claim, outage } = facts;
+  const quoted = (action: Action) => `\`${commandOf(action, { namespace, cluster: view.name, connectionArguments })}\``;
+  if (outage?.remedy === 'GiveUpDisk' && why === whyIndispensable(view, id))
+    return `. If it never returns, give up what only it has: ${quoted({ kind: 'GiveUpDisk', safekeeper: id })}`;
+  const placement = claim === undefined ? undefined : placeSuccessor(facts, claim);
+  if (placement?.ok !== false || placement.error.why !== why || placement.error.finding === undefined) return '';
+  const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), placement.error.finding];
+  return `, or accept that with ${quoted({ kind: 'SetCluster', spec: { protection: { acceptedFindings } } })}`;
 }
 
 /** Returns the step at which it has stopped. */
@@ -110,17 +136,10 @@ async function readFacts(
     throw refused(`cluster ${cluster.metadata.name} has no spec.discovery, so its pods are not known`);
   const view = await readView(client, cluster, spec.value, signal);
   const [pod] = podsOf(view, id);
-  const earlier = [view.orderedDisk, view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
+  const earlier = earlierDisk(view, id);
   const name = disk?.claim ?? (pod === undefined ? earlier?.claim : claimNameOf(view, pod));
   const surroundings = await readSurroundings(client, view, id, signal);
   const { claim, volume } = await readDisk(client, namespace, name, signal);
-  const doubt = doubtAboutSuccessor(view.status);
-  const { next } = surroundings;
-  const lacksRestore =
-    next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true;
-  const successorProblem = lacksRestore
-    ? `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`
-    : doubt?.message.concat(' ', doubt.fix);
   return {
     ...surroundings,
     view,
@@ -129,7 +148,7 @@ async function readFacts(
     volume,
     outage: view.status.protection?.outages?.find(({ safekeeper }) => safekeeper === id),
     decided: disk ?? (claim === undefined && earlier?.claim === name ? earlier : undefined),
-    successorProblem,
+    successorProblem: whyCommandDoubts(view, surroundings.next),
     nowMs: clock.wallTimeMs(),
   };
 }
@@ -143,6 +162,12 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
   const avoided = [...disk.avoidNodes, ...disk.avoidZones];
   return [
     `PVC ${disk.claim} will be replaced by an empty one. The safekeeper gives up all replicas on it, and its quarantine.`,
+    ...(disk.acceptsLoss === true
+      ? [
+          `Commits that no other disk has may be lost: ${whyIndispensable(facts.view, facts.id)}.`,
+          'Make sure that its machine stays off. Keep computes and pageservers running: they may have those commits.',
+        ]
+      : []),
     ...(volume === undefined
       ? []
       : [`Volume ${volume.metadata.name} is retained: delete it when you no longer need it.`]),
@@ -151,7 +176,7 @@ function warningsOf(facts: DiskFacts, disk: NewDisk): string[] {
           `That volume is not bound to node ${home}. If the node is off, the taint node.kubernetes.io/out-of-service moves the pod with its data.`,
         ]
       : []),
-    `Its pod will be deleted${isDown ? `, without a word from node ${home}` : ''}. The successor copies from the others, and commits pause for a moment.`,
+    `Its pod will be deleted${isDown ? `, without a word from node ${home}` : ''}. ${disk.acceptsLoss === true ? 'The successor seals what it cannot copy safely, and the status names the next step.' : 'The successor copies from the others, and commits pause for a moment.'}`,
     avoided.length === 0
       ? 'Kubernetes chooses its node, and a local volume ties it to that one.'
       : `It is kept off ${avoided.join(', ')}, where other safekeepers run.`,

@@ -22,6 +22,7 @@ import { confirm, poll, type Session } from './session.ts';
 export interface RepairOptions {
   readonly cluster?: string;
   readonly newDisk?: boolean;
+  readonly acceptLoss?: boolean;
   /** Replicas to replace, whatever the check at the start finds. */
   readonly timeline?: readonly TenantTimelineId[];
   readonly yes?: boolean;

@@ -124,6 +124,11 @@ export type OperatorLease = z.output<typeof leaseSchema>;
 const internalSchema = z
   .object({
     refusedDryRun: refusedDryRunSchema.optional(),
+    provenPodDigest: z
+      .string()
+      .max(64)
+      .describe('Of the containers of the last pod whose restore has reached a peer.')
+      .optional(),
     places: listMap(placeSchema, 'safekeeper', bounds.safekeeperCountMax)
       .describe('Where the safekeepers last ran.')
       .optional(),

@@ -1,8 +1,8 @@
 import { nameAll } from '../base/text.ts';
+import { type Address, type Advice, describeAdvice } from '../domain/advice.ts';
 import { cut } from './bounds.ts';
 import type { Outage } from './outages.ts';
 import type { ProtectionStatus } from './protection.ts';
-import { type Action, commandOf } from '../domain/advice.ts';
 
 /** For one node and for several. Kubernetes does not record when a Node was deleted. */
 const STATES = {
@@ -10,72 +10,118 @@ const STATES = {
   OutOfService: ['has been out of service since', 'have been out of service since'],
   Deleted: ['is gone from Kubernetes, which was noticed at', 'are gone from Kubernetes, which was noticed at'],
   Cordoned: ['has been cordoned since', 'have been cordoned since'],
+  Unknown: ['has not taken its pod since', 'have not taken their pods since'],
 } as const;
+const BACK = [
+  'is ready, but the safekeeper has not started on its volume since',
+  'are ready, but the safekeepers have not started on their volumes since',
+] as const;
 
-export interface OutageMessage {
+export interface OutageMessage extends Advice {
   readonly safekeepers: readonly number[];
-  readonly text: string;
-  readonly command?: Action;
 }
 
-type KnownOutage = Outage & { readonly state: keyof typeof STATES };
+type Group = readonly [Outage, ...Outage[]];
 
-/** Of the nodes whose state is known. Those with the same state and remedy share a message. */
+/** Safekeepers with the same state and remedy share a message. A command comes last. */
 export function describeOutages(protection: ProtectionStatus | undefined): OutageMessage[] {
-  const { outages = [], identities = [] } = protection ?? {};
-  const groups = new Map<string, [KnownOutage, ...KnownOutage[]]>();
-  for (const outage of outages.filter((each): each is KnownOutage => each.state !== 'Unknown')) {
-    const key = [outage.state, outage.signOfLife !== undefined, outage.heldBy, outage.newDiskAt].join();
+  const groups = new Map<string, Group>();
+  for (const outage of protection?.outages?.filter(isKnown) ?? []) {
+    const { state, backSince, signOfLife, remedy, heldBy, newDiskAt } = outage;
+    const isHeld = remedy === 'GiveUpDisk' || remedy === 'BringBack';
+    const outlook = isHeld ? [] : [remedy, newDiskAt, remedy === 'NewDisk' ? outage.safekeeper : undefined];
+    const key = [state, backSince !== undefined, signOfLife !== undefined, heldBy, ...outlook].join();
     groups.set(key, [...(groups.get(key) ?? []), outage]);
   }
-  return [...groups.values()].map((group) => {
-    const [first] = group;
-    const safekeepers = group.map(({ safekeeper }) => safekeeper);
-    const nodes = [...new Set(group.map(({ node }) => node ?? '(unknown)'))];
-    const state = STATES[first.state][nodes.length === 1 ? 0 : 1];
-    const since = group.reduce((last, each) => (each.since > last ? each.since : last), '');
-    const fact = `${nameAll('Node', nodes)} of ${nameAll('safekeeper', safekeepers)} ${state} ${since}.`;
-    const hasClaim = identities.some(({ id, claim }) => id === first.safekeeper && claim !== undefined);
-    const { text, ...command } =
-      group.length === 1 ? remedyFor(first, hasClaim && outages.length === 1) : remedyForSeveral(first, nodes.length);
-    return { safekeepers, text: `${fact} ${text}`, ...command };
-  });
-}
-
-type Remedy = Omit<OutageMessage, 'safekeepers'>;
-
-/** `mayReplace`: it has a claim, and no other safekeeper's node is down. */
-function remedyFor(outage: Outage, mayReplace: boolean): Remedy {
-  const { safekeeper, state, signOfLife, silentSince, newDiskAt, heldBy } = outage;
-  if (signOfLife !== undefined)
-    return { text: `The safekeeper still runs there: ${signOfLife}. Reconnect that node, or switch it off.` };
-  if (heldBy !== undefined) return { text: `Its volume is not replaced: ${heldBy}.` };
-  if (newDiskAt !== undefined) return { text: `The operator replaces its volume, beginning at ${newDiskAt}.` };
-  const remedy = state === 'Cordoned' ? 'Uncordon the node' : 'Bring the node back';
-  return mayReplace && (silentSince !== undefined || state === 'Cordoned')
-    ? { text: `${remedy}, or give the safekeeper a new disk:`, command: { kind: 'Repair', safekeeper, newDisk: true } }
-    : { text: `${remedy}.` };
-}
-
-/** Switching several off could end the quorum, so that is not advised. The status has each sign of life. */
-function remedyForSeveral({ state, signOfLife, heldBy, newDiskAt }: Outage, nodeCount: number): Remedy {
-  const nodes = nodeCount === 1 ? 'the node' : 'the nodes';
-  if (signOfLife !== undefined) return { text: `The safekeepers still run there. Reconnect ${nodes}.` };
-  if (heldBy !== undefined) return { text: `Their volumes are not replaced: ${heldBy}.` };
-  if (newDiskAt !== undefined) return { text: `The operator replaces their volumes, beginning at ${newDiskAt}.` };
-  return { text: state === 'Cordoned' ? `Uncordon ${nodes}.` : `Bring ${nodes} back.` };
+  return [...groups.values()]
+    .map((group) => {
+      const { text, action } = adviceFor(group);
+      return { safekeepers: idsOf(group), text: `${factOf(group)}. ${text}`, action };
+    })
+    .toSorted((a, b) => Number(a.action !== undefined) - Number(b.action !== undefined));
 }
 
 /** The message of a cluster's status, with its nodes. */
 export function withOutages(
   message: string | undefined,
-  namespace: string | undefined,
+  address: Address,
   protection: ProtectionStatus | undefined,
 ): string | undefined {
-  const added = describeOutages(protection).map(({ text, command }) =>
-    command === undefined ? text : `${text} \`${commandOf(command, { namespace })}\`.`,
-  );
-  if (message === undefined || added.length === 0) return message;
-  // What is known of the node replaces the guess from the scheduler's message.
-  return cut([message.replace(/; if the node of its volume is gone for good, run `[^`]*`/, ''), ...added].join(' '));
+  const added = describeOutages(protection).map((advice) => describeAdvice(advice, address));
+  return message === undefined || added.length === 0 ? message : cut([message, ...added].join(' '));
+}
+
+function isKnown({ state, backSince, remedy }: Outage): boolean {
+  return state !== 'Unknown' || backSince !== undefined || remedy === 'NewDisk' || remedy === 'GiveUpDisk';
+}
+
+function idsOf(group: Group): number[] {
+  return group.map(({ safekeeper }) => safekeeper);
+}
+
+function nodesOf(group: Group): string[] {
+  return [...new Set(group.map(({ node }) => node ?? '(unknown)'))];
+}
+
+function factOf(group: Group): string {
+  const [[{ state, backSince }], nodes] = [group, nodesOf(group)];
+  const since = group
+    .map((each) => each.backSince ?? each.since)
+    .sort()
+    .at(-1);
+  const what = (backSince === undefined ? STATES[state] : BACK)[nodes.length === 1 ? 0 : 1];
+  return `${nameAll('Node', nodes)} of ${nameAll('safekeeper', idsOf(group))} ${what} ${since}`;
+}
+
+// oxlint-disable-next-line complexity
+function adviceFor(group: Group): Advice {
+  const outage = group.find((each) => each.remedy === 'GiveUpDisk') ?? group[0];
+  const { safekeeper, state, signOfLife, backSince, newDiskAt, heldBy, remedy = remedyOfRelease(outage) } = outage;
+  const [nodes, isOne] = [nodesOf(group), group.length === 1];
+  const theNodes = nodes.length === 1 ? 'the node' : 'the nodes';
+  // Switching several off could end the quorum, so that is not advised. The status has each sign of life.
+  if (signOfLife !== undefined)
+    return {
+      text: isOne
+        ? `The safekeeper still runs there: ${signOfLife}. Reconnect that node, or switch it off`
+        : `The safekeepers still run there. Reconnect ${theNodes}`,
+    };
+  const held = heldBy === undefined ? '' : `${isOne ? 'Its volume is' : 'Their volumes are'} not replaced: ${heldBy}. `;
+  const mend = state === 'Cordoned' ? `Uncordon ${theNodes}` : `Bring ${theNodes} back`;
+  const back = held + (backSince === undefined ? mend : "Correct what the pod's events name");
+  switch (remedy) {
+    case 'Wait':
+      return {
+        text:
+          newDiskAt === undefined
+            ? 'Kubernetes has yet to start the pod'
+            : `The operator replaces its volume, beginning at ${newDiskAt}`,
+      };
+    case 'AddNode':
+      return { text: 'The new pod fits no node without another safekeeper. Add a node, unless an autoscaler does' };
+    case 'TaintOutOfService':
+      return {
+        text: `${mend}. Or make sure that the power is off, and let the pod move with its volume`,
+        action: { kind: 'TaintOutOfService', nodes },
+      };
+    case 'NewDisk':
+      return {
+        text: `${back}, or give the safekeeper a new disk`,
+        action: { kind: 'Repair', safekeeper, newDisk: true },
+      };
+    case 'GiveUpDisk':
+      return {
+        text: `${back}, which loses nothing. If you cannot, the newest commits may be lost: keep computes and pageservers running, and give up the disk of safekeeper ${safekeeper}`,
+        action: { kind: 'GiveUpDisk', safekeeper },
+      };
+    case 'BringBack':
+      return { text: back, action: state === 'Cordoned' ? { kind: 'Uncordon', nodes } : undefined };
+  }
+}
+
+/** The operator of 0.2.0 stores no remedy. */
+function remedyOfRelease({ state, silentSince, newDiskAt, heldBy }: Outage): NonNullable<Outage['remedy']> {
+  if (heldBy !== undefined) return 'BringBack';
+  if (newDiskAt !== undefined) return 'Wait';
+  return silentSince !== undefined || state === 'Cordoned' ? 'NewDisk' : 'BringBack';
 }

@@ -4,7 +4,7 @@ import { bounds } from './bounds.ts';
 import { choice, flag, message, OBJECT_NAME_FORM, patterned, safekeeperId, timestamp } from './fields.ts';
 import { atomicList } from './lists.ts';
 
-/** A safekeeper that does not serve, on a node that is not known to be fine. */
+/** A safekeeper that cannot run on its volume. The outage ends when it does, whatever the Node says. */
 export type Outage = z.output<typeof outageSchema>;
 export type RetainedVolume = z.output<typeof retainedVolumeSchema>;
 /** Where a safekeeper's last pod ran. It outlives the pod, because the process may. */
@@ -22,6 +22,11 @@ export const outageSchema = z.object({
   node: name().describe('The node on which it last ran, if that is known.').optional(),
   state: choice(['NotReady', 'OutOfService', 'Deleted', 'Cordoned', 'Unknown']).describe('State of that node.'),
   since: timestamp().describe('Since when the node is in that state, or when the operator noticed it.'),
+  backSince: timestamp()
+    .describe(
+      'Since when the node is ready again, although the safekeeper has not started. The state is the earlier one.',
+    )
+    .optional(),
   signOfLife: message().describe('Set while something shows that the safekeeper still runs there.').optional(),
   silentSince: timestamp()
     .describe('Since when neither its last address nor its peers have shown a sign of life.')
@@ -30,6 +35,9 @@ export const outageSchema = z.object({
     .describe('When the operator replaces its volume, or has begun to. Absent without replaceVolumesAfter.')
     .optional(),
   heldBy: message().describe('Why the operator does not replace it, other than that time.').optional(),
+  remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'BringBack'])
+    .describe("What ends the outage. The cluster's message has the command.")
+    .optional(),
 });
 
 export const retainedVolumeSchema = z.object({
@@ -55,6 +63,8 @@ export const newDiskSchema = z.object({
   emptyClaim: z.string().max(EMPTY_CLAIM_LENGTH_MAX).describe('The claim that takes its place, as JSON.'),
   avoidNodes: atomicList(name(), bounds.safekeeperCountMax).describe('Nodes that the successor is kept off.'),
   avoidZones: atomicList(z.string().max(63), bounds.safekeeperCountMax).describe('Zones that it is kept out of.'),
+  isSpread: flag().describe('Set when a topology spread constraint stands for avoidNodes.').optional(),
+  acceptsLoss: flag().describe('Set when a person gives the disk up, although timelines need it.').optional(),
   isOver: flag().describe('Set when no step is left.').optional(),
 });
 

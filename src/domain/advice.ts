@@ -20,6 +20,8 @@ type Verb =
   /** Advise a restart only where `blockersOf` allows it. `safekeeper` is an id, or the name of a pod. */
   | { readonly kind: 'Repair'; readonly safekeeper: number | string; readonly newDisk?: boolean }
   | { readonly kind: 'RepairReplica'; readonly safekeeper: string; readonly timeline: string }
+  /** A new disk, although the old one may have the last copy of commits. */
+  | { readonly kind: 'GiveUpDisk'; readonly safekeeper: number }
   | { readonly kind: 'Replace'; readonly safekeeper: number; readonly by: number }
   | { readonly kind: 'Rescue'; readonly gone?: readonly number[] }
   | { readonly kind: 'Resume'; readonly of: 'Cluster' | 'Timeline' }
@@ -39,7 +41,7 @@ type KubectlAction =
 
 type OtherAction =
   | { readonly kind: 'Protect' | 'ListOperators' }
-  | { readonly kind: 'Uncordon'; readonly nodes: readonly string[] }
+  | { readonly kind: 'Uncordon' | 'TaintOutOfService'; readonly nodes: readonly string[] }
   | { readonly kind: 'DeleteVolume'; readonly volume: string }
   | { readonly kind: 'Exec'; readonly pod: string; readonly container: string; readonly words: readonly string[] }
   | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
@@ -87,6 +89,8 @@ export function commandOf(action: Action, address: Address): string {
       return own('repair', action.safekeeper, action.newDisk === true ? '--new-disk' : undefined, ...inCluster);
     case 'RepairReplica':
       return own('repair', action.safekeeper, '--timeline', action.timeline, ...inCluster);
+    case 'GiveUpDisk':
+      return own('repair', action.safekeeper, '--new-disk', '--accept-loss', ...inCluster);
     case 'Replace':
       return own('replace', action.safekeeper, '--by', action.by, ...inCluster);
     case 'Rescue':
@@ -143,6 +147,8 @@ export function commandOf(action: Action, address: Address): string {
       return `${kubectl('exec', ...inNamespace, action.pod, '-c', action.container)} -- ${quote(action.words)}`;
     case 'Uncordon':
       return kubectl('uncordon', ...action.nodes);
+    case 'TaintOutOfService':
+      return kubectl('taint', 'node', ...action.nodes, 'node.kubernetes.io/out-of-service=nodeshutdown:NoExecute');
     case 'DeleteVolume':
       return kubectl('delete', 'pv', action.volume);
     case 'CreateToken':

@@ -22,6 +22,15 @@ export async function unlessMissing<Value>(call: Promise<Value>): Promise<Value 
   }
 }
 
+export async function unlessForbidden<Value>(call: Promise<Value>): Promise<Value | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (isApiError(error, 'Forbidden')) return undefined;
+    throw error;
+  }
+}
+
 /** Undefined when the object may not be read. */
 export async function getIfPossible<T extends KubeObject>(
   client: Pick<KubeClient, 'get'>,

@@ -9,6 +9,7 @@ import { DeadNodes, type DeadNodesOptions } from './nodes/dead-nodes.ts';
 import { isRestartInSight, NOTHING_YET, Observer, type ObserverOptions, type Registrations } from './observe.ts';
 import { plan } from './plan.ts';
 import { disksUnderWay } from './pods/steering.ts';
+import { digestOfProvenPod } from './proofs/reached-peers.ts';
 import { RECHECK_MS } from './recent.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import type { Round } from './round.ts';
@@ -35,10 +36,11 @@ export const UNREAD: Hold = { message: 'the operator has not read the pods' };
 /** Protection's fields of `status.internal`. */
 export function ownInternal({
   refusedDryRun,
+  provenPodDigest,
   places,
   newDisk,
 }: SafekeeperClusterStatus['internal'] = {}): NonNullable<SafekeeperClusterStatus['internal']> {
-  return { refusedDryRun, places, newDisk };
+  return { refusedDryRun, provenPodDigest, places, newDisk };
 }
 
 /** Protects the pods of one cluster. All that must outlive a restart is in the status and on the pods. */
@@ -109,7 +111,11 @@ export class ClusterProtection {
       this.options.requestReconcile(STEP_MS);
     return {
       protection,
-      internal: { ...nodes.internal, refusedDryRun: observed.refusedDryRun },
+      internal: {
+        ...nodes.internal,
+        refusedDryRun: observed.refusedDryRun,
+        provenPodDigest: digestOfProvenPod(observed),
+      },
       budget: applied.budget,
       hold: holdOf(observed),
     };

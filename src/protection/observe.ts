@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
 import type { ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
-import { listIfPossible, mayChangePods } from './api-calls.ts';
+import { listAll, mayChangePods, unlessMissing } from './api-calls.ts';
 import { needsProof } from './disruptions/adoption-plan.ts';
 import { closedBudget } from './disruptions/budget-plan.ts';
 import {
@@ -296,7 +296,7 @@ export class Observer {
   }
 
   private readNetworkPolicies(round: Round, { namespace }: ClusterView) {
-    const read = () => listIfPossible(this.options.client, NETWORK_POLICIES, namespace, round.signal);
+    const read = () => unlessMissing(listAll(this.options.client, NETWORK_POLICIES, namespace, round.signal));
     return attempt(round, 'read the NetworkPolicies', () =>
       this.watches.read(this.recent.policies, [{ type: NETWORK_POLICIES, namespace }], undefined, read),
     );

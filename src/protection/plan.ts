@@ -18,10 +18,10 @@ import type { Observed } from './observe.ts';
 import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
 import { findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
-import { awaitsSuccessor } from './pods/steering.ts';
 import { hasStorageAccess } from './pods/storage-access.ts';
 import { rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
+import { planWebhook } from './webhook/entries.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
 /** What should be so after this reconcile. */
@@ -76,23 +76,6 @@ function planOwnBudget(observed: Observed, mayLabel: boolean): Plan['budget'] {
   const { budgets } = observed;
   if (budgets === undefined) return 'Keep';
   return budgets.foreign.length > 0 ? 'Remove' : planBudget(observed, mayLabel);
-}
-
-/** The permission to change pods is the administrator's consent to the webhook. */
-function planWebhook(observed: Observed): Plan['webhook'] {
-  const { spec, mayChange, budgets, evictionWebhook, nowMs } = observed;
-  const { source, protection } = spec;
-  if (mayChange === undefined) return 'Keep';
-  if (!mayChange || source.kind !== 'pods') return {};
-  const { selector } = source.pods;
-  return {
-    inject:
-      protection?.injectRestore === true
-        ? { selector, failurePolicy: awaitsSuccessor(observed, nowMs) ? 'Fail' : protection.failurePolicy }
-        : undefined,
-    // Budgets that cannot be read may be in the way.
-    evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
-  };
 }
 
 /** A repair is recorded in one reconcile, and carried out in a later one, when the budget is closed. */

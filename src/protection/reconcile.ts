@@ -82,7 +82,11 @@ export class ProtectionReconciler {
     return {
       ...status,
       maintenance: status.maintenance === undefined ? undefined : { ...withHold(status.maintenance, hold), budget },
-      message: withOutages(status.message, object.metadata.namespace, outcome?.protection ?? protection),
+      message: withOutages(
+        status.message,
+        { namespace: object.metadata.namespace, cluster: object.metadata.name },
+        outcome?.protection ?? protection,
+      ),
       protection: outcome?.protection ?? protection,
       internal: internalOf(status, outcome ?? object.status),
       conditions: [...(status.conditions ?? []), ...own],

@@ -8,6 +8,7 @@ import { isReady, type Pod } from './pods/pod.ts';
 import { cut } from '../api/bounds.ts';
 import { whyNotRestartable } from './pods/restartable.ts';
 import { STARTING_MS } from './disruptions/rollout-state.ts';
+import { admittedImage } from './proofs/rehearsals.ts';
 
 // A pod without `restore` is better than none, unless the spec says `Fail`, or its disk may need that container.
 
@@ -30,12 +31,14 @@ export function planWithholding(evidence: Evidence, generation: number | undefin
   if (stuck !== undefined && !isWithheldFrom(failed, stuck.safekeeper)) {
     const { reason, message, safekeeper } = stuck;
     // The others must not lose a container that works for them.
-    const worksElsewhere = pods.some((pod) => isReady(pod) && hasPulled(pod, image));
+    const worksElsewhere = pods.some((pod) => isReady(pod) && hasPulled(pod, admittedImage(rehearsals, image)));
     const safekeepers = worksElsewhere ? [...(failed?.safekeepers ?? []), safekeeper] : undefined;
     return { reason, message, image, generation, safekeepers };
   }
   if (failed !== undefined && failed.safekeepers === undefined) return failed;
-  return foresee(evidence, image, before?.image === undefined ? before : undefined) ?? failed;
+  return (
+    foresee(evidence, admittedImage(rehearsals, image), before?.image === undefined ? before : undefined) ?? failed
+  );
 }
 
 /** What the dry runs show, before any pod has failed. */

@@ -3,12 +3,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { HOSTNAME, volumeOn } from '../support/protection/nodes.ts';
 import { follow, onNode, run } from './commands.ts';
-import { Compute, isReal } from './compute.ts';
+import { Compute, isReal, PAGESERVER } from './compute.ts';
 import { kubectl, NAMES, SLOW, startNamedSafekeepers, status, untilOpen, volumeOf } from './named-safekeepers.ts';
 import { explainFailure, removeAll } from './safekeepers.ts';
 
 // Safekeepers 1, 2 and 3 begin on node2, node3 and node4. node1 has the operator and the compute, and is the spare.
 const FURTHER = ['node2', 'node3', 'node4'];
+const ADDED = 'node5';
 const DELAY_S = 20;
 const REPAIR = 'kubectl safekeepers repair 3 --new-disk -n neon --yes';
 
@@ -32,6 +33,19 @@ async function untilSafe(): Promise<void> {
   await untilOpen();
 }
 
+/** The first command that the cluster's message names, and that has not been run. Undefined once the cluster is safe. */
+async function nextCommand(done: readonly string[]): Promise<string | undefined> {
+  let [message, command]: [string, string | undefined] = ['', undefined];
+  const read = async () => {
+    message = await status('message');
+    command = message.match(/kubectl safekeepers (repair|rescue)[^`"]*/g)?.find((each) => !done.includes(each));
+    return command ?? message;
+  };
+  await expect.poll(read, SLOW).toMatch(/^(kubectl|Safe)/);
+  console.log(message);
+  return command;
+}
+
 /** For twice the delay. */
 async function expectSignOfLife(sign: string): Promise<void> {
   await expect.poll(() => outage('signOfLife'), SLOW).toContain(sign);
@@ -51,7 +65,7 @@ beforeAll(async () => {
   const items = [
     { ...type, provisioner: 'kubernetes.io/no-provisioner', volumeBindingMode: 'WaitForFirstConsumer' },
     ...FURTHER.map((node, ordinal) => volume(`first-${node}`, node, `wal-sk-${ordinal}`)),
-    ...['node1', ...FURTHER].map((node) => volume(`spare-${node}`, node)),
+    ...['node1', ...FURTHER, ADDED].map((node) => volume(`spare-${node}`, node)),
   ];
   await run(`kubectl create -f - <<<'${JSON.stringify({ apiVersion: 'v1', kind: 'List', items })}'`);
   // Left alone, the scheduler would put a successor beside safekeeper 2.
@@ -62,8 +76,8 @@ beforeAll(async () => {
 beforeEach(explainFailure);
 afterAll(async () => {
   compute.stop();
-  for (const node of FURTHER) await onNode(node, 'off');
-  await run(`kubectl delete nodes ${FURTHER.join(' ')} --ignore-not-found
+  for (const node of [...FURTHER, ADDED]) await onNode(node, 'off');
+  await run(`kubectl delete nodes ${FURTHER.join(' ')} ${ADDED} --ignore-not-found
     kubectl delete statefulset,pods --all -n neon --force --ignore-not-found`);
 });
 
@@ -127,15 +141,44 @@ test('without the setting, the command refuses while a deleted Node still confir
 });
 
 test('once it is silent, the status names a command that works, and the old process may return', async () => {
+  // With this label a spread constraint keeps the successor off node3.
+  await run('kubectl label node node2 karpenter.sh/nodepool=default');
   await compute.expectNoPause('repair --new-disk', async () => {
     await onNode('node4', 'cut all');
-    await expect.poll(() => status('message'), SLOW).toContain(`"${REPAIR.replace(' --yes', '')}"`);
+    await expect.poll(() => status('message'), SLOW).toContain(REPAIR.replace(' --yes', ''));
     console.log(await follow('docs/guides/dead-nodes.md', 'Without the setting', { '-n neon': '-n neon --yes 2>&1' }));
     await untilSafe();
     await onNode('node4', 'reconnect');
   });
   await untilSafe();
   expect(await nodes()).toBe('node1 node3 node2');
+});
+
+test('two nodes fail, and that of the later pod returns: commits go on', async () => {
+  await expect.poll(() => kubectl('get pods sk-1 sk-2 -o jsonpath={..tolerationSeconds}')).toBe('');
+  for (const node of ['node2', 'node3']) await onNode(node, 'off');
+  await expect.poll(() => status('protection.outages[*].state'), SLOW).toBe('NotReady NotReady');
+  const { rowCount } = compute;
+  await onNode('node2', 'on');
+  await expect.poll(() => compute.rowCount, SLOW).toBeGreaterThan(rowCount + 10);
+  await expect.poll(() => status('protection.outages[*].node')).toBe('node3');
+});
+
+test('two nodes never return: what the status names leads to three replicas', async () => {
+  if (isReal)
+    await kubectl(`patch skc neon --type=merge --patch='{"spec": {"pageservers": {"urls": ["${PAGESERVER}"]}}}'`);
+  await onNode('node2', 'off');
+  await expect.poll(() => status('protection.outages[*].state'), SLOW).toBe('NotReady NotReady');
+  await expect.poll(() => status('message'), SLOW).toContain('Add a node');
+  for (const node of ['node4', ADDED]) await onNode(node, 'on');
+  const done: string[] = [];
+  for (let command = await nextCommand(done); command !== undefined; command = await nextCommand(done)) {
+    expect(done.push(command)).toBeLessThanOrEqual(3);
+    console.log(await run(`${command} --yes 2>&1`));
+  }
+  await untilSafe();
+  await compute.untilCommitting();
+  expect((await nodes()).split(' ').sort()).toEqual(['node1', 'node4', ADDED]);
 });
 
 test.runIf(isReal)('no acknowledged row is lost', async () => {

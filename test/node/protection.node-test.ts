@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { isReady, isTerminating, type Pod } from '../../src/protection/pods/pod.ts';
 import { placeTimeline, TENANT } from '../support/agent/test-agent.ts';
-import { follow, run } from './commands.ts';
+import { cutPower, follow, run } from './commands.ts';
 import { LAYOUTS } from './layouts.ts';
 import { explainFailure, removeAll, ROLLED_OUT, diskOf as diskOfExample } from './safekeepers.ts';
 
@@ -74,6 +74,16 @@ describe.each(LAYOUTS)('$name', ({ name, workloads, claimOf, objects }) => {
       await untilOpen();
     });
     expect(fewest).toBe(workloads === undefined ? 3 : 2);
+  });
+
+  test.runIf(workloads === 'statefulset')(`${name}: after a power cut the same pods are protected again`, async () => {
+    const uids = () => kubectl('get pods -o jsonpath={.items[*].metadata.uid}');
+    const before = await uids();
+    await cutPower();
+    await expect.poll(() => status('safekeepers[*].podRestarts'), { timeout: 480_000 }).toMatch(/^[1-9] [1-9] [1-9]$/);
+    await untilOpen();
+    await expect.poll(() => status('protection.findings[*].reason')).toBe('');
+    expect(await uids()).toBe(before);
   });
 
   test(`${name}: a lost disk is refilled before its safekeeper starts, during a drain and a rollout`, async () => {

@@ -18,7 +18,6 @@ const TIMELINE = TIMELINES[2]!;
 const LEFT_OUT: ReadonlyArray<readonly [RegExp, string]> = [
   [/^psql /, 'there is no compute'],
   [/storage-controller\./, 'there is no storage controller'],
-  [/delete pvc CLAIM/, 'it needs dead nodes, as in dead-nodes.node-test.ts'],
   [/…/, 'the reader has to complete it'],
 ];
 

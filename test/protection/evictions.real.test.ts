@@ -146,13 +146,16 @@ describe.skipIf(!hasKubectl || process.platform !== 'linux')('evictions', () => 
     expect(await status('protection.findings[*].reason')).not.toContain('ForeignBudget');
   });
 
-  test('other pods go as before, and while the operator is down only the other budget holds', async () => {
+  test('other pods go as before, and a pod that had to stay does so when no operator responds', async () => {
     await setReady(3, false);
     await poll(() => tryEviction('sk-1')).toContain('has to stay');
     await createPod('pageserver');
     expect(await evict('pageserver')).toContain('Success');
+    await createPod('compute');
+    await poll(() => kubectl('get mutatingwebhookconfigurations -o jsonpath={..failurePolicy}')).toContain('Fail');
     await operator[Symbol.asyncDispose]();
     await openBudget('chart');
-    expect(await tryEviction('sk-1')).toContain('Success');
+    await poll(() => tryEviction('sk-1')).toContain('failed calling webhook');
+    expect(await evict('compute')).toContain('Success');
   });
 });

@@ -14,6 +14,7 @@ import {
   operatorIn,
   policyBeside,
 } from '../../src/protection/proofs/network-policies.ts';
+import { digestOfProvenPod } from '../../src/protection/proofs/reached-peers.ts';
 import { pod, SELECTOR, threePods, viewOf } from '../support/protection/views.ts';
 
 const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
@@ -54,6 +55,8 @@ const policy = (spec: object) => ({
   metadata: { name: 'theirs', namespace: 'neon', uid: 'u' },
   spec,
 });
+const MIRRORED = { admission: { kind: 'Admitted', pod: proving({}, 'mirror/operator:2')[0] } };
+const PROVEN = { ...viewOf().status, internal: { provenPodDigest: digestOfProvenPod(viewOf(RESTORING)) } };
 const unreached = (url: string) => ({ reached: 1, unreached: [{ url, problem: 'timeout' }] });
 
 test.each<[string, Partial<Evidence>]>([
@@ -70,6 +73,12 @@ test.each<[string, Partial<Evidence>]>([
   ['ImageNotPullable', rehearsed({ missingPullSecret: 'registry' })],
   ['Undetermined', rehearsed({}, restoring())],
   ['Undetermined', rehearsed({}, proving({}, 'elsewhere/operator:2'))],
+  ['', rehearsed(MIRRORED, proving({}, 'mirror/operator:2'))],
+  ['Undetermined', rehearsed(MIRRORED)],
+  ['Undetermined', rehearsed({ unreadReference: 'Secret tokens' })],
+  // After a power cut no container finds a peer.
+  ['', { ...rehearsed({}, proving({ reached: 0 })), status: PROVEN }],
+  ['Undetermined', { ...rehearsed({}, proving({ reached: 0 }, 'operator:3')), status: PROVEN }],
   ['PeersUnreachable,PeersUnreachable,PeersUnreachable', rehearsed({}, proving(unreached('http://10.0.0.1:7676')))],
   // That pod has been replaced since.
   ['', rehearsed({}, proving(unreached('http://10.0.0.9:7676')))],

@@ -2,14 +2,16 @@ import jsonPatch, { type Operation } from 'fast-json-patch';
 import { describe, expect, test } from 'vitest';
 import { describeOutages } from '../../src/api/outage-messages.ts';
 import { type NewDisk, type Outage, parseNewDisk } from '../../src/api/outages.ts';
+import type { Evidence } from '../../src/protection/findings/evidence.ts';
 import type { DiskFacts } from '../../src/protection/nodes/facts.ts';
 import { planNewDisk } from '../../src/protection/nodes/new-disk-plan.ts';
+import { withRemedies } from '../../src/protection/nodes/remedies.ts';
 import { NOTHING_YET } from '../../src/protection/observe.ts';
 import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';
 import { findRestore } from '../../src/protection/pods/layout.ts';
 import { type Node, ZONE } from '../../src/protection/pods/nodes.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
-import { awaitsSuccessor, isFitSuccessor } from '../../src/protection/pods/steering.ts';
+import { awaitedClaims, isFitSuccessor } from '../../src/protection/pods/steering.ts';
 import { admit } from '../../src/protection/webhook/admit.ts';
 import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 import { pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
@@ -193,6 +195,24 @@ describe('the decision', () => {
     expect(decision({ nodes: nodesWith(...many(2, DOWN), ...many(40)) }).safekeeper).toBe(3);
   });
 
+  test('only a person gives up a disk that timelines need, and never that of a safekeeper that runs', () => {
+    const needed = { ...PERSON, second: { reachable: false } };
+    const decided = decision({ ...needed, acceptsLoss: true });
+    expect(planNewDisk(factsWith({ ...needed, decided })).kind).toBe('Retain');
+    const outage = { ...OUTAGE, signOfLife: 'it responds' };
+    expect(planNewDisk(factsWith({ ...needed, decided, outage }))).toEqual(refusal('still runs'));
+  });
+
+  test('without a free node the claim goes first, if a new node may come and would help', () => {
+    const [down, deleted] = [nodesWith().slice(0, 3), nodesWith().slice(0, 2)];
+    expect(decision({ nodes: deleted }).isSpread).toBe(true);
+    expect(decision({ nodes: down, autoscaler: 'ClusterAutoscaler' }).isSpread).toBe(true);
+    expect(decision({ autoscaler: 'Karpenter' }).isSpread).toBe(true);
+    const next = { ...PENDING, spec: { ...PENDING.spec, nodeSelector: { 'kubernetes.io/hostname': 'node-3' } } };
+    for (const changes of [{ nodes: down }, { nodes: deleted, classes: [STATIC] }, { nodes: deleted, next }])
+      expect(planNewDisk(factsWith(changes))).toEqual(refusal('Add a node'));
+  });
+
   test('only a person may accept a majority on one node', () => {
     const crowded = { nodes: nodesWith().slice(0, 3), spec: accepting('MajorityOnOneNode') };
     expect(planNewDisk(factsWith(crowded))).toEqual(refusal('Add a node'));
@@ -272,11 +292,8 @@ describe('the steps', () => {
   test('the successor gets restore although that is withheld, and must not miss the webhook', () => {
     const protection = { ...NOTHING_YET, withheld: { reason: 'ImageNotPullable' } };
     expect(findRestore(admitted(viewWith({ status: { protection } })))).toBeDefined();
-    expect([[OLD_POD], [], [fit]].map((pods) => awaitsSuccessor(viewWith({ pods }), nowMs))).toEqual([
-      true,
-      true,
-      false,
-    ]);
+    for (const pods of [[OLD_POD], [], [fit]]) expect(awaitedClaims(viewWith({ pods }), nowMs)).toEqual(['data-sk-2']);
+    expect(awaitedClaims(viewWith({ pods: [scheduled] }), nowMs)).toEqual([]);
   });
 
   test("a person's later decision overrules the operator's, and ends by itself", () => {
@@ -287,15 +304,19 @@ describe('the steps', () => {
 });
 
 test.each<[Partial<Outage>, string | undefined, string]>([
-  [{}, 'repair 3 --new-disk', 'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z.'],
-  [{ state: 'Cordoned', silentSince: undefined }, 'repair 3 --new-disk', 'Uncordon the node'],
-  [{ silentSince: undefined }, undefined, 'Bring the node back.'],
-  [{ signOfLife: 'it responds' }, undefined, 'Reconnect that node, or switch it off.'],
+  [{}, 'Repair', 'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z.'],
+  [{ state: 'Cordoned', silentSince: undefined }, 'Repair', 'Uncordon the node'],
+  [{ silentSince: undefined }, undefined, 'Bring the node back'],
+  [{ signOfLife: 'it responds' }, undefined, 'Reconnect that node, or switch it off'],
   [{ newDiskAt: NOW }, undefined, `beginning at ${NOW}`],
   [{ newDiskAt: NOW, heldBy: 'the cluster is paused' }, undefined, 'not replaced: the cluster is paused'],
-])('the status of an outage with %j suggests %s', (changes, command, text) => {
+  [{ remedy: 'GiveUpDisk' }, 'GiveUpDisk', 'the newest commits may be lost'],
+  [{ state: 'Cordoned', remedy: 'BringBack' }, 'Uncordon', 'Uncordon the node'],
+])('the status of an outage with %j suggests %s', (changes, kind, text) => {
   const protection = { ...NOTHING_YET, identities: [...viewOf().identities], outages: [{ ...OUTAGE, ...changes }] };
-  expect(describeOutages(protection)).toEqual([{ safekeepers: [3], command, text: expect.stringContaining(text) }]);
+  expect(describeOutages(protection).map((each) => [each.action?.kind, each.text])).toEqual([
+    [kind, expect.stringContaining(text)],
+  ]);
 });
 
 test('nodes in the same state share one message', () => {
@@ -306,9 +327,34 @@ test('nodes in the same state share one message', () => {
     since: `2030-01-01T12:00:0${id}Z`,
     signOfLife: `it responds at http://192.0.2.${id}`,
   });
-  const texts = describeOutages({ ...NOTHING_YET, outages: [deleted(1), deleted(2), OUTAGE] }).map(({ text }) => text);
+  const texts = describeOutages({
+    ...NOTHING_YET,
+    outages: [deleted(1), deleted(2), { ...OUTAGE, remedy: 'BringBack' }],
+  }).map(({ text }) => text);
   expect(texts).toEqual([
-    'Nodes node-1 and node-2 of safekeepers 1 and 2 are gone from Kubernetes, which was noticed at 2030-01-01T12:00:02Z. The safekeepers still run there. Reconnect the nodes.',
-    'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z. Bring the node back.',
+    'Nodes node-1 and node-2 of safekeepers 1 and 2 are gone from Kubernetes, which was noticed at 2030-01-01T12:00:02Z. The safekeepers still run there. Reconnect the nodes',
+    'Node node-3 of safekeeper 3 has been NotReady since 2030-01-01T12:00:00Z. Bring the node back',
   ]);
+});
+
+const NETWORK_VOLUME = { ...VOLUME, spec: { csi: { driver: 'disks.example.com', volumeHandle: '1' } } };
+const SECOND = { ...OUTAGE, safekeeper: 2, node: 'node-2' };
+const BOTH = { second: { reachable: false } };
+
+test.each<[string, Changes, Outage | undefined, string]>([
+  ['all else is well', {}, undefined, 'NewDisk'],
+  ['no node is free', { nodes: nodesWith().slice(0, 3) }, undefined, 'BringBack'],
+  ['its volume can move', { volume: NETWORK_VOLUME }, undefined, 'TaintOutOfService'],
+  ['Nodes may not be read', { outage: { ...OUTAGE, state: 'Unknown' } }, undefined, 'BringBack'],
+  ['another safekeeper restarts', BOTH, undefined, 'BringBack'],
+  ['another node is dead', BOTH, SECOND, 'GiveUpDisk'],
+  ['another node is just back', BOTH, { ...SECOND, backSince: NOW }, 'BringBack'],
+  ['another node is cut off', BOTH, { ...SECOND, silentSince: undefined, signOfLife: 'it responds' }, 'BringBack'],
+])('the remedy when %s', (_, changes, other, remedy) => {
+  const facts = factsWith(changes);
+  const view = { ...facts.view, nowMs, owners: new Map() } as unknown as Evidence;
+  const others = other === undefined ? [] : [{ outage: other, disk: undefined, surroundings: undefined }];
+  const [own, ...rest] = withRemedies(view, [{ outage: facts.outage!, disk: facts, surroundings: facts }, ...others]);
+  expect(own?.remedy).toBe(remedy);
+  expect(rest.map((each) => each.remedy)).not.toContain('GiveUpDisk');
 });

@@ -10,7 +10,9 @@ import { NAMESPACE } from './machine/kubernetes.ts';
 import { Nodes } from './machine/nodes.ts';
 import { scenario } from './play.ts';
 import { KUBERNETES_URL } from './product/operator.ts';
+import type { Setup } from './setup.ts';
 import type { World } from './world.ts';
+import { agreeTo, withPlans } from './steps/rescues.ts';
 
 const DELAY_S = 120;
 const ON = { replaceVolumesAfter: `${DELAY_S}s` };
@@ -26,13 +28,18 @@ const isAllWell = (world: World) =>
 const outageOf = (world: World) => world.resources.status.protection?.outages?.[0];
 
 /** Three protected safekeepers on nodes of their own, a compute that writes, and `spares` more nodes. */
-async function onNodes(protection: object, script: (world: World, nodes: Nodes) => Promise<void>, spares = 2) {
+async function onNodes(
+  protection: object,
+  script: (world: World, nodes: Nodes) => Promise<void>,
+  spares = 2,
+  more: Partial<Setup> = {},
+) {
   const print = process.env['TRACE'] ? console.log : undefined;
-  const setup = { isProtected: true, source: 'Pods', timelines: 2, busy: 1 } as const;
+  const setup = { isProtected: true, source: 'Pods', timelines: 2, busy: 1, ...more } as const;
   await scenario(
     setup,
     async (world, referee) => {
-      const nodes = new Nodes(world, spares);
+      const nodes = world.nodes ?? new Nodes(world, spares);
       world.time.every(1_000, () => nodes.down.length > 0 && referee.noteDisturbance());
       world.resources.edit({ protection });
       await world.pass(10);
@@ -49,7 +56,12 @@ async function expectHealed(world: World, seconds: number): Promise<void> {
 }
 
 /** `repair 3 --new-disk --yes`, until `killed`. */
-async function orderNewDisk(world: World, killed = new AbortController().signal): Promise<void> {
+async function orderNewDisk(
+  world: World,
+  killed = new AbortController().signal,
+  id = 3,
+  acceptLoss = false,
+): Promise<void> {
   const clock = world.time.clock(() => 0);
   const access = fixedAccess({ server: KUBERNETES_URL, namespace: NAMESPACE, headers: {}, tls: { verify: true } });
   const client = new KubeClient(
@@ -58,7 +70,24 @@ async function orderNewDisk(world: World, killed = new AbortController().signal)
     { openHttp: () => world.network.client(killed) },
   );
   const session = { client, namespace: NAMESPACE, console: new FakeConsole(), clock, signal: killed };
-  await repair(session, safekeeperId(3), { newDisk: true, yes: true });
+  await repair(session, safekeeperId(id), { newDisk: true, acceptLoss, yes: true });
+}
+
+/** Waits until the cluster's message names a new disk, and runs that command. */
+async function followStatus(world: World): Promise<string> {
+  const read = () => /repair (\d) --new-disk( --accept-loss)?/.exec(world.resources.status.message ?? '');
+  expect(await world.within(300, () => read() !== null), world.resources.describe()).toBe(true);
+  const [command, id, acceptsLoss] = read()!;
+  await orderNewDisk(world, undefined, Number(id), acceptsLoss !== undefined);
+  await world.pass(5);
+  return command;
+}
+
+async function expectCommits(world: World, seconds: number): Promise<void> {
+  const [timeline] = world.neon.liveTimelines;
+  const before = timeline!.acknowledged.end;
+  expect(await world.within(seconds, () => timeline!.acknowledged.end > before), world.resources.describe()).toBe(true);
+  expect(timeline!.hasLostCommits).toBe(false);
 }
 
 test.each([
@@ -134,6 +163,8 @@ test('a pause holds the replacement back, and the next one waits for an hour', a
     nodes.fail('node-1', 'Off');
     await world.pass(2 * DELAY_S);
     expect(outageOf(world)?.heldBy).toContain('one volume an hour');
+    expect(await followStatus(world)).toBe('repair 1 --new-disk');
+    await expectHealed(world, 60);
   });
 });
 
@@ -176,7 +207,7 @@ test.each(['nothing', RETAIN, DELETE_CLAIM, DELETE_POD])(
       await world.pass(400);
       expect(nodes.writes).toEqual([]);
       expect(world.resources.status.message).toMatch(
-        /Node node-3 of safekeeper 3 has been NotReady since \S+Z\. .* "kubectl safekeepers repair 3 --new-disk -n neon"/,
+        /Node node-3 of safekeeper 3 has been NotReady since \S+Z\. .* `kubectl safekeepers repair 3 --new-disk -n neon/,
       );
       if (last !== 'nothing') {
         const process = new AbortController();
@@ -189,3 +220,91 @@ test.each(['nothing', RETAIN, DELETE_CLAIM, DELETE_POD])(
     });
   },
 );
+
+test('two nodes and the operator fail, and the node of the later pod returns: commits go on', async () => {
+  const script = async (world: World, nodes: Nodes) => {
+    world.operator.kill();
+    for (const node of ['node-1', 'node-2']) nodes.fail(node, 'Off');
+    await world.pass(400);
+    nodes.bringBack('node-2');
+    await expectCommits(world, 60);
+  };
+  await onNodes({}, script, 2, { nodes: 'OrderedReady' });
+});
+
+test('if that pod was deleted, the status names the command that lets the StatefulSet go on', async () => {
+  const script = async (world: World, nodes: Nodes) => {
+    for (const node of ['node-1', 'node-2']) nodes.fail(node, 'Off');
+    nodes.deleteObject('node-2');
+    await world.pass(100);
+    nodes.bringBack('node-2');
+    await world.pass(10);
+    expect(await followStatus(world)).toBe('repair 1 --new-disk --accept-loss');
+    await expectCommits(world, 180);
+    await expectHealed(world, 300);
+  };
+  await onNodes(ON, script, 2, { nodes: 'OrderedReady' });
+});
+
+test.each([
+  ['Parallel', [1, 2], 'NotReady'],
+  ['OrderedReady', [1, 2], 'Deleted'],
+  ['OrderedReady', [1, 3], 'NotReady'],
+  ['OrderedReady', [2, 3], 'NotReady'],
+] as const)('%s: the nodes of %j stay %s, and the status leads to three replicas', async (policy, ids, state) => {
+  const script = async (world: World, nodes: Nodes) => {
+    for (const id of ids) {
+      nodes.add(`new-${id}`);
+      nodes.fail(`node-${id}`, 'Off');
+      if (state === 'Deleted') nodes.deleteObject(`node-${id}`);
+    }
+    await world.pass(2 * DELAY_S);
+    await expect(orderNewDisk(world, undefined, ids[0])).rejects.toThrow(/no majority.*--accept-loss/);
+    expect(nodes.writes).toEqual([]);
+    for (const id of ids) expect(await followStatus(world)).toBe(`repair ${id} --new-disk --accept-loss`);
+    await world.within(600, () => (agreeTo(world, withPlans(world)), isAllWell(world)));
+    await expectHealed(world, 10);
+    await expectCommits(world, 30);
+  };
+  await onNodes(ON, script, 2, { nodes: policy });
+});
+
+test.each(['another name', 'the same name'])('an upgrade replaces each machine by one with %s', async (name) => {
+  const script = async (world: World, nodes: Nodes) => {
+    for (const id of [1, 2, 3]) {
+      if (name === 'another name') nodes.add(`new-${id}`);
+      nodes.fail(`node-${id}`, 'Off');
+      nodes.deleteObject(`node-${id}`);
+      await world.pass(id * 30);
+      if (name === 'the same name') nodes.bringBackEmpty(`node-${id}`);
+      await expectHealed(world, DELAY_S + 60);
+    }
+  };
+  await onNodes(ON, script, 0);
+});
+
+test('without the setting, the status names the command for a node that is back without its disk', async () => {
+  await onNodes({}, async (world, nodes) => {
+    nodes.fail('node-3', 'Off');
+    await world.pass(60);
+    nodes.bringBackEmpty('node-3');
+    await world.pass(60);
+    expect(outageOf(world)).toMatchObject({ backSince: expect.any(String), remedy: 'Wait' });
+    expect(await followStatus(world)).toBe('repair 3 --new-disk');
+    await expectHealed(world, 60);
+  });
+});
+
+test('the successor waits for an autoscaler, and meanwhile other pods start without the operator', async () => {
+  const script = async (world: World, nodes: Nodes) => {
+    nodes.fail('node-3', 'Off');
+    nodes.deleteObject('node-3');
+    await world.pass(2 * DELAY_S);
+    expect(outageOf(world)?.remedy).toBe('AddNode');
+    const needsOperator = [1, 2, 3].map((id) => world.protection!.needsWebhook('inject', `safekeeper-${id}`));
+    expect(needsOperator).toEqual([false, false, true]);
+    nodes.startAutoscaler();
+    await expectHealed(world, 200);
+  };
+  await onNodes(ON, script, 0);
+});

@@ -980,6 +980,9 @@ spec:
                     newDisk:
                       description: The operator's last decision to replace a volume.
                       properties:
+                        acceptsLoss:
+                          description: Set when a person gives the disk up, although timelines need it.
+                          type: boolean
                         avoidNodes:
                           description: Nodes that the successor is kept off.
                           items:
@@ -1018,6 +1021,9 @@ spec:
                           type: string
                         isOver:
                           description: Set when no step is left.
+                          type: boolean
+                        isSpread:
+                          description: Set when a topology spread constraint stands for avoidNodes.
                           type: boolean
                         podUid:
                           description: UID of the pod that is deleted.
@@ -1094,6 +1100,10 @@ spec:
                       x-kubernetes-list-map-keys:
                         - safekeeper
                       x-kubernetes-list-type: map
+                    provenPodDigest:
+                      description: Of the containers of the last pod whose restore has reached a peer.
+                      maxLength: 64
+                      type: string
                     refusedDryRun:
                       description: Set while dry runs of pods are refused. A real pod that is admitted later overrules that.
                       properties:
@@ -1565,6 +1575,11 @@ spec:
                       description: Safekeepers that do not serve, and whose node is down, cordoned or unknown. Absent without any.
                       items:
                         properties:
+                          backSince:
+                            description: Since when the node is ready again, although the safekeeper has not started. The state is the earlier one.
+                            format: date-time
+                            maxLength: 64
+                            type: string
                           heldBy:
                             description: Why the operator does not replace it, other than that time.
                             maxLength: 2048
@@ -1578,6 +1593,16 @@ spec:
                             description: The node on which it last ran, if that is known.
                             maxLength: 253
                             pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                            type: string
+                          remedy:
+                            description: What ends the outage. The cluster's message has the command.
+                            enum:
+                              - Wait
+                              - NewDisk
+                              - GiveUpDisk
+                              - TaintOutOfService
+                              - AddNode
+                              - BringBack
                             type: string
                           safekeeper:
                             description: The safekeeper that does not serve.

@@ -33,6 +33,7 @@ export function repairCommand(program: string): Command {
   )
     .option('--cluster <name>', 'SafekeeperCluster; not needed when the namespace has only one')
     .option('--new-disk', 'also replace its PersistentVolumeClaim by an empty one, when its node or disk is gone')
+    .option('--accept-loss', 'with --new-disk: although the old disk may have the last copy of commits')
     .addOption(
       new Option(
         '--timeline <timeline>',
@@ -43,6 +44,7 @@ export function repairCommand(program: string): Command {
     )
     .option('-y, --yes', 'do not ask; what is given up is still printed')
     .action(async (named: NamedSafekeeper, flags: RepairOptions & VerbFlags) => {
+      if (flags.acceptLoss === true && flags.newDisk !== true) throw badUsage('--accept-loss needs --new-disk');
       await using session = withResult(await openNamedSession(flags), flags);
       await repair(session, await idOfSafekeeper(session, named, flags.cluster), flags);
     });

@@ -1,8 +1,9 @@
 import type { PodEvent } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { idOf, isReplaced } from '../pods/cluster-view.ts';
-import { findRestore, restoreReport } from '../pods/layout.ts';
+import { findRestore } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
+import { hasReachedPeers } from '../proofs/reached-peers.ts';
 import { blockersOf } from './gate.ts';
 import { gated, inOrderOfRestart, type Restart } from './restart.ts';
 import { refusingBudget, type RolloutView, whyNoTurn } from './rollout-plan.ts';
@@ -57,7 +58,7 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
 /** No start has tried to reach a peer, as with the containers of an earlier release. */
 export function needsProof(view: Pick<RolloutView, 'nowMs' | 'pods' | 'status'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;
-  return !isRecent && view.pods.length > 1 && view.pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0);
+  return !isRecent && view.pods.length > 1 && !hasReachedPeers(view);
 }
 
 function whyNotAgain(view: RolloutView): string | undefined {

@@ -8,7 +8,8 @@ import { cannotPullRestore, findRestore, hasPulled, restoreReport, restoreState 
 import { isReady, namePods, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 import { addressOf } from '../pods/roster.ts';
 import { blockingOperator, blockingPeers, operatorIn } from '../proofs/network-policies.ts';
-import type { Rehearsal } from '../proofs/rehearsals.ts';
+import { hasReachedPeers } from '../proofs/reached-peers.ts';
+import { admittedImage, type Rehearsal } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
 import { applyManifests, command, finding, findingFor, restartOne, setting } from './finding.ts';
 
@@ -19,6 +20,7 @@ export function checkNextPods(evidence: Evidence): Finding[] {
     checkRegistration,
     checkAdmission,
     checkReferences,
+    checkUnreadReferences,
     checkImage,
     checkTakenBack,
     checkNetwork,
@@ -172,6 +174,13 @@ function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
   ];
 }
 
+function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
+  const { of, unreadReference } = rehearsals.find((each) => each.unreadReference !== undefined) ?? {};
+  if (unreadReference === undefined) return [];
+  const message = `Cannot check that ${unreadReference} exists, which the next pod of ${of} needs.`;
+  return [finding('Undetermined', message, "Grant the operator's service account the permission to get it.")];
+}
+
 /** The pod that has shown it is gone. */
 function checkTakenBack(evidence: Evidence): Finding[] {
   const { reason, message } = evidence.withheld ?? {};
@@ -272,14 +281,16 @@ function checkProof(evidence: Evidence): Finding[] {
   const isSaid = checkContainer(evidence).length + checkStarts(evidence).length > 0;
   if (!usesRestore || isSaid || pods.length < 2) return [];
   const restart = () => restartOne(evidence, 'Restart one pod');
-  if (pods.every((pod) => (restoreReport(pod)?.proof?.reached ?? 0) === 0)) {
+  if (!hasReachedPeers(evidence)) {
     const fix = spec.protection?.restartPods === true ? 'The operator restarts a pod, at most once a day. ' : '';
     return [
       finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix + restart()),
     ];
   }
-  if (!isInjected || operator === undefined || pods.some((pod) => hasPulled(pod, operator.image))) return [];
+  if (!isInjected || operator === undefined) return [];
+  const image = admittedImage(rehearsals, operator.image);
+  if (pods.some((pod) => hasPulled(pod, image))) return [];
   return findingFor(pods, (names) =>
-    finding('Undetermined', `None of ${names} has pulled the image ${operator.image} yet.`, restart()),
+    finding('Undetermined', `None of ${names} has pulled the image ${image} yet.`, restart()),
   );
 }

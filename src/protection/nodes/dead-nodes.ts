@@ -12,7 +12,7 @@ import { parseDuration } from '../../base/units.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { keyOf } from '../../kube/object.ts';
 import type { EventNote, EventRecorder } from '../../kube/reporting/events.ts';
-import { isAllowed, unlessMissing } from '../api-calls.ts';
+import { isAllowed, unlessForbidden, unlessMissing } from '../api-calls.ts';
 import { podEvent } from '../disruptions/history.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import { applyManifests, finding } from '../findings/finding.ts';
@@ -23,10 +23,20 @@ import { disksUnderWay } from '../pods/steering.ts';
 import { readPermission, Recent, SLOW_RECHECK_MS } from '../recent.ts';
 import { attempt, type Round } from '../round.ts';
 import type { ScannedCluster } from '../scanned-cluster.ts';
-import { claimNameOf, type DiskFacts, podsOf, readDisk, readSurroundings, type Surroundings } from './facts.ts';
-import { type DiskStep, type DiskWrite, notSilent, planNewDisk } from './new-disk-plan.ts';
+import {
+  claimNameOf,
+  type DiskFacts,
+  earlierDisk,
+  podsOf,
+  readDisk,
+  readSurroundings,
+  type Surroundings,
+} from './facts.ts';
+import { PodKeeper } from './keep-pods.ts';
+import { type DiskStep, type DiskWrite, dueAtMs, notSilent, planNewDisk } from './new-disk-plan.ts';
 import { isWrite, takeStep } from './new-disk-steps.ts';
 import { Outages, type OutagesOptions } from './outages.ts';
+import { type OutageFacts, withRemedies } from './remedies.ts';
 import { whyNotRefilled } from './successor-problem.ts';
 
 export interface DeadNodesOptions extends OutagesOptions {
@@ -36,7 +46,7 @@ export interface DeadNodesOptions extends OutagesOptions {
   readonly log: Logger;
 }
 
-/** Their part of the status. */
+/** The status fields about dead nodes. */
 export interface NodesOutcome {
   readonly protection: Pick<ProtectionStatus, 'outages' | 'retainedVolumes'>;
   readonly internal: Pick<NonNullable<SafekeeperClusterStatus['internal']>, 'places' | 'newDisk'>;
@@ -62,6 +72,9 @@ const START_TIMEOUT_MS = 5 * 60_000;
 export class DeadNodes {
   private readonly options: DeadNodesOptions;
   private readonly outages: Outages;
+  private readonly keeper: PodKeeper;
+  /** By safekeeper, while an outage lasts. */
+  private readonly surroundings = new Map<number, Recent<Surroundings>>();
   private readonly recent;
   /** Monotonic. The other safekeepers' timelines have to be read after this, before the claim goes. */
   private decidedAtMs: number;
@@ -70,10 +83,10 @@ export class DeadNodes {
     const { clock } = options;
     this.options = options;
     this.outages = new Outages(options);
+    this.keeper = new PodKeeper(options);
     this.decidedAtMs = clock.monotonicMs();
     this.recent = {
       permission: new Recent<boolean>(options),
-      surroundings: new Recent<Surroundings>(options),
       retained: new Recent<RetainedVolume[]>(options),
     };
   }
@@ -81,6 +94,7 @@ export class DeadNodes {
   async reconcile(round: Round, evidence: Evidence, cluster: ScannedCluster | undefined): Promise<NodesOutcome> {
     const before = outcomeIn(evidence.status);
     const mayReplace = await this.readPermission(round, evidence);
+    await attempt(round, 'give the pods tolerations', () => this.keeper.keep(evidence, round.signal));
     if (cluster === undefined) return before;
     const seen = await attempt(round, 'read the nodes', () => this.outages.update(evidence, cluster, round.signal));
     if (seen === undefined) return before;
@@ -100,15 +114,36 @@ export class DeadNodes {
       ? await attempt(round, `replace the volume of safekeeper ${id}`, () => this.advance(turn))
       : undefined;
     const newDisk = done === undefined ? (decided ?? over(stored)) : recordAfter(done, stored);
-    const outages = seen.outages.map((each) =>
+    const foreseen = seen.outages.map((each) =>
       each === outage && done !== undefined ? withOutlook(each, done) : each,
     );
+    const outages = await this.advise(round, evidence, foreseen);
     const retained = await this.readRetained(round, before.protection.retainedVolumes ?? [], done?.facts);
     return {
       protection: { outages: unlessEmpty(outages), retainedVolumes: unlessEmpty(retained) },
       internal: { places: unlessEmpty(seen.places), newDisk },
       removal: done?.removal,
     };
+  }
+
+  private async advise(round: Round, view: Evidence, outages: readonly Outage[]): Promise<Outage[]> {
+    const read = async (outage: Outage): Promise<OutageFacts> => {
+      const id = outage.safekeeper;
+      const claim = claimNameOf(view, podsOf(view, id)[0]) ?? earlierDisk(view, id)?.claim;
+      const surroundings = await unlessForbidden(this.readSurroundings(round, view, id, outage));
+      const disk = await unlessForbidden(readDisk(this.options.client, view.namespace, claim, round.signal));
+      return { outage, surroundings, disk };
+    };
+    if (outages.length === 0) this.surroundings.clear();
+    const facts = await attempt(round, 'read the nodes and volumes', () => Promise.all(outages.map(read)));
+    return facts === undefined ? outages.map((each) => ({ ...each, remedy: 'BringBack' })) : withRemedies(view, facts);
+  }
+
+  private readSurroundings({ signal }: Round, view: ClusterView, id: number, outage: Outage | undefined) {
+    const recent = this.surroundings.get(id) ?? new Recent<Surroundings>(this.options);
+    this.surroundings.set(id, recent);
+    const input = [outage?.state, outage?.backSince, podsOf(view, id).map(({ metadata }) => metadata.uid)];
+    return recent.get(input, SURROUNDINGS_RECHECK_MS, () => readSurroundings(this.options.client, view, id, signal));
   }
 
   private async readPermission(round: Round, view: ClusterView): Promise<boolean> {
@@ -143,7 +178,7 @@ export class DeadNodes {
     if (confirmed === undefined || !isLeading()) return { facts, step };
     const done = await takeStep(client, evidence.namespace, confirmed, round.signal);
     if (done === undefined) return { facts, step };
-    this.recent.surroundings.forget();
+    this.surroundings.clear();
     requestReconcile();
     const result = { facts, step: { kind: 'Await', what: 'Release' } } as const;
     if (confirmed.kind === 'DeletePod') {
@@ -167,7 +202,7 @@ export class DeadNodes {
     const stored = await client.get<SafekeeperCluster>(CLUSTER_RESOURCE, round.object.metadata, round.signal);
     if (!hasSameSettings(round.object, stored) || !semanticEqual(stored.status?.internal?.newDisk, decided))
       return undefined;
-    this.recent.surroundings.forget();
+    this.surroundings.clear();
     const { pods } = await readView(client, round.object, evidence.spec, round.signal);
     const current = { ...evidence, pods, status: { ...evidence.status, ...cluster.maintenance() } };
     const again = planNewDisk(await this.readFacts(turn, current));
@@ -190,10 +225,7 @@ export class DeadNodes {
   ): Promise<DiskFacts> {
     const { client, clock } = this.options;
     const pods = podsOf(view, id);
-    const input = [id, outage?.state, pods.map(({ metadata }) => metadata.uid), decided?.decidedAt];
-    const surroundings = await this.recent.surroundings.get(input, SURROUNDINGS_RECHECK_MS, () =>
-      readSurroundings(client, view, id, round.signal),
-    );
+    const surroundings = await this.readSurroundings(round, view, id, outage);
     const disk = await readDisk(client, view.namespace, decided?.claim ?? claimNameOf(view, pods[0]), round.signal);
     const delay = view.spec.protection?.replaceVolumesAfter;
     const heldBy = delay === undefined ? 'replaceVolumesAfter is not set' : cluster.whyNoNewDisk(id);
@@ -278,12 +310,12 @@ function over(disk: NewDisk | undefined): NewDisk | undefined {
   return disk === undefined ? undefined : { ...disk, isOver: true };
 }
 
-function withOutlook(outage: Outage, { facts: { decided, operator }, step }: Advance): Outage {
-  const dueMs = Date.parse(outage.silentSince ?? '') + (operator?.delayMs ?? 0);
+function withOutlook(outage: Outage, { facts, step }: Advance): Outage {
+  const dueMs = dueAtMs(facts);
   const why = step.kind === 'Refuse' || step.kind === 'Hold' ? step.why : undefined;
   return {
     ...outage,
-    newDiskAt: decided?.decidedAt ?? (Number.isNaN(dueMs) ? undefined : formatTimestamp(dueMs)),
+    newDiskAt: facts.decided?.decidedAt ?? (Number.isNaN(dueMs) ? undefined : formatTimestamp(dueMs)),
     heldBy: why === undefined || why === notSilent(outage.safekeeper) ? undefined : cut(why),
   };
 }

@@ -2,10 +2,10 @@ import type { V1StorageClass } from '@kubernetes/client-node';
 import type { NewDisk, Outage } from '../../api/outages.ts';
 import { matchesSelector } from '../../api/pod-selection.ts';
 import { mapBounded } from '../../base/concurrency.ts';
-import { type Claim, CLAIMS } from '../../kube/core-objects.ts';
+import { type Claim, CLAIMS, CONFIG_MAPS } from '../../kube/core-objects.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { BuiltIn, ResourceType } from '../../kube/object.ts';
-import { listAll, unlessMissing } from '../api-calls.ts';
+import { getIfPossible, listAll, unlessForbidden, unlessMissing } from '../api-calls.ts';
 import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
@@ -13,7 +13,6 @@ import { hasEnded, type Pod, PODS } from '../pods/pod.ts';
 import { whyNotOn } from '../pods/scheduling.ts';
 import { successorOf } from '../pods/successor.ts';
 import { readOwners } from '../pods/workloads.ts';
-import { isApiError } from '../../kube/api-error.ts';
 
 export type StorageClass = BuiltIn<V1StorageClass>;
 
@@ -27,6 +26,8 @@ const STORAGE_CLASSES: ResourceType<StorageClass> = {
 /** In a large Kubernetes only so many nodes are considered for the successor, because the pods of each are read. */
 const CANDIDATES_MAX = 50;
 const READ_CONCURRENCY = 8;
+const AUTOSCALER_STATUS = { namespace: 'kube-system', name: 'cluster-autoscaler-status' };
+const KARPENTER_LABEL = 'karpenter.sh/nodepool';
 
 /** What Kubernetes has outside the cluster's namespace. */
 export interface Surroundings {
@@ -41,6 +42,8 @@ export interface Surroundings {
   /** Pods of the namespace that a view leaves out: the cluster's that have ended, and those of others. Both hold their claims. */
   readonly ended: readonly Pod[];
   readonly foreign: readonly Pod[];
+  /** Absent where none shows itself. */
+  readonly autoscaler?: 'Karpenter' | 'ClusterAutoscaler' | undefined;
 }
 
 /** All that the replacement of one safekeeper's volume is decided on. */
@@ -57,6 +60,8 @@ export interface DiskFacts extends Surroundings {
   readonly successorProblem: string | undefined;
   /** Absent when a person asks, who does not wait for a node, and may accept a majority on one. */
   readonly operator?: { readonly delayMs: number; readonly heldBy: string | undefined } | undefined;
+  /** A person gives the disk up, although timelines need it. */
+  readonly acceptsLoss?: boolean | undefined;
   readonly nowMs: number;
 }
 
@@ -71,6 +76,17 @@ export function podsOf(view: ClusterView, id: number): Pod[] {
 export function claimNameOf({ identities }: ClusterView, pod: Pod | undefined): string | undefined {
   const layout = pod === undefined ? undefined : layoutOf(pod, identities);
   return layout?.ok === true ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined;
+}
+
+/** The last decision for the safekeeper, however old. */
+export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined {
+  return [view.orderedDisk, view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
+}
+
+/** Since when the safekeeper's present pod could have started on a node that is back. NaN while the node is down. */
+export function startableSinceMs(view: ClusterView, { safekeeper, backSince = '' }: Outage): number {
+  const created = podsOf(view, safekeeper).flatMap(({ metadata }) => metadata.creationTimestamp ?? []);
+  return Math.max(...[backSince, ...created].map((time) => Date.parse(time)));
 }
 
 export async function readDisk(
@@ -108,15 +124,18 @@ export async function readSurroundings(
   const isOurs = (pod: Pod) =>
     source.kind === 'pods' && matchesSelector(source.pods.selector, pod.metadata.labels ?? {});
   const [ended, foreign] = [all.filter((pod) => isOurs(pod) && hasEnded(pod)), all.filter((pod) => !isOurs(pod))];
-  return { nodes, volumes, classes, next, candidates, neighbours: neighbours.flat(), ended, foreign };
+  const autoscaler = await findAutoscaler(client, nodes, signal);
+  return { nodes, volumes, classes, next, candidates, neighbours: neighbours.flat(), ended, foreign, autoscaler };
+}
+
+async function findAutoscaler(client: Reader, nodes: readonly Node[], signal: AbortSignal) {
+  if (nodes.some(({ metadata }) => metadata.labels?.[KARPENTER_LABEL] !== undefined)) return 'Karpenter';
+  const status = await getIfPossible(client, CONFIG_MAPS, AUTOSCALER_STATUS, signal);
+  return typeof status === 'object' ? 'ClusterAutoscaler' : undefined;
 }
 
 /** With the permissions of one namespace, what the others use is unknown. */
 async function podsOn(client: Reader, { metadata }: Node, signal: AbortSignal): Promise<readonly Pod[]> {
-  try {
-    return (await client.list(PODS, { fieldSelector: `spec.nodeName=${metadata.name}` }, undefined, signal)).items;
-  } catch (error) {
-    if (isApiError(error, 'Forbidden')) return [];
-    throw error;
-  }
+  const selection = { fieldSelector: `spec.nodeName=${metadata.name}` };
+  return (await unlessForbidden(client.list(PODS, selection, undefined, signal)))?.items ?? [];
 }

@@ -2,12 +2,13 @@ import { EMPTY_CLAIM_LENGTH_MAX, type NewDisk } from '../../api/outages.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import type { Claim } from '../../kube/core-objects.ts';
 import { isUnderWay, objectionTo } from '../disruptions/may-go.ts';
-import { entryOf, idOf, isReplaced, isVerified, neededIds } from '../pods/cluster-view.ts';
+import { type ClusterView, entryOf, idOf, isReplaced, isVerified, neededIds } from '../pods/cluster-view.ts';
 import { isUp, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import { hasTemplate, isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
 import { isFitSuccessor, usesClaim } from '../pods/steering.ts';
-import { type DiskFacts, podsOf } from './facts.ts';
-import { homeOf, placeSuccessor } from './placement.ts';
+import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
+import { homeOf, isHomeGivenUp, placeSuccessor } from './placement.ts';
+import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // "A node that is gone" in docs/internals/safety.md. Each step follows from the stored decision and from the objects as they are,
 // so whoever comes after a crash goes on.
@@ -59,25 +60,33 @@ export function planNewDisk(facts: DiskFacts): DiskStep {
 }
 
 function decide(facts: DiskFacts): DiskStep {
-  const { view, id, claim, operator, outage, nowMs } = facts;
+  const { view, id, claim, operator, acceptsLoss, nowMs } = facts;
   const [pod] = podsOf(view, id);
   if (pod === undefined) return refuse(`no pod is known to be safekeeper ${id}`);
   if (claim === undefined) return refuse(`the data of pod ${pod.metadata.name} is on no PersistentVolumeClaim`);
   const why = whyNotOurs(facts, pod, claim) ?? whyAlive(facts) ?? whyNeeded(facts) ?? whyNotAlone(facts);
   if (why !== undefined) return refuse(why);
   const placement = placeSuccessor(facts, claim);
-  if (!placement.ok) return refuse(placement.error);
+  if (!placement.ok) return refuse(placement.error.why);
   const emptyClaim = JSON.stringify(emptyLike(claim));
   if (emptyClaim.length > EMPTY_CLAIM_LENGTH_MAX) return refuse(`claim ${claim.metadata.name} is too large to record`);
-  if (operator !== undefined && !(nowMs - Date.parse(outage?.silentSince ?? '') >= operator.delayMs))
-    return { kind: 'Delay' };
+  if (operator !== undefined && !(nowMs >= dueAtMs(facts))) return { kind: 'Delay' };
   const { name, uid: claimUid = '' } = claim.metadata;
   const disk = { safekeeper: id, podUid: pod.metadata.uid, claim: name, claimUid, emptyClaim, ...placement.value };
   const volume =
     facts.volume === undefined
       ? undefined
       : { volume: facts.volume.metadata.name, safekeeper: id, node: homeOf(facts) };
-  return { kind: 'Decide', disk: { ...disk, volume, decidedAt: formatTimestamp(nowMs) } };
+  return { kind: 'Decide', disk: { ...disk, volume, acceptsLoss, decidedAt: formatTimestamp(nowMs) } };
+}
+
+/** When the operator's delay ends; NaN while the safekeeper is not silent. A node that is back gets the time to start the pod. */
+export function dueAtMs({ view, outage, operator }: DiskFacts): number {
+  const delayMs = operator?.delayMs ?? 0;
+  const dueMs = Date.parse(outage?.silentSince ?? '') + delayMs;
+  return outage?.backSince === undefined
+    ? dueMs
+    : Math.max(dueMs, startableSinceMs(view, outage) + Math.max(delayMs, MOUNT_TIMEOUT_MS));
 }
 
 /** The old claim is gone. */
@@ -102,20 +111,23 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, pod: Pod, { metadata: { na
 }
 
 /** Whether the disk is dispensable, and can be refilled. Asked again before each deletion. */
-function whyNeeded(facts: DiskFacts): string | undefined {
-  const { view, id, successorProblem } = facts;
+function whyNeeded({ view, id, decided, acceptsLoss, successorProblem }: DiskFacts): string | undefined {
+  return ((acceptsLoss ?? decided?.acceptsLoss) === true ? undefined : whyIndispensable(view, id)) ?? successorProblem;
+}
+
+/** Why the safekeeper's disk may have the last copy of something. Only a person overrules that. */
+export function whyIndispensable(view: ClusterView, id: number): string | undefined {
   const [pod] = podsOf(view, id);
   const isProven = (other: number) => view.pods.some((each) => idOf(view, each) === other && isVerified(view, each));
   const unproven = neededIds(view).find((other) => other !== id && !isProven(other));
   return (
-    (pod === undefined ? whyTimelinesNeed(facts) : objectionTo(view, pod, true)) ??
+    (pod === undefined ? whyTimelinesNeed(view, id) : objectionTo(view, pod, true)) ??
     (unproven === undefined ? undefined : `safekeeper ${unproven} has not shown all its replicas`) ??
-    (view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy') ??
-    successorProblem
+    (view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy')
   );
 }
 
-function whyTimelinesNeed({ view: { status }, id }: DiskFacts): string | undefined {
+function whyTimelinesNeed({ status }: ClusterView, id: number): string | undefined {
   const isSpare = status.maintenance?.allowed === true || status.maintenance?.needed?.includes(id) === false;
   return isSpare && status.timelines?.unavailable === undefined ? undefined : 'timelines cannot do without it';
 }
@@ -129,7 +141,8 @@ function whyAlive(facts: DiskFacts): string | undefined {
   const responds = view.status.safekeepers?.some((each) => each.id === id && each.reachable) === true;
   if (responds || (isHomeUp(facts) && pods.some((pod) => isReady(pod) || entryOf(view, pod)?.reachable === true)))
     return `safekeeper ${id} runs, so its disk is there`;
-  const hasKubelet = isHomeUp(facts) && (outage === undefined || outage.state === 'Cordoned');
+  const hasKubelet =
+    isHomeUp(facts) && (outage === undefined || outage.state === 'Cordoned' || outage.backSince !== undefined);
   return hasKubelet || outage?.silentSince !== undefined ? undefined : notSilent(id);
 }
 
@@ -145,7 +158,7 @@ export function notSilent(id: number): string {
 function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
   // Between two pods there is none to place.
   const placement = facts.next === undefined ? undefined : placeSuccessor(facts, claim);
-  return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error : undefined);
+  return whyNotAlone(facts) ?? (placement?.ok === false ? placement.error.why : undefined);
 }
 
 /** What the operator leaves to a person. */
@@ -154,7 +167,7 @@ function whyNotAlone(facts: DiskFacts): string | undefined {
   if (operator === undefined) return undefined;
   const home = nodeOfVolume(volume, nodes);
   if (home === undefined) return 'it is not bound to a node, so it can move with its pod';
-  if (isUp(nodes.find(({ metadata }) => metadata.name === home))) return `its node ${home} is up`;
+  if (isHomeUp(facts) && !isBackWithoutDisk(facts)) return `its node ${home} is up`;
   if (!podsOf(view, id).every(hasTemplate)) return 'its pod has no StatefulSet or Deployment';
   if (view.spec.recovery.mode !== 'Automatic') return 'spec.recovery.mode is not Automatic';
   if (isUnderWay(view.status.protection?.repair) && view.status.protection?.repair?.safekeeper !== id)
@@ -164,8 +177,24 @@ function whyNotAlone(facts: DiskFacts): string | undefined {
   return operator.heldBy ?? whyTooSoon(facts) ?? whyWidespread(facts, home, Date.parse(outage?.since ?? ''));
 }
 
-function whyTooSoon({ view, claim, decided, nowMs }: DiskFacts): string | undefined {
-  if (decided !== undefined) return undefined;
+/** A machine that was replaced or wiped registers under its old name. A return after the decision voids the decision. */
+function isBackWithoutDisk(facts: DiskFacts): boolean {
+  const { outage, decided } = facts;
+  if (outage?.backSince === undefined || (decided !== undefined && outage.backSince >= decided.decidedAt)) return false;
+  return outage.state !== 'Unknown' || isNewMachine(facts);
+}
+
+function isNewMachine(facts: DiskFacts): boolean {
+  const node = facts.nodes.find(({ metadata }) => metadata.name === homeOf(facts));
+  return (
+    Date.parse(node?.metadata.creationTimestamp ?? '') > Date.parse(facts.volume?.metadata.creationTimestamp ?? '')
+  );
+}
+
+/** Waiting saves no disk that has gone with its machine, as one after another does in the upgrade of a node pool. */
+function whyTooSoon(facts: DiskFacts): string | undefined {
+  const { view, claim, decided, nowMs } = facts;
+  if (decided !== undefined || isHomeGivenUp(facts) || isNewMachine(facts)) return undefined;
   // A command that has stopped halfway is finished.
   const order = view.orderedDisk?.claimUid === claim?.metadata.uid ? undefined : view.orderedDisk;
   const last = [view.status.internal?.newDisk, order].find(
@@ -175,7 +204,10 @@ function whyTooSoon({ view, claim, decided, nowMs }: DiskFacts): string | undefi
 }
 
 function whyWidespread({ nodes }: DiskFacts, home: string, sinceMs: number): string | undefined {
-  const others = nodes.filter(({ metadata }) => metadata.name !== home);
+  // A node that was drained has been switched off on purpose.
+  const others = nodes.filter(
+    (node) => node.metadata.name !== home && (isUp(node) || node.spec?.unschedulable !== true),
+  );
   const down = others.filter((node) => !isUp(node));
   const total = others.length + 1;
   if (2 * (down.length + 1) >= total) return `${down.length + 1} of ${total} nodes are down`;

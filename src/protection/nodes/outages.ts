@@ -11,6 +11,7 @@ import type { ScannedCluster } from '../scanned-cluster.ts';
 import type { WakeUps } from '../wake-ups.ts';
 import { podsOf } from './facts.ts';
 import { type Heard, listenFor } from './signs-of-life.ts';
+import { hasMounted, MOUNT_TIMEOUT_MS, unmountedSinceMs } from './unmounted.ts';
 
 export interface OutagesOptions extends WakeUps {
   readonly client: Pick<KubeClient, 'get'>;
@@ -32,6 +33,7 @@ interface Watch {
 
 const NODE_RECHECK_MS = 5_000;
 const PROBE_INTERVAL_MS = 5_000;
+const POD_STATUS_LAG_MS = 30_000;
 const UNKNOWN = { state: 'Unknown', sinceMs: Number.NaN } as const;
 
 /** Knows where each safekeeper last ran. While one does not serve, it reads that node, and listens for the old process. */
@@ -57,8 +59,9 @@ export class Outages {
       const outage = serving === undefined ? await this.outageAt(place, view, cluster, signal) : undefined;
       const next = pods.find(({ metadata, spec }) => metadata.uid !== place.podUid && spec.nodeName !== undefined);
       const hasMoved = next !== undefined && same === undefined && (outage === undefined || this.isSilent(id));
-      places.push(hasMoved ? placeOf(view, id, next) : place);
-      if (outage !== undefined && !hasMoved) outages.push(outage);
+      const current = hasMoved ? placeOf(view, id, next) : place;
+      places.push(current);
+      if (outage !== undefined && outage.node === current.node) outages.push(outage);
       if (serving !== undefined) this.watches.delete(id);
     }
     for (const id of this.watches.keys()) if (known.every((each) => each.id !== id)) this.watches.delete(id);
@@ -79,10 +82,19 @@ export class Outages {
     const { clock, stop, requestReconcile } = this.options;
     const watch = this.watchAt(place);
     const node = await watch.node.get(undefined, NODE_RECHECK_MS, () => this.readNode(place.node, signal));
-    if (node.state === 'Ready' || node.state === 'Cordoned') delete watch.heard;
+    const pods = podsOf(view, place.safekeeper);
+    const before = view.status.protection?.outages?.find(
+      (each) => each.safekeeper === place.safekeeper && each.node === place.node,
+    );
+    const isRestoring = pods.some(({ metadata }) => cluster.isRestoring(metadata.name, place.safekeeper));
+    const nowMs = clock.wallTimeMs();
+    const isUp = node.state === 'Ready' || (node.state === 'Cordoned' && !pods.some(isUnschedulable));
+    const outage = isUp ? whileUp(place, before, pods, nowMs) : whileDown(place, before, node, nowMs);
+    const hasStarted = isUp && (isRestoring || watch.heard?.kind === 'Alive');
+    if (outage === undefined || outage.state === 'Cordoned') delete watch.heard;
     else if (clock.monotonicMs() >= watch.dueMs) void this.probe(watch, view, cluster, stop).catch(() => undefined);
     else requestReconcile(watch.dueMs - clock.monotonicMs());
-    return outageOf(view, place, node, watch.heard, clock.wallTimeMs());
+    return outage === undefined || hasStarted ? undefined : withSigns(outage, before, watch.heard, nowMs);
   }
 
   private watchAt(place: Place): Watch {
@@ -130,28 +142,48 @@ function placeOf({ spec: { source }, namespace }: ClusterView, safekeeper: numbe
   return { safekeeper, podUid: pod.metadata.uid, node: pod.spec.nodeName, url };
 }
 
-/** Without a clear probe, as after a restart of the operator, what the status says of silence and signs stands. */
-function outageOf(
-  view: ClusterView,
+function isUnschedulable({ status }: Pod): boolean {
+  return status?.conditions?.some((each) => each.type === 'PodScheduled' && each.status === 'False') === true;
+}
+
+function whileDown(
   { safekeeper, node }: Place,
+  before: Outage | undefined,
   { state, sinceMs }: NodeReading,
-  heard: Heard | undefined,
+  nowMs: number,
+) {
+  if (state === 'Ready') return undefined;
+  const noticed = before?.state === state ? before.since : formatTimestamp(nowMs);
+  return { safekeeper, node, state, since: Number.isNaN(sinceMs) ? noticed : formatTimestamp(sinceMs) };
+}
+
+/** A node may be back without its disk, even if it was never seen away. */
+function whileUp(
+  { safekeeper, node }: Place,
+  before: Outage | undefined,
+  pods: readonly Pod[],
   nowMs: number,
 ): Outage | undefined {
-  const isStranded = podsOf(view, safekeeper).some(
-    ({ status }) =>
-      status?.conditions?.some((each) => each.type === 'PodScheduled' && each.status === 'False') === true,
-  );
-  if (state === 'Ready' || (state === 'Cordoned' && !isStranded)) return undefined;
-  const before = view.status.protection?.outages?.find((each) => each.safekeeper === safekeeper && each.node === node);
-  const now = formatTimestamp(nowMs);
-  const noticed = before?.state === state ? before.since : now;
-  const outage = { safekeeper, node, state, since: Number.isNaN(sinceMs) ? noticed : formatTimestamp(sinceMs) };
-  if (state === 'Cordoned') return outage;
+  if (before === undefined || before.state === 'Cordoned') {
+    const sinceMs = pods.map(unmountedSinceMs).find((each) => nowMs - each >= MOUNT_TIMEOUT_MS);
+    if (sinceMs === undefined) return undefined;
+    return { safekeeper, node, state: 'Unknown', since: formatTimestamp(sinceMs), backSince: formatTimestamp(sinceMs) };
+  }
+  const { state, since, backSince = formatTimestamp(nowMs) } = before;
+  const backMs = Date.parse(backSince);
+  // At first the status of a pod is still the one from before the outage.
+  const isOver = nowMs - backMs >= POD_STATUS_LAG_MS && pods.some((pod) => hasMounted(pod, backMs));
+  return isOver ? undefined : { safekeeper, node, state, since, backSince };
+}
+
+/** Without a clear probe, as after a restart of the operator, what the status says of silence and signs stands. */
+function withSigns(outage: Outage, before: Outage | undefined, heard: Heard | undefined, nowMs: number): Outage {
+  if (outage.state === 'Cordoned') return outage;
   if (heard?.kind === 'Alive') return { ...outage, signOfLife: heard.sign };
-  // The node was back while no operator ran.
-  const silentSince = before?.state === state && before.since !== outage.since ? undefined : before?.silentSince;
+  const wasBackUnseen =
+    before?.state === outage.state && before.since !== outage.since && before.backSince === undefined;
+  const silentSince = wasBackUnseen ? undefined : before?.silentSince;
   return heard?.kind === 'Silent'
-    ? { ...outage, silentSince: silentSince ?? now }
+    ? { ...outage, silentSince: silentSince ?? formatTimestamp(nowMs) }
     : { ...outage, silentSince, signOfLife: before?.signOfLife };
 }

@@ -2,33 +2,48 @@ import type { NewDisk } from '../../api/outages.ts';
 import { matchesSelector } from '../../api/pod-selection.ts';
 import { err, ok, type Result } from '../../base/result.ts';
 import type { Claim } from '../../kube/core-objects.ts';
-import { isAccepted, setting } from '../findings/finding.ts';
-import { idOf, memberSetsOf, neededIds } from '../pods/cluster-view.ts';
-import { type Node, nodeOfVolume, type PersistentVolume, zoneOf } from '../pods/nodes.ts';
+import { isAccepted } from '../findings/finding.ts';
+import { type ClusterView, idOf, memberSetsOf, neededIds } from '../pods/cluster-view.ts';
+import { HOSTNAME, isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
+import type { Pod } from '../pods/pod.ts';
 import { amountOf, matchesNode, whyNotOn } from '../pods/scheduling.ts';
 import { type DiskFacts, podsOf } from './facts.ts';
 
-export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones'>;
+export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones' | 'isSpread'>;
 
+export interface NoPlace {
+  readonly why: string;
+  /** The finding that a person may accept instead. */
+  readonly finding?: string;
+}
+
+const NO_PROVISIONER = 'kubernetes.io/no-provisioner';
 const ANYWHERE: Placement = { avoidNodes: [], avoidZones: [] };
 
 /** The node that has the safekeeper's data, or else the last one that ran it. */
 export function homeOf({ view, id, volume, nodes }: DiskFacts): string | undefined {
+  return nodeOfVolume(volume, nodes) ?? lastNodeOf(view, id);
+}
+
+function lastNodeOf(view: ClusterView, id: number): string | undefined {
   const place = view.status.internal?.places?.find(({ safekeeper }) => safekeeper === id);
-  return nodeOfVolume(volume, nodes) ?? podsOf(view, id)[0]?.spec.nodeName ?? place?.node;
+  return podsOf(view, id)[0]?.spec.nodeName ?? place?.node;
 }
 
 /** Where the successor must not go, or why it has nowhere to go. */
-export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement, string> {
+// oxlint-disable-next-line complexity
+export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement, NoPlace> {
   const { view, operator } = facts;
   const fitting = fittingNodes(facts, claim);
-  if (fitting.length === 0) return err('no ready node fits its pod and has a volume for it');
   const placement = crowdedPlaces(facts);
   const isFree = (node: Node) =>
     !placement.avoidNodes.includes(node.metadata.name) && !placement.avoidZones.includes(zoneOf(node) ?? '');
   const isFirstToBind = bindsAtOnce(facts, claim);
   const canSteer = view.spec.protection?.injectRestore === true && !isFirstToBind;
-  if (canSteer && fitting.some(isFree)) return ok(placement);
+  if (canSteer && fitting.some(isFree))
+    return ok(facts.autoscaler === 'Karpenter' ? forAutoscalers(facts, placement) : placement);
+  if (canSteer && mayAwaitNode(facts, claim)) return ok(forAutoscalers(facts, placement));
+  if (fitting.length === 0) return err({ why: 'no ready node fits its pod and has a volume for it. Add a node' });
   const reachable = isFirstToBind ? facts.nodes.filter((node) => hasVolume(facts, claim, node)) : fitting;
   const wrong = reachable.find((node) => !isFree(node) || !fitting.includes(node));
   if (wrong === undefined) return ok(ANYWHERE);
@@ -36,14 +51,49 @@ export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement
   const hasOtherNode = canSteer && fitting.some(({ metadata }) => !placement.avoidNodes.includes(metadata.name));
   const reason = isNodeShared && !hasOtherNode ? 'MajorityOnOneNode' : 'MajorityInOneZone';
   if (operator === undefined && isAccepted(view.spec, { reason })) return ok(ANYWHERE);
-  const acceptedFindings = [...(view.spec.protection?.acceptedFindings ?? []), reason];
-  const accept = operator === undefined ? `, or accept that with ${setting(view, { acceptedFindings })}` : '';
-  if (isFirstToBind)
-    return err(
-      `its new volume may be on node ${wrong.metadata.name}. Use a StorageClass with WaitForFirstConsumer${accept}`,
-    );
   const shared = `its successor could share ${reason === 'MajorityOnOneNode' ? 'a node' : 'a zone'} with another safekeeper`;
-  return err(`${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}${accept}`);
+  const why = isFirstToBind
+    ? `its new volume may be on node ${wrong.metadata.name}. Use a StorageClass with WaitForFirstConsumer`
+    : `${shared}. ${fitting.some(isFree) ? 'Set spec.protection.injectRestore' : 'Add a node'}`;
+  return err({ why, finding: reason });
+}
+
+/** Whether somebody has said that the node with the safekeeper's data does not return. */
+export function isHomeGivenUp(facts: DiskFacts): boolean {
+  const home = homeOf(facts);
+  const { state } = stateOf(facts.nodes.find(({ metadata }) => metadata.name === home));
+  return state === 'Deleted' || state === 'OutOfService';
+}
+
+/**
+ * An autoscaler adds no node for a pod that its claim ties to the old one, so the claim has to go first. Without a sign of an
+ * autoscaler, a disk that may return is worth more. Who accepts a shared node wants one of those that exist.
+ */
+function mayAwaitNode(facts: DiskFacts, claim: Claim): boolean {
+  const { view, next, autoscaler } = facts;
+  const { provisioner = NO_PROVISIONER } = classOf(facts, claim) ?? {};
+  if (next === undefined || provisioner === NO_PROVISIONER || namesItsNode(next)) return false;
+  return (autoscaler !== undefined || isHomeGivenUp(facts)) && !isAccepted(view.spec, { reason: 'MajorityOnOneNode' });
+}
+
+function namesItsNode({ spec }: Pod): boolean {
+  const terms = spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms;
+  const isNamed = terms?.every(({ matchExpressions = [], matchFields = [] }) =>
+    [...matchExpressions.filter(({ key }) => key === HOSTNAME), ...matchFields].some(
+      ({ operator }) => operator === 'In',
+    ),
+  );
+  return isNamed === true || (spec.nodeName ?? spec.nodeSelector?.[HOSTNAME]) !== undefined;
+}
+
+/** Karpenter ignores a pod that names nodes. A spread constraint names none, but sees only the safekeepers that have pods. */
+function forAutoscalers(facts: DiskFacts, placement: Placement): Placement {
+  const { view, id, nodes } = facts;
+  const taken = view.pods.filter((pod) => idOf(view, pod) !== id).map(({ spec }) => spec.nodeName);
+  const isAlike = nodes
+    .filter(isUp)
+    .every(({ metadata: { name } }) => placement.avoidNodes.includes(name) === taken.includes(name));
+  return isAlike ? { ...placement, isSpread: true } : placement;
 }
 
 function fittingNodes(facts: DiskFacts, claim: Claim): Node[] {
@@ -61,11 +111,9 @@ function crowdedPlaces(facts: DiskFacts): Placement {
   const { view, id, nodes } = facts;
   const home = homeOf(facts);
   const zoneOfNode = (name: string | undefined) => zoneOf(nodes.find(({ metadata }) => metadata.name === name));
-  const others = view.pods.flatMap((pod) => {
-    const [other, node] = [idOf(view, pod), pod.spec.nodeName];
-    return other === undefined || other === id || node === undefined || !neededIds(view).includes(other)
-      ? []
-      : { id: other, node, zone: zoneOfNode(node) };
+  const others = neededIds(view).flatMap((other) => {
+    const node = lastNodeOf(view, other);
+    return other === id || node === undefined ? [] : { id: other, node, zone: zoneOfNode(node) };
   });
   const sets = memberSetsOf(view).filter((members) => members.includes(id));
   // Where the members are not known, any two safekeepers may be two of a timeline's three.
@@ -95,13 +143,12 @@ function bindsAtOnce(facts: DiskFacts, claim: Claim): boolean {
 
 /** Whether a provisioner has enough free space is not known. */
 function hasVolume(facts: DiskFacts, claim: Claim, node: Node): boolean {
-  const { provisioner = 'kubernetes.io/no-provisioner', allowedTopologies = [] } = classOf(facts, claim) ?? {};
+  const { provisioner = NO_PROVISIONER, allowedTopologies = [] } = classOf(facts, claim) ?? {};
   const nodeSelectorTerms = allowedTopologies.map(({ matchLabelExpressions = [] }) => ({
     matchExpressions: matchLabelExpressions.map((each) => ({ ...each, operator: 'In' })),
   }));
   const isProvisioned =
-    provisioner !== 'kubernetes.io/no-provisioner' &&
-    (nodeSelectorTerms.length === 0 || matchesNode({ nodeSelectorTerms }, node));
+    provisioner !== NO_PROVISIONER && (nodeSelectorTerms.length === 0 || matchesNode({ nodeSelectorTerms }, node));
   return (
     isProvisioned ||
     facts.volumes.some((each) => isAvailableFor(each, claim) && matchesNode(each.spec?.nodeAffinity?.required, node))

@@ -1,6 +1,9 @@
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import type { Finding } from '../../api/protection.ts';
 import type { Evidence } from '../findings/evidence.ts';
+import type { ClusterView } from '../pods/cluster-view.ts';
+import { findRestore } from '../pods/layout.ts';
+import type { Pod } from '../pods/pod.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
@@ -20,6 +23,14 @@ const OF_SUCCESSORS: ReadonlySet<string> = new Set([
 /** What the operator has reported against any pod's successor. */
 export function doubtAboutSuccessor({ protection }: SafekeeperClusterStatus): Finding | undefined {
   return protection?.findings.find(({ reason }) => OF_SUCCESSORS.has(reason));
+}
+
+/** The command goes by the cluster's findings. */
+export function whyCommandDoubts({ spec, status }: ClusterView, next: Pod | undefined): string | undefined {
+  if (next !== undefined && findRestore(next) === undefined && spec.protection?.injectRestore !== true)
+    return `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`;
+  const doubt = doubtAboutSuccessor(status);
+  return doubt?.message.concat(' ', doubt.fix);
 }
 
 /** The operator itself needs a dry run. Between two pods of a StatefulSet that of any workload has to do. */

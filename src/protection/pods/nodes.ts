@@ -13,6 +13,7 @@ export const VOLUMES: ResourceType<PersistentVolume> = {
   namespaced: false,
 };
 
+export const HOSTNAME = 'kubernetes.io/hostname';
 export const ZONE = 'topology.kubernetes.io/zone';
 const OUT_OF_SERVICE = 'node.kubernetes.io/out-of-service';
 /** Kubernetes' own keys, and those of drivers such as topology.topolvm.io/node and openebs.io/nodename. */

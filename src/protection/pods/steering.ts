@@ -1,23 +1,31 @@
 import type { NewDisk } from '../../api/outages.ts';
+import type { LabelSelector } from '../../api/pod-selection.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { findRestore } from './layout.ts';
-import { ZONE } from './nodes.ts';
+import { HOSTNAME, ZONE } from './nodes.ts';
 import type { Pod } from './pod.ts';
 
 // The first node of a pod with a new local volume is its last. A preferred anti-affinity would let it join another safekeeper.
 
-/** `repair` does not wait for the successor, so its decision ends by itself. */
+/** `repair` does not wait for the successor, so its decision ends by itself, unless that pod still has no node. */
 const ORDER_LIFETIME_MS = 10 * 60_000;
+/** With fewer nodes than `minDomains` the skew counts from zero, so a node takes one pod. An anti-affinity would also repel the others. */
+const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 
 /** The decisions of the operator and of a person that still have steps left, or may. */
 export function disksUnderWay({ status, orderedDisk: order }: ClusterView, nowMs: number): NewDisk[] {
   const isRecent = Math.abs(nowMs - Date.parse(order?.decidedAt ?? '')) < ORDER_LIFETIME_MS;
+  const isAwaited = status.protection?.outages?.some(
+    ({ safekeeper, since, remedy }) =>
+      safekeeper === order?.safekeeper && since <= order.decidedAt && (remedy === 'Wait' || remedy === 'AddNode'),
+  );
   const own = status.internal?.newDisk;
   const isOverruled = own?.safekeeper === order?.safekeeper && (order?.decidedAt ?? '') >= (own?.decidedAt ?? '');
-  return [isRecent ? order : undefined, isOverruled || own?.isOver === true ? undefined : own].flatMap(
-    (each) => each ?? [],
-  );
+  return [
+    isRecent || isAwaited === true ? order : undefined,
+    isOverruled || own?.isOver === true ? undefined : own,
+  ].flatMap((each) => each ?? []);
 }
 
 export function usesClaim({ spec }: Pod, name: string): boolean {
@@ -27,14 +35,15 @@ export function usesClaim({ spec }: Pod, name: string): boolean {
 /** Whether the pod may get the empty volume. */
 export function isFitSuccessor(pod: Pod, disk: NewDisk): boolean {
   const isSteered = semanticEqual(steered(pod, disk).spec.affinity, pod.spec.affinity);
-  return pod.metadata.uid !== disk.podUid && findRestore(pod) !== undefined && isSteered;
+  const isSpread = disk.isSpread !== true || pod.spec.topologySpreadConstraints?.some(spreadsOverNodes) === true;
+  return pod.metadata.uid !== disk.podUid && findRestore(pod) !== undefined && isSteered && isSpread;
 }
 
-/** Whether a pod that misses the webhook now would start on an empty volume. */
-export function awaitsSuccessor(view: ClusterView, nowMs: number): boolean {
-  return disksUnderWay(view, nowMs).some(
-    (disk) => !view.pods.some((pod) => usesClaim(pod, disk.claim) && isFitSuccessor(pod, disk)),
-  );
+/** The claims on which a pod that misses the webhook now would start empty. */
+export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
+  const isSettled = (disk: NewDisk) =>
+    view.pods.some((pod) => usesClaim(pod, disk.claim) && isFitSuccessor(pod, disk) && pod.spec.nodeName !== undefined);
+  return disksUnderWay(view, nowMs).flatMap((disk) => (isSettled(disk) ? [] : disk.claim));
 }
 
 /** The decisions by which the pod may get an empty volume. */
@@ -43,13 +52,26 @@ export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] 
 }
 
 /** JSON Patch for a pod that is being created. */
-export function steeringPatch(pod: Pod, disks: readonly NewDisk[]): object[] {
+export function steeringPatch(pod: Pod, disks: readonly NewDisk[], labelSelector: LabelSelector): object[] {
   const next = disks.reduce(steered, pod);
-  return next === pod ? [] : [{ op: 'add', path: '/spec/affinity', value: next.spec.affinity }];
+  // A pod may have only one such constraint.
+  const kept = pod.spec.topologySpreadConstraints?.filter((each) => !spreadsOverNodes(each)) ?? [];
+  const constraints = [...kept, { ...ONE_A_NODE, labelSelector }];
+  return [
+    ...(next === pod ? [] : [{ op: 'add', path: '/spec/affinity', value: next.spec.affinity }]),
+    ...(disks.some(({ isSpread }) => isSpread === true)
+      ? [{ op: 'add', path: '/spec/topologySpreadConstraints', value: constraints }]
+      : []),
+  ];
+}
+
+function spreadsOverNodes(constraint: Pick<typeof ONE_A_NODE, 'topologyKey' | 'whenUnsatisfiable'>): boolean {
+  return constraint.topologyKey === HOSTNAME && constraint.whenUnsatisfiable === ONE_A_NODE.whenUnsatisfiable;
 }
 
 /** Terms are alternatives, so each gets all requirements. One for a field takes a single value. */
-function steered(pod: Pod, { avoidNodes, avoidZones }: Pick<NewDisk, 'avoidNodes' | 'avoidZones'>): Pod {
+function steered(pod: Pod, disk: NewDisk): Pod {
+  const [avoidNodes, avoidZones] = [disk.isSpread === true ? [] : disk.avoidNodes, disk.avoidZones];
   if (avoidNodes.length + avoidZones.length === 0) return pod;
   const { affinity } = pod.spec;
   const terms = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [{}];

@@ -17,32 +17,40 @@ interface Reference {
 /** Kubernetes creates it again by itself. */
 const ROOT_CA = 'kube-root-ca.crt';
 
+export async function findMissingReference(client: Pick<KubeClient, 'get'>, pod: Pod, signal: AbortSignal) {
+  return (await readReferences(client, pod, signal)).missingReference;
+}
+
 /**
  * The first ConfigMap, Secret or key that the kubelet needs to start the pod, and would not find. A running pod does not notice
- * that one is gone. What may not be read is taken to be there.
+ * that one is gone.
  */
-export async function findMissingReference(
+export async function readReferences(
   client: Pick<KubeClient, 'get'>,
   { metadata: { namespace = '' }, spec }: Pod,
   signal: AbortSignal,
-): Promise<string | undefined> {
+): Promise<Record<'missingReference' | 'unreadReference', string | undefined>> {
   const containers = [...(spec.initContainers ?? []), ...spec.containers];
   // The kubelet leaves out a volume that no container mounts.
   const isMounted = ({ name }: Volume) =>
     containers.some(({ volumeMounts = [] }) => volumeMounts.some((mount) => mount.name === name));
   const references = [...(spec.volumes ?? []).filter(isMounted).flatMap(ofVolume), ...containers.flatMap(ofVariables)];
   const read = new Map<string, Keyed | 'Missing' | undefined>();
+  const result = (missingReference?: string) => ({
+    missingReference,
+    unreadReference: [...read.keys()].find((what) => read.get(what) === undefined),
+  });
   for (const { type, name = '', optional, key, items = [] } of references) {
     if (optional === true || name === '' || name === ROOT_CA) continue;
     const what = `${type.kind} ${name}`;
     if (!read.has(what)) read.set(what, await getIfPossible(client, type, { namespace, name }, signal));
     const object = read.get(what);
-    if (object === 'Missing') return what;
+    if (object === 'Missing') return result(what);
     const keys = key === undefined ? items.map((item) => item.key) : [key];
     const lacking = keys.find((each) => !Object.hasOwn({ ...object?.data, ...object?.binaryData }, each));
-    if (object !== undefined && lacking !== undefined) return `the key ${lacking} of ${what}`;
+    if (object !== undefined && lacking !== undefined) return result(`the key ${lacking} of ${what}`);
   }
-  return undefined;
+  return result();
 }
 
 function ofVolume({ configMap, secret, projected }: Volume): Reference[] {

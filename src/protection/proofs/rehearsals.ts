@@ -12,7 +12,7 @@ import type { OperatorImage } from '../webhook/registration.ts';
 import { type AskerOptions, discountAsker } from './asker.ts';
 import { type Admission, dryRun, dryRunInjection } from './dry-run.ts';
 import { findMissingPullSecret } from './image.ts';
-import { findMissingReference } from './references.ts';
+import { readReferences } from './references.ts';
 
 /** The pod that a workload would get now, and what would become of it. */
 export interface Rehearsal {
@@ -26,6 +26,8 @@ export interface Rehearsal {
   readonly missingPullSecret?: string | undefined;
   /** A ConfigMap, Secret or key without which it would not start. */
   readonly missingReference?: string | undefined;
+  /** One that the operator may not read. */
+  readonly unreadReference?: string | undefined;
 }
 
 export interface RehearsalsOptions extends AskerOptions, WakeUps {
@@ -57,6 +59,14 @@ export function rehearsalOf(
   pod: Pod,
 ): Rehearsal | undefined {
   return rehearsals?.find(({ of }) => of === rehearsalName(pod, owners));
+}
+
+/** The operator's image as the next pods get it: a webhook of others may point it at a mirror. */
+export function admittedImage(rehearsals: readonly Rehearsal[], image: string): string {
+  const admitted = rehearsals.flatMap(({ restore, admission }) =>
+    restore === 'Webhook' && admission?.kind === 'Admitted' ? (admission.pod ?? []) : [],
+  );
+  return admitted.map(findRestore)[0]?.image ?? image;
 }
 
 /** For each workload, without asking the API server. */
@@ -159,18 +169,20 @@ export class Rehearsals {
       await (isInjected ? dryRunInjection : dryRun)(client, next, stop, replacedBy(view, next)),
       stop,
     );
-    const missingReference = await findMissingReference(client, next, stop);
-    if (!isInjected) return { admission, missingReference };
+    const references = await readReferences(client, next, stop);
+    if (!isInjected) return { admission, ...references };
     // Only the admitted pod shows the secrets of its service account.
     const admitted = (admission.kind === 'Admitted' ? admission.pod : undefined) ?? next;
     // A pod without any secret shows that the image needs none.
     const isProven = pods.some(
-      (pod) => hasPulled(pod, operator.image) && (pod.spec.imagePullSecrets ?? []).length === 0,
+      (pod) =>
+        hasPulled(pod, findRestore(admitted)?.image ?? operator.image) &&
+        (pod.spec.imagePullSecrets ?? []).length === 0,
     );
     const named = spec.protection?.imagePullSecrets;
     const missingPullSecret = isProven
       ? undefined
       : await findMissingPullSecret(client, operator, admitted, named, stop);
-    return { admission, missingReference, missingPullSecret };
+    return { admission, ...references, missingPullSecret };
   }
 }

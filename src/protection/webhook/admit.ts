@@ -1,5 +1,5 @@
 import { podMarks } from '../../api/protection.ts';
-import { matchesSelector } from '../../api/pod-selection.ts';
+import { type LabelSelector, matchesSelector } from '../../api/pod-selection.ts';
 import { type ClusterView, idOf, isWithheldFrom } from '../pods/cluster-view.ts';
 import { withoutSpentDecisions } from '../pods/identities.ts';
 import { findRestore, readsRoster } from '../pods/layout.ts';
@@ -49,7 +49,7 @@ export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = fal
   if (order === 'Skip') return UNCHANGED;
   if (order === 'Echo') return { patch: [], refusal: ECHO };
   const newDisks = isDryRun ? [] : disksFor(view, pod, nowMs);
-  const steering = steeringPatch(pod, newDisks);
+  const steering = steeringPatch(pod, newDisks, source.pods.selector as LabelSelector);
   const value = { ...annotations, [podMarks.roster]: JSON.stringify(rosterFor(view, source.pods, pod)) };
   const marks = [
     { op: 'add', path: '/metadata/annotations', value },

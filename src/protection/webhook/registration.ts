@@ -28,13 +28,19 @@ export interface OperatorImage {
 type Configuration = BuiltIn<V1MutatingWebhookConfiguration>;
 
 type Client = Pick<KubeClient, 'get' | 'replace'>;
-type Injection = Pick<ProtectionSettings, 'failurePolicy'> & { readonly selector: PodSelector };
+type Injection = Pick<ProtectionSettings, 'failurePolicy'> & {
+  readonly selector: PodSelector;
+  /** No pod with one of these claims is created without the webhook. */
+  readonly emptyClaims?: readonly string[];
+};
 /** What the API server shall ask about a cluster's pods. */
 export interface WebhookEntries {
   readonly inject?: Injection | undefined;
   readonly evict?: boolean;
+  /** None of these pods is evicted without the webhook. */
+  readonly heldPods?: readonly string[];
 }
-export type Route = keyof WebhookEntries;
+export type Route = 'inject' | 'evict';
 type ClusterName = Required<ObjectName>;
 
 export const WEBHOOK_TIMEOUT_SECONDS = 5;
@@ -69,12 +75,14 @@ export async function register(
   client: Client,
   endpoint: WebhookEndpoint,
   cluster: ClusterName,
-  { inject, evict = false }: WebhookEntries,
+  { inject, evict = false, heldPods = [] }: WebhookEntries,
   signal: AbortSignal,
 ): Promise<void> {
   const entries = [
-    ...(inject === undefined ? [] : [injectionEntry(endpoint, cluster, inject)]),
-    ...(evict ? [evictionEntry(endpoint, cluster)] : []),
+    ...(inject === undefined
+      ? []
+      : failingFor(injectionEntry(endpoint, cluster, inject), inject.emptyClaims ?? [], usesClaimIn)),
+    ...(evict ? failingFor(evictionEntry(endpoint, cluster), heldPods, (list) => `request.name in ${list}`) : []),
   ];
   const configuration = await client.get(CONFIGURATIONS, { name: endpoint.service.name }, signal);
   const { webhooks = [] } = configuration;
@@ -85,6 +93,29 @@ export async function register(
   if (semanticEqual(present.map(comparable), entries.map(comparable))) return;
   const changed = [...webhooks.filter((each) => !present.includes(each)), ...entries];
   await client.replace(CONFIGURATIONS, { ...configuration, webhooks: changed }, signal);
+}
+
+/** Splits off an entry with `Fail` for the requests about `names`, so that the operator's absence blocks no others. */
+function failingFor<Entry extends { name: string; failurePolicy: string }>(
+  entry: Entry,
+  names: readonly string[],
+  conditionFor: (list: string) => string,
+): Entry[] {
+  if (names.length === 0 || entry.failurePolicy === 'Fail') return [entry];
+  const expression = conditionFor(JSON.stringify(names));
+  return [
+    { ...entry, matchConditions: [{ name: 'others', expression: `!(${expression})` }] },
+    {
+      ...entry,
+      name: entry.name.replace(/safekeeper\.dev$/, 'safekeeper-required.$&'),
+      failurePolicy: 'Fail',
+      matchConditions: [{ name: 'named', expression }],
+    },
+  ];
+}
+
+function usesClaimIn(list: string): string {
+  return `has(object.spec.volumes) && object.spec.volumes.exists(v, has(v.persistentVolumeClaim) && v.persistentVolumeClaim.claimName in ${list})`;
 }
 
 function entryFor(endpoint: WebhookEndpoint, route: Route, cluster: ClusterName, resource: string) {
@@ -121,7 +152,7 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
   };
 }
 
-/** An eviction does not have its pod's labels, so all of the namespace come here. With `Fail` a drain would abort, not wait. */
+/** An eviction does not have its pod's labels, so all of the namespace come here. */
 function evictionEntry(endpoint: WebhookEndpoint, cluster: ClusterName) {
   return {
     ...entryFor(endpoint, 'evict', cluster, 'pods/eviction'),

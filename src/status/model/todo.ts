@@ -27,10 +27,14 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const decisions = [...clusterSteps(facts, context), ...timelineSteps(facts, context)];
   const notes = [
     ...rescue,
-    ...outages.map(({ text, command }) => ({
-      text,
-      ...(command === undefined ? {} : { command: commandFor(cluster, command, context) }),
-    })),
+    ...outages.map(({ text, action }) =>
+      action === undefined
+        ? { text: `${text}.` }
+        : {
+            text: `${text}:`,
+            command: commandFor(cluster, action, context),
+          },
+    ),
     ...bringBackSteps(cluster, away, context),
     ...restoreSteps(facts, context),
     ...decisions,

@@ -4,16 +4,20 @@ import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+/** neon.safekeeper_connect_timeout */
+const TIMEOUT_MS = 10_000;
 const members = process.argv[2].split(',').map((address) => ({ address, row: 0, socket: undefined }));
 let row = 0;
 
 async function stream(member) {
   const [host, port] = member.address.split(':');
   for (; ; await sleep(1_000)) {
-    const socket = connect({ host, port, timeout: 5_000 }, () => (member.socket = socket).write(`${row}\n`));
-    socket.on('timeout', () => socket.connecting && socket.destroy());
+    const socket = connect({ host, port }, () => (member.socket = socket).write(`${row}\n`));
+    // A dead machine closes no socket, and writing to one counts as activity. So only a response delays the timeout.
+    const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS);
     createInterface(socket)
       .on('line', (line) => (member.row = Number(line)))
+      .on('line', () => timer.refresh())
       .on('error', () => undefined);
     await new Promise((resolve) => socket.on('close', resolve));
     member.socket = undefined;

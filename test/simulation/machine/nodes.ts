@@ -1,7 +1,9 @@
+import { annotations } from '../../../src/api/names.ts';
+import { parseNewDisk } from '../../../src/api/outages.ts';
 import { formatTimestamp } from '../../../src/base/clock.ts';
 import type { Claim } from '../../../src/kube/core-objects.ts';
 import { findRestore } from '../../../src/protection/pods/layout.ts';
-import type { Node, PersistentVolume } from '../../../src/protection/pods/nodes.ts';
+import { type Node, nodeOfVolume, type PersistentVolume } from '../../../src/protection/pods/nodes.ts';
 import { isReady, isTerminating, type Pod } from '../../../src/protection/pods/pod.ts';
 import { nodeNamed, volumeOn } from '../../support/protection/nodes.ts';
 import type { Disk, Safekeeper } from '../neon/safekeeper.ts';
@@ -17,6 +19,7 @@ export type Fault = (typeof FAULTS)[number];
 const PARTITIONS = { Off: 'All', CutFromApi: 'None', CutFromOperator: 'Http', CutFromAll: 'All' } as const;
 /** As measured on Kubernetes 1.34. */
 const [NOT_READY_S, EVICTION_S, COLLECTION_S] = [45, 300, 70];
+const SCALE_UP_S = 150;
 const [CLAIMS, VOLUMES] = ['persistentvolumeclaims', 'persistentvolumes'];
 const OBJECT_PATH = /\/(pods|persistentvolumeclaims)\/safekeeper-(\d+)(\/eviction)?$/;
 
@@ -39,6 +42,7 @@ export class Nodes {
   private readonly faults = new Map<string, { readonly fault: Fault; readonly atS: number }>();
   private readonly deletedAtS = new Map<string, number>();
   private readonly disks = new Map<string, Disk>();
+  private readonly unmountable = new Set<string>();
   /** Where each safekeeper's process or `restore` runs, whether or not Kubernetes still has its pod. */
   private readonly hosts = new Map<Safekeeper, string>();
 
@@ -86,6 +90,30 @@ export class Nodes {
     this.world.kubernetes.silentNodes.delete(node);
     this.world.kubernetes.put('nodes', { ...nodeNamed(node) });
     for (const safekeeper of this.guestsOf(node)) safekeeper.partition = 'None';
+  }
+
+  add(node: string): void {
+    this.world.kubernetes.put('nodes', { ...nodeNamed(node) });
+  }
+
+  /** Another machine takes the name. Its kubelet cannot mount the volumes of the old one. */
+  bringBackEmpty(node: string): void {
+    for (const volume of this.world.kubernetes.list(VOLUMES))
+      if (nodeOfVolume(volume, []) === node) this.unmountable.add(volume.metadata.name);
+    this.bringBack(node);
+  }
+
+  /** Adds a node for a pod that only lacks one. Like Karpenter, it ignores a pod that names nodes. */
+  startAutoscaler(): void {
+    const isHelped = (safekeeper: Safekeeper) => {
+      const [spec, claim] = [this.podOf(safekeeper)?.spec, this.claimOf(safekeeper)];
+      return spec && claim && !spec.nodeName && !claim.spec.volumeName && !JSON.stringify(spec).includes('matchFields');
+    };
+    let count = 0;
+    this.world.time.every(
+      SCALE_UP_S * 1_000,
+      () => this.world.inService.some(isHelped) && this.add(`added-${++count}`),
+    );
   }
 
   /** `kubectl delete node`, which stops nothing. */
@@ -165,6 +193,10 @@ export class Nodes {
     const isWritten = world.neon.liveTimelines.some(({ compute }) => compute?.connections.has(id));
     if (process !== undefined && (partition === 'None' || isWritten))
       this.violations.push(`the claim of safekeeper ${id} was deleted while it served`);
+    const order = parseNewDisk(
+      world.kubernetes.list('safekeeperclusters')[0]?.metadata.annotations?.[annotations.newDisk],
+    );
+    if (order?.acceptsLoss && order.claimUid === this.claimOf(safekeeper)?.metadata.uid) return;
     for (const other of world.inService.filter((each) => each !== safekeeper))
       if (this.lacksWal(other))
         this.violations.push(`the claim of safekeeper ${id} was deleted while ${other.id} lacked WAL`);
@@ -198,7 +230,9 @@ export class Nodes {
     const downS = this.nowS - (this.faults.get(node)?.atS ?? Infinity);
     if (downS >= NOT_READY_S && pod?.status?.conditions?.[0]?.status === 'True')
       kubernetes.patch('pods', name, { status: { conditions: [{ type: 'Ready', status: 'False' }] } });
-    if (downS >= NOT_READY_S + EVICTION_S) this.terminate('pods', name);
+    const toleration = pod?.spec.tolerations?.find(({ key }) => key === 'node.kubernetes.io/unreachable');
+    if (downS >= NOT_READY_S + (toleration ? (toleration.tolerationSeconds ?? Infinity) : EVICTION_S))
+      this.terminate('pods', name);
     if (this.nowS - (this.deletedAtS.get(node) ?? Infinity) >= COLLECTION_S) kubernetes.delete('pods', name);
   }
 
@@ -213,7 +247,9 @@ export class Nodes {
     if (pod === undefined || node === undefined || this.faults.has(node)) return;
     if (pod.metadata.deletionTimestamp) return void world.kubernetes.delete('pods', nameOf(safekeeper));
     if (pod.status?.phase !== 'Pending' && (safekeeper.process ?? safekeeper.initContainer)) return;
-    const disk = this.disks.get(this.claimOf(safekeeper)!.spec.volumeName!)!;
+    const volume = this.claimOf(safekeeper)!.spec.volumeName!;
+    if (this.unmountable.has(volume)) return;
+    const disk = this.disks.get(volume)!;
     if (disk !== safekeeper.disk) this.judgeSuccessor(safekeeper, pod, node);
     world.kubernetes.patch('pods', nameOf(safekeeper), { status: { phase: 'Pending' } });
     this.hosts.set(safekeeper, node);
@@ -244,6 +280,8 @@ export class Nodes {
     const home = this.volumeOf(claim)?.spec?.nodeAffinity?.required?.nodeSelectorTerms[0]?.matchExpressions?.[0];
     const required = pod.spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
     const excluded = required?.nodeSelectorTerms[0]?.matchFields?.flatMap(({ values = [] }) => values) ?? [];
+    if (pod.spec.topologySpreadConstraints)
+      excluded.push(...this.world.inService.flatMap((other) => this.podOf(other)?.spec.nodeName ?? []));
     const [nodeName] = this.names
       .filter((node) => this.isUp(node) && !this.isCordoned(node))
       .filter((node) => !excluded.includes(node) && home?.values?.includes(node) !== false)
@@ -258,7 +296,7 @@ export class Nodes {
     const { kubernetes, protection, operator } = this.world;
     if (this.claimOf(safekeeper) === undefined && this.createsClaims) this.createClaim(safekeeper);
     if (this.podOf(safekeeper) !== undefined || this.waitsForEarlierPod(safekeeper)) return;
-    const isClosed = JSON.stringify(kubernetes.list('mutatingwebhookconfigurations')).includes('"Fail"');
+    const isClosed = protection!.needsWebhook('inject', nameOf(safekeeper));
     const isRefused = isClosed && (!operator.isRunning || protection!.obstacles.blocksWebhook);
     if (isRefused) return;
     if (this.createsClaims && this.claimOf(safekeeper)?.metadata.deletionTimestamp) return;

@@ -1,3 +1,4 @@
+import type { V1MutatingWebhookConfiguration } from '@kubernetes/client-node';
 import jsonPatch, { type Operation } from 'fast-json-patch';
 import { clusterSpecSchema } from '../../../src/api/cluster-spec.ts';
 import { annotations } from '../../../src/api/names.ts';
@@ -136,6 +137,19 @@ export class Protection {
     };
   }
 
+  /** Whether an entry with `Fail` matches the pod, whose claim has the same name. */
+  needsWebhook(route: Route, pod: string): boolean {
+    const [{ webhooks = [] } = {}] = this.world.kubernetes.list(
+      'mutatingwebhookconfigurations',
+    ) as V1MutatingWebhookConfiguration[];
+    return webhooks.some(
+      ({ clientConfig, failurePolicy, matchConditions = [] }) =>
+        failurePolicy === 'Fail' &&
+        clientConfig.service?.path?.startsWith(`/${route}/`) &&
+        matchConditions.every(({ expression }) => expression.includes(`"${pod}"`)),
+    );
+  }
+
   /** An eviction that passes the webhook first. */
   async drain(safekeeper: Safekeeper, keepsDisk = true): Promise<boolean> {
     const { kubernetes, time } = this.world;
@@ -147,6 +161,7 @@ export class Protection {
       return JSON.parse(text);
     };
     const eviction = { pod: `safekeeper-${safekeeper.id}`, isDryRun: false, nowMs: time.wallMs };
+    if (view === undefined && this.needsWebhook('evict', eviction.pod)) return false;
     const objection = view && (await reviewEviction({ mergePatch }, view, eviction, new AbortController().signal));
     return objection === undefined && this.evict(safekeeper, keepsDisk);
   }

@@ -1,0 +1,83 @@
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { KubeApiError } from '../../kube/api-error.ts';
+import { unlessForbidden } from '../api-calls.ts';
+import type { Evidence } from '../findings/evidence.ts';
+import { nodeOfVolume } from '../pods/nodes.ts';
+import { isReady, isTerminating, ordinalOf, type Pod, PODS } from '../pods/pod.ts';
+import { awaitedBefore } from '../pods/workloads.ts';
+import { Recent, SLOW_RECHECK_MS } from '../recent.ts';
+import type { WakeUps } from '../wake-ups.ts';
+import { claimNameOf, readDisk } from './facts.ts';
+
+// Kubernetes evicts the pods of a node that has been down for five minutes. An `OrderedReady` StatefulSet creates such a pod again
+// only when all earlier ones are ready, so a node that returns would not start its intact safekeeper while another is still down.
+
+const TAINTS = ['node.kubernetes.io/not-ready', 'node.kubernetes.io/unreachable'];
+
+export interface PodKeeperOptions extends WakeUps {
+  readonly client: Pick<KubeClient, 'get' | 'list' | 'mergePatch'>;
+}
+
+/** Lets pods tolerate a dead node for ever, where their eviction could not move them. It acts beforehand: the operator may die too. */
+export class PodKeeper {
+  private readonly client: PodKeeperOptions['client'];
+  private readonly local: Recent<boolean[]>;
+
+  constructor(options: PodKeeperOptions) {
+    this.client = options.client;
+    this.local = new Recent(options);
+  }
+
+  async keep(evidence: Evidence, signal: AbortSignal): Promise<void> {
+    const { namespace, owners } = evidence;
+    const pods = evidence.pods.filter((pod) => isAtRisk(evidence, pod));
+    const isLocal = async (pod: Pod) => {
+      const disk = await unlessForbidden(readDisk(this.client, namespace, claimNameOf(evidence, pod), signal));
+      return nodeOfVolume(disk?.volume, []) !== undefined;
+    };
+    const input = pods.map((pod) => [pod.metadata.uid, isReady(pod)]);
+    const areLocal = await this.local.get(input, SLOW_RECHECK_MS, () => Promise.all(pods.map(isLocal)));
+    const down = evidence.status.protection?.outages?.map(({ node }) => node) ?? [];
+    const isBlocked = (pod: Pod) =>
+      down.includes(pod.spec.nodeName) && awaitedBefore(pod, evidence.pods, owners.get(pod)?.workload) !== undefined;
+    for (const [index, pod] of pods.entries())
+      if (areLocal[index] === true || isBlocked(pod)) await this.tolerate(pod, signal);
+  }
+
+  /** A pod may get more tolerations, and other times for those that it has. */
+  private async tolerate({ metadata, spec }: Pod, signal: AbortSignal): Promise<void> {
+    const own = spec.tolerations ?? [];
+    const tolerations = [
+      ...own.map((each) =>
+        TAINTS.some((key) => covers(each, key)) ? { ...each, tolerationSeconds: undefined } : each,
+      ),
+      ...TAINTS.filter((key) => !own.some((each) => covers(each, key))).map((key) => ({
+        key,
+        operator: 'Exists',
+        effect: 'NoExecute',
+      })),
+    ];
+    const patch = { metadata: { resourceVersion: metadata.resourceVersion }, spec: { tolerations } };
+    await this.client.mergePatch(PODS, metadata, patch, signal).catch((error: unknown) => {
+      // The change that was faster causes another reconcile.
+      if (!(error instanceof KubeApiError && [404, 409].includes(error.code))) throw error;
+    });
+  }
+}
+
+function isAtRisk({ owners }: Evidence, pod: Pod): boolean {
+  const { podManagementPolicy, ordinals } = owners.get(pod)?.workload.spec ?? {};
+  const isLater = podManagementPolicy === 'OrderedReady' && ordinalOf(pod) > (ordinals?.start ?? 0);
+  const stays = (key: string) => {
+    const first = pod.spec.tolerations?.find((each) => covers(each, key));
+    return first !== undefined && first.tolerationSeconds === undefined;
+  };
+  return isLater && pod.spec.nodeName !== undefined && !isTerminating(pod) && !TAINTS.every(stays);
+}
+
+function covers(
+  { key = '', effect = '' }: { readonly key?: string; readonly effect?: string },
+  taint: string,
+): boolean {
+  return ['', taint].includes(key) && ['', 'NoExecute'].includes(effect);
+}

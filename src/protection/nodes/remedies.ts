@@ -1,0 +1,132 @@
+import { cut } from '../../api/bounds.ts';
+import type { Outage } from '../../api/outages.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
+import { absentIds } from '../disruptions/may-go.ts';
+import type { Evidence } from '../findings/evidence.ts';
+import { restoreState } from '../pods/layout.ts';
+import { nodeOfVolume } from '../pods/nodes.ts';
+import { isReady, readinessChangedAtMs } from '../pods/pod.ts';
+import { awaitedBefore } from '../pods/workloads.ts';
+import { claimNameOf, type DiskFacts, earlierDisk, podsOf, startableSinceMs, type Surroundings } from './facts.ts';
+import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
+import { doubtAboutSuccessor, whyCommandDoubts } from './successor-problem.ts';
+import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
+
+// What a person should do about an outage. `repair --new-disk` is advised only where its own plan would not refuse.
+
+/** The parts that the operator may not read are undefined, as the surroundings are without `replaceVolumesAfter`. */
+export interface OutageFacts {
+  readonly outage: Outage;
+  readonly disk: Pick<DiskFacts, 'claim' | 'volume'> | undefined;
+  readonly surroundings: Surroundings | undefined;
+}
+
+type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt'>;
+
+/** A pod is scheduled within this time, and a compute finds a safekeeper that is back. */
+const SETTLING_MS = 60_000;
+
+/** Disks are given up one at a time, because each that returns may end the loss. */
+export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outage[] {
+  const mayGiveUp = isDeadlocked(view, all);
+  const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, mayGiveUp) }));
+  const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
+  const isCreatedAtOnce = ({ safekeeper }: Outage) =>
+    podsOf(view, safekeeper).every(
+      (pod) => awaitedBefore(pod, view.pods, view.owners.get(pod)?.workload) === undefined,
+    );
+  const first = offered.find(isCreatedAtOnce) ?? offered[0];
+  return outages.map((each) => (offered.includes(each) && each !== first ? { ...each, remedy: 'BringBack' } : each));
+}
+
+function judge(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): Verdict {
+  const { outage } = facts;
+  const { safekeeper, state, backSince, newDiskAt, heldBy } = outage;
+  const [pod] = podsOf(view, safekeeper);
+  if (hasEmptyClaim(view, facts)) {
+    const isOverdue = view.nowMs - Date.parse(pod?.metadata.creationTimestamp ?? '') >= SETTLING_MS;
+    return { remedy: isOverdue ? 'AddNode' : 'Wait', heldBy: undefined };
+  }
+  if (newDiskAt !== undefined && heldBy === undefined) return { remedy: 'Wait' };
+  if (backSince !== undefined && (pod === undefined || !isLasting(view, outage)))
+    return { remedy: 'Wait', heldBy: undefined, newDiskAt: undefined };
+  if (state !== 'Cordoned' && !isLasting(view, outage)) return { remedy: 'BringBack' };
+  return canMove(facts) ? { remedy: 'TaintOutOfService' } : judgeCommand(view, facts, mayGiveUp);
+}
+
+function judgeCommand(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): Verdict {
+  const need = whyIndispensable(view, facts.outage.safekeeper);
+  const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(view, facts);
+  if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
+  return need === undefined ? { remedy: 'NewDisk' } : { remedy: 'GiveUpDisk', heldBy: cut(need) };
+}
+
+/** Why the command would refuse, even with `--accept-loss`. */
+function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFacts): string | undefined {
+  const id = outage.safekeeper;
+  const [pod] = podsOf(view, id);
+  // An interrupted command has left it without a claim.
+  if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
+  if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
+  const doubt = doubtAboutSuccessor(view.status);
+  if (doubt !== undefined) return `its successor would not be refilled (${doubt.reason})`;
+  const successorProblem = whyCommandDoubts(view, surroundings?.next ?? pod);
+  if (disk === undefined || surroundings === undefined) return successorProblem;
+  const asked = { view, id, outage, successorProblem, decided: undefined, acceptsLoss: true, nowMs: view.nowMs };
+  const step = planNewDisk({ ...surroundings, ...disk, ...asked });
+  return step.kind === 'Refuse' ? step.why : undefined;
+}
+
+/** Whether nothing short of a dead node's return would make a disk dispensable. */
+function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
+  const { conditions, timelines, missing } = view.status;
+  const isStuck = (id: number) => {
+    const [facts, [pod]] = [all.find(({ outage }) => outage.safekeeper === id), podsOf(view, id)];
+    if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
+    if (pod === undefined) return true;
+    // Its `restore` waits for the dead peer.
+    const isOld = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= SETTLING_MS;
+    return isOld && restoreState(pod)?.running !== undefined;
+  };
+  const absent = absentIds(view, undefined);
+  const isLost =
+    (timelines?.unavailable ?? 0) > 0 ||
+    findCondition(conditions, 'QuorumIntact')?.status === 'False' ||
+    missing !== undefined;
+  const isRejoining = view.pods.some(
+    (pod) => isReady(pod) && Math.abs(view.nowMs - readinessChangedAtMs(pod)) < SETTLING_MS,
+  );
+  return (absent.length > 1 || isLost) && !isRejoining && absent.every(isStuck);
+}
+
+/** Whether the safekeeper is silent, and not about to start. */
+function isLasting(view: Evidence, outage: Outage): boolean {
+  return (
+    outage.silentSince !== undefined &&
+    !isMereRestart(view, outage) &&
+    !(view.nowMs - startableSinceMs(view, outage) < MOUNT_TIMEOUT_MS)
+  );
+}
+
+/** Whether the old claim is gone, and the new one waits for its pod. */
+function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: OutageFacts): boolean {
+  if (disk?.claim === undefined || podsOf(view, safekeeper)[0]?.spec.nodeName !== undefined) return false;
+  const { decidedAt = '', claimUid } = earlierDisk(view, safekeeper) ?? {};
+  return (disk.claim.spec.volumeName ?? '') === '' || (decidedAt >= since && claimUid !== disk.claim.metadata.uid);
+}
+
+/** Without the permission to read Nodes, only the scheduler tells a dead node from a restart. */
+function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
+  const conditions = podsOf(view, safekeeper).flatMap(({ status }) => status?.conditions ?? []);
+  const isPinned = conditions.some(
+    ({ type, message = '' }) => type === 'PodScheduled' && /volume.* node affinity/i.test(message),
+  );
+  return state === 'Unknown' && backSince === undefined && !isPinned;
+}
+
+/** A network volume stays attached to a node that is only NotReady. */
+function canMove({ outage, disk, surroundings }: OutageFacts): boolean {
+  const isRemote =
+    disk?.volume?.spec?.csi !== undefined && nodeOfVolume(disk.volume, surroundings?.nodes ?? []) === undefined;
+  return isRemote && outage.state === 'NotReady' && outage.backSince === undefined;
+}

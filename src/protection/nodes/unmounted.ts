@@ -1,0 +1,32 @@
+import { isReady, isTerminating, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
+
+// A pod's status does not say that a mount has failed. But the kubelet tries no container before it has all volumes.
+
+/** A kubelet gives up its first attempt after this time. */
+export const MOUNT_TIMEOUT_MS = 2 * 60_000;
+
+const BEFORE_ANY_ATTEMPT: ReadonlySet<string | undefined> = new Set([
+  undefined,
+  'ContainerCreating',
+  'PodInitializing',
+]);
+
+/** Whether the kubelet has got as far as one of the pod's containers. */
+export function hasMounted({ status }: Pod, sinceMs: number): boolean {
+  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])].some(
+    ({ state = {} }) =>
+      state.running !== undefined ||
+      !BEFORE_ANY_ATTEMPT.has(state.waiting?.reason) ||
+      Date.parse(state.terminated?.startedAt ?? '') >= sinceMs,
+  );
+}
+
+/** Since when the pod has a node, and no container was tried; NaN otherwise. */
+export function unmountedSinceMs(pod: Pod): number {
+  const { metadata, spec, status } = pod;
+  const changedMs = readinessChangedAtMs(pod);
+  const sinceMs = Number.isNaN(changedMs) ? Date.parse(metadata.creationTimestamp ?? '') : changedMs;
+  const isReported = status?.phase === 'Pending' || status?.containerStatuses !== undefined;
+  const isWaiting = isReported && spec.nodeName !== undefined && !isReady(pod) && !isTerminating(pod);
+  return isWaiting && !hasMounted(pod, sinceMs) ? sinceMs : Number.NaN;
+}

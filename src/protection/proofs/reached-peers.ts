@@ -1,0 +1,26 @@
+import { createHash } from 'node:crypto';
+import type { ClusterView } from '../pods/cluster-view.ts';
+import { restoreReport } from '../pods/layout.ts';
+import type { Pod } from '../pods/pod.ts';
+
+// After a power cut all pods start at once and find no peer. That disproves nothing, so the proof outlives the report that had it.
+
+type View = Pick<ClusterView, 'pods' | 'status'>;
+
+/** Whether `restore` has reached a peer from one of the pods, or from an earlier one like it. */
+export function hasReachedPeers(view: View): boolean {
+  const proven = digestOfProvenPod(view);
+  return view.pods.some((pod) => digestOf(pod) === proven);
+}
+
+/** What the status keeps of that proof. */
+export function digestOfProvenPod({ pods, status }: View): string | undefined {
+  const pod = pods.find((each) => (restoreReport(each)?.proof?.reached ?? 0) > 0);
+  return pod === undefined ? status.internal?.provenPodDigest : digestOf(pod);
+}
+
+/** Another container, such as that of a service mesh, needs a new proof. */
+function digestOf({ spec }: Pod): string {
+  const containers = [...(spec.initContainers ?? []), ...spec.containers].map(({ name, image }) => [name, image]);
+  return createHash('sha256').update(JSON.stringify(containers)).digest('hex').slice(0, 16);
+}

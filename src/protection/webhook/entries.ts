@@ -1,0 +1,33 @@
+import { planBudget } from '../disruptions/budget-plan.ts';
+import type { Evidence } from '../findings/evidence.ts';
+import { isTerminating } from '../pods/pod.ts';
+import { awaitedClaims } from '../pods/steering.ts';
+import type { WebhookEntries } from './registration.ts';
+
+/** The permission to change pods is the administrator's consent to the webhook. */
+export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
+  const { spec, mayChange, budgets, evictionWebhook, nowMs } = evidence;
+  const { source, protection } = spec;
+  if (mayChange === undefined) return 'Keep';
+  if (!mayChange || source.kind !== 'pods') return {};
+  const { selector } = source.pods;
+  return {
+    inject:
+      protection?.injectRestore === true
+        ? { selector, failurePolicy: protection.failurePolicy, emptyClaims: awaitedClaims(evidence, nowMs) }
+        : undefined,
+    // Budgets that cannot be read may be in the way.
+    evict: evictionWebhook !== undefined || (budgets === undefined && source.disruptionBudget),
+    heldPods: evictionWebhook === undefined ? [] : heldPods(evidence),
+  };
+}
+
+/** The pods that the operator's own budget would hold now, also after the operator's death. */
+function heldPods(evidence: Evidence): string[] {
+  const budget = planBudget(evidence, true);
+  if (typeof budget !== 'object' || budget.heldBy === undefined) return [];
+  return evidence.pods
+    .filter((pod) => !isTerminating(pod) && pod.status?.phase !== 'Pending')
+    .map(({ metadata }) => metadata.name)
+    .sort();
+}
