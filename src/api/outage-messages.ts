@@ -97,6 +97,8 @@ function adviceFor(group: Group): Advice {
             ? 'Kubernetes has yet to start the pod'
             : `The operator replaces its volume, beginning at ${newDiskAt}`,
       };
+    case 'RemoveFinalizer':
+      return { text: `${held}Start the controller that owns that finalizer, or remove the finalizer` };
     case 'AddNode':
       return { text: 'The new pod fits no node without another safekeeper. Add a node, unless an autoscaler does' };
     case 'TaintOutOfService':

@@ -35,7 +35,7 @@ export const outageSchema = z.object({
     .describe('When the operator replaces its volume, or has begun to. Absent without replaceVolumesAfter.')
     .optional(),
   heldBy: message().describe('Why the operator does not replace it, other than that time.').optional(),
-  remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'BringBack'])
+  remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'RemoveFinalizer', 'BringBack'])
     .describe("What ends the outage. The cluster's message has the command.")
     .optional(),
 });

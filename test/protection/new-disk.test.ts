@@ -339,11 +339,18 @@ test('nodes in the same state share one message', () => {
 
 const NETWORK_VOLUME = { ...VOLUME, spec: { csi: { driver: 'disks.example.com', volumeHandle: '1' } } };
 const SECOND = { ...OUTAGE, safekeeper: 2, node: 'node-2' };
+const KEPT = { deletionTimestamp: DIED, deletionGracePeriodSeconds: 0, finalizers: ['example.com/backup'] };
 const BOTH = { second: { reachable: false } };
 
 test.each<[string, Changes, Outage | undefined, string]>([
   ['all else is well', {}, undefined, 'NewDisk'],
   ['no node is free', { nodes: nodesWith().slice(0, 3) }, undefined, 'BringBack'],
+  [
+    'a finalizer keeps the old pod',
+    { pods: [pod(3, { metadata: KEPT, status: UNREADY })] },
+    undefined,
+    'RemoveFinalizer',
+  ],
   ['its volume can move', { volume: NETWORK_VOLUME }, undefined, 'TaintOutOfService'],
   ['Nodes may not be read', { outage: { ...OUTAGE, state: 'Unknown' } }, undefined, 'BringBack'],
   ['another safekeeper restarts', BOTH, undefined, 'BringBack'],

@@ -308,3 +308,15 @@ test('the successor waits for an autoscaler, and meanwhile other pods start with
   };
   await onNodes(ON, script, 0);
 });
+
+test('a node that keeps coming back without its disk does not start the delay anew', async () => {
+  await onNodes(ON, async (world, nodes) => {
+    for (let count = 0; count < 2; count++) {
+      nodes.fail('node-3', 'Off');
+      await world.pass(100);
+      nodes.bringBackEmpty('node-3');
+      await world.pass(20);
+    }
+    await expectHealed(world, 10);
+  });
+});

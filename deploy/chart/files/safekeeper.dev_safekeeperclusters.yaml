@@ -1602,6 +1602,7 @@ spec:
                               - GiveUpDisk
                               - TaintOutOfService
                               - AddNode
+                              - RemoveFinalizer
                               - BringBack
                             type: string
                           safekeeper:

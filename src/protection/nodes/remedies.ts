@@ -43,6 +43,8 @@ function judge(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): Verdict 
   const { outage } = facts;
   const { safekeeper, state, backSince, newDiskAt, heldBy } = outage;
   const [pod] = podsOf(view, safekeeper);
+  const finalizer = whyNotDeleted(view, facts);
+  if (finalizer !== undefined) return { remedy: 'RemoveFinalizer', heldBy: cut(finalizer) };
   if (hasEmptyClaim(view, facts)) {
     const isOverdue = view.nowMs - Date.parse(pod?.metadata.creationTimestamp ?? '') >= SETTLING_MS;
     return { remedy: isOverdue ? 'AddNode' : 'Wait', heldBy: undefined };
@@ -106,6 +108,17 @@ function isLasting(view: Evidence, outage: Outage): boolean {
     !isMereRestart(view, outage) &&
     !(view.nowMs - startableSinceMs(view, outage) < MOUNT_TIMEOUT_MS)
   );
+}
+
+/** Force removes no finalizer. The claim's own one goes with the pod. */
+function whyNotDeleted(view: Evidence, { outage, disk }: OutageFacts): string | undefined {
+  const forced = podsOf(view, outage.safekeeper).filter(({ metadata }) => metadata.deletionGracePeriodSeconds === 0);
+  for (const { metadata } of [...forced, disk?.claim ?? []].flat()) {
+    const finalizer = metadata.finalizers?.find((each) => each !== 'kubernetes.io/pvc-protection');
+    if (finalizer !== undefined && view.nowMs - Date.parse(metadata.deletionTimestamp ?? '') >= SETTLING_MS)
+      return `the finalizer ${finalizer} keeps ${metadata === disk?.claim?.metadata ? 'claim' : 'pod'} ${metadata.name}`;
+  }
+  return undefined;
 }
 
 /** Whether the old claim is gone, and the new one waits for its pod. */

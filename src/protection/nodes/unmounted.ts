@@ -21,12 +21,12 @@ export function hasMounted({ status }: Pod, sinceMs: number): boolean {
   );
 }
 
-/** Since when the pod has a node, and no container was tried; NaN otherwise. */
+/** Since when the pod waits for a node, or for its first container; NaN otherwise. */
 export function unmountedSinceMs(pod: Pod): number {
-  const { metadata, spec, status } = pod;
+  const { metadata, status } = pod;
   const changedMs = readinessChangedAtMs(pod);
   const sinceMs = Number.isNaN(changedMs) ? Date.parse(metadata.creationTimestamp ?? '') : changedMs;
   const isReported = status?.phase === 'Pending' || status?.containerStatuses !== undefined;
-  const isWaiting = isReported && spec.nodeName !== undefined && !isReady(pod) && !isTerminating(pod);
+  const isWaiting = isReported && !isReady(pod) && !isTerminating(pod);
   return isWaiting && !hasMounted(pod, sinceMs) ? sinceMs : Number.NaN;
 }
