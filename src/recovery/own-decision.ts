@@ -149,6 +149,7 @@ function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: read
     case 'MembersUnknown':
       if (plan.remedy === 'CorrectMembers') return plan.message;
       return 'The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all others with --peer, or all its members, which are an odd number, with --members.';
+    case 'BranchInDoubt':
     case 'GenerationConflict':
     case 'ReplacedSafekeeperRuns':
     case 'ReplicaHollow':

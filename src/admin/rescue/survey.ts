@@ -139,7 +139,7 @@ export function hasOpenDecision({ metadata, status }: SafekeeperTimeline): boole
   const written = metadata.annotations?.[annotations.rescue];
   if (written === undefined || written === status?.lastHandledRescue || status?.rescue?.phase === 'Retired')
     return false;
-  return !['Cancel', 'SkipPartialSegments'].includes(parseDecision(written).order);
+  return !['Cancel', 'SkipPartialSegments', 'KeepBranch'].includes(parseDecision(written).order);
 }
 
 function automaticOf(clusters: readonly SafekeeperCluster[]): Set<string> {

@@ -22,6 +22,7 @@ import { outcomeOf } from './outcome.ts';
 import { isRepairForbidden, withRepair } from './repair-outcome.ts';
 import { RECHECK_MS } from '../../domain/recovery/recovery-rules.ts';
 import { awaitsAncestry, tellBranches } from './rescue/ancestry.ts';
+import { judgeDoubt } from './rescue/doubted-branch.ts';
 import { learnLostBranches, learnMissingBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
@@ -85,7 +86,8 @@ function checkBranches(observed: Observed, acted: Acted, outcome: Outcome, isNew
       kind: 'Observing',
       message: 'Waiting for the pageserver to say whether it branches off WAL that was given up.',
     };
-  if (observed.record.branches.cutLsn === undefined) return outcome;
+  const doubt = judgeDoubt(observed);
+  if (doubt !== undefined || observed.record.branches.cutLsn === undefined) return doubt ?? outcome;
   return { ...outcome, untilMs: Math.min(outcome.untilMs ?? Infinity, observed.clock.monotonicMs() + RECHECK_MS) };
 }
 

@@ -109,6 +109,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
     commands: ['kubectl delete skt NAME'],
   },
+  BranchInDoubt: {
+    todo: 'Find out when the branch was created, and keep or retire it with the annotation in its message. See [branches in doubt](lost-timelines.md#branches-in-doubt).',
+    commands: DETAILS,
+  },
   ReplicaHollow: {
     todo: '[Repair the replica](../guides/restore.md#repairs) soon, unless the message says that a compute refills it. With `injectRestore` the operator restarts the pod to do that. Until then it may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
     commands: ['kubectl safekeepers repair ID'],

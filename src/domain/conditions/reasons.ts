@@ -41,6 +41,7 @@ export const REASONS = {
   AllReplicasLost: 'No member has the timeline.',
   TimelineDeleted: 'A member or the storage controller reports that the timeline was deleted.',
   Retired: 'The timeline cannot go on under its id, and was given up. It holds no maintenance back.',
+  BranchInDoubt: 'The timeline may branch off WAL that was given up. Its replicas are healed as usual.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it had.',
   ReplicaDamaged: 'A replica lacks WAL files that it should have.',
   ReplicaCorrupt: 'A replica is on its disk, but could not be loaded.',

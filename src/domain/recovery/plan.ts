@@ -88,6 +88,7 @@ export type BlockedReason = Extract<
   | 'ReplicaCorrupt'
   | 'ReplicaSealed'
   | 'ReplicaStuck'
+  | 'BranchInDoubt'
   | 'GenerationConflict'
   | 'ReplacedSafekeeperRuns'
   | 'RecipientDiskFull'

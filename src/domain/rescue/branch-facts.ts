@@ -14,15 +14,17 @@ export interface BranchFacts {
   readonly cutLsn: Lsn | undefined;
   /** Branches of such WAL and their descendants, each with the id of the rescue that has cut it off. */
   readonly lost: ReadonlyMap<TimelineId, string>;
+  /** Those that may as well be of the new history, each with the id that a person's decision has to name. */
+  readonly doubted: ReadonlyMap<TimelineId, string>;
 }
 
-export const NO_BRANCH_FACTS: BranchFacts = { cutLsn: undefined, lost: new Map() };
+export const NO_BRANCH_FACTS: BranchFacts = { cutLsn: undefined, lost: new Map(), doubted: new Map() };
 
 /** In place of a rescue's id, where the WAL was given up in another way. */
 export const NO_RESCUE = '000000000000';
 
-export function hasBranchFacts({ cutLsn, lost }: BranchFacts): boolean {
-  return cutLsn !== undefined || lost.size > 0;
+export function hasBranchFacts({ cutLsn, lost, doubted }: BranchFacts): boolean {
+  return cutLsn !== undefined || lost.size + doubted.size > 0;
 }
 
 export function withCut(facts: BranchFacts, lsn: Lsn): BranchFacts {
@@ -34,7 +36,18 @@ export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: 
   const added = ids.filter((id) => !facts.lost.has(id)).slice(0, LOST_BRANCHES_MAX - facts.lost.size);
   return added.length === 0
     ? facts
-    : { ...facts, lost: new Map([...facts.lost, ...added.map((id) => [id, cause] as const)]) };
+    : { ...withoutDoubts(facts, added), lost: new Map([...facts.lost, ...added.map((id) => [id, cause] as const)]) };
+}
+
+/** A later doubt replaces an earlier one. More than can be stored count as lost. */
+export function withDoubts(facts: BranchFacts, ids: readonly TimelineId[], doubt: string): BranchFacts {
+  const added = ids.filter((id) => !facts.lost.has(id));
+  const doubted = new Map([...facts.doubted, ...added.map((id) => [id, doubt] as const)]);
+  return doubted.size < LOST_BRANCHES_MAX ? { ...facts, doubted } : withLost(facts, added, NO_RESCUE);
+}
+
+export function withoutDoubts(facts: BranchFacts, ids: readonly TimelineId[]): BranchFacts {
+  return { ...facts, doubted: new Map([...facts.doubted].filter(([id]) => !ids.includes(id))) };
 }
 
 /** The facts after the old compute has sent the WAL that this rescue had given up. */

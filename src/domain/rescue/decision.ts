@@ -20,6 +20,7 @@ export interface RescueDecision {
 const ORDERS: ReadonlyMap<string, RescueOrder> = new Map([
   ['cancel', 'Cancel'],
   ['retire', 'Retire'],
+  ['keep-branch', 'KeepBranch'],
   ['skip-partial-segments', 'SkipPartialSegments'],
 ]);
 

@@ -57,7 +57,7 @@ export interface RescueInput
 }
 
 /** `Unclear`: the annotation has an unknown word, or words that contradict each other. */
-export type RescueOrder = 'Begin' | 'Cancel' | 'Retire' | 'SkipPartialSegments' | 'Unclear';
+export type RescueOrder = 'Begin' | 'Cancel' | 'Retire' | 'KeepBranch' | 'SkipPartialSegments' | 'Unclear';
 
 export interface StorageReader {
   /** False while only the `restore` of its next pod would have access. */

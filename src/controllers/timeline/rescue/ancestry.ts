@@ -1,13 +1,14 @@
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
-import { causeOfLoss, NO_BRANCH_FACTS, NO_RESCUE } from '../../../domain/rescue/branch-facts.ts';
-import { type Ancestry, type BranchLink, judgeAncestry } from '../../../domain/rescue/branches.ts';
+import { type BranchFacts, causeOfLoss, NO_BRANCH_FACTS, NO_RESCUE } from '../../../domain/rescue/branch-facts.ts';
+import { type Ancestry, type BranchLink, judgeAncestry, LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
 import type { TimelineVerdict } from '../../../domain/maintenance/timeline-verdict.ts';
 import type { ReconcileContext } from '../steps.ts';
+import type { TimelineRecord } from '../../state/record.ts';
 
 // What the rescues of a tenant's timelines tell each other, through their verdicts and their branch facts.
 
-const DEPTH_MAX = 1_000;
+export const DEPTH_MAX = 1_000;
 
 export function ancestryOf({
   cluster,
@@ -81,4 +82,27 @@ export function tellBranches(
     if (branch !== undefined) cluster.enqueue(branch, 'user');
   }
   return { lostBranches, lostWith };
+}
+
+export function withDescendants({ cluster, timeline: { tenantId } }: ReconcileContext, branches: readonly TimelineId[]): TimelineId[] {
+  const all = new Set(branches);
+  for (const timelineId of all) {
+    if (all.size >= LOST_BRANCHES_MAX) break;
+    for (const each of cluster.pageservers?.positions.branchesOf({ tenantId, timelineId }) ?? [])
+      all.add(each.timelineId);
+  }
+  return [...all];
+}
+
+/** Changes the facts of one of the tenant's timelines, and has the other branches judged again that this concerns. */
+export function learnBranchFacts({ cluster, timeline, clock }: ReconcileContext, owner: TimelineRecord, facts: BranchFacts): void {
+  const known = owner.branches;
+  owner.learn({ branches: facts });
+  for (const timelineId of [known, facts].flatMap(({ lost, doubted }) => [...lost.keys(), ...doubted.keys()])) {
+    const stateIn = ({ lost, doubted }: BranchFacts) => lost.has(timelineId) || doubted.get(timelineId);
+    if (stateIn(known) === stateIn(facts) || timelineId === timeline.timelineId) continue;
+    const branch = cluster.timelines.get(formatTenantTimelineId({ tenantId: timeline.tenantId, timelineId }));
+    branch?.invalidateVerdict(clock.monotonicMs());
+    if (branch !== undefined) cluster.enqueue(branch, 'user');
+  }
 }

@@ -1,5 +1,5 @@
 import type { RescueEntry } from '../../../api/rescue.ts';
-import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
+import type { TimelineId } from '../../../domain/ids.ts';
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
 import type { Baseline } from '../../../domain/replicas/baseline.ts';
@@ -13,13 +13,13 @@ import {
   NO_RESCUE,
   replacedFrom,
   withCut,
+  withDoubts,
   withLost,
   withMissingBranchPoint,
   withoutLossesOf,
 } from '../../../domain/rescue/branch-facts.ts';
-import { LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
 import type { Acted, Observed } from '../steps.ts';
-import { lostWithOf } from './ancestry.ts';
+import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 
 // Keeps a timeline's branch facts, in whichever way its WAL is given up.
 
@@ -28,20 +28,13 @@ const SEEDED: ReadonlySet<string | undefined> = new Set(['Seeding', 'Resuming', 
 
 /** `before` is the record that the reconcile began with. */
 export function learnLostBranches(observed: Observed, acted: Acted, before: Baseline | undefined): void {
-  const { cluster, record, timeline, clock } = observed;
+  const { record, clock } = observed;
   const known = record.branches;
   const cutLsn = findCut(observed, acted, before);
   const rescued = withResult(observed, known, acted.rescuing?.entry);
   if (cutLsn !== undefined && known.cutLsn === undefined) record.noteCut(clock.monotonicMs());
   const facts = withListedBranches(observed, cutLsn === undefined ? rescued : withCut(rescued, cutLsn));
-  if (facts === known) return;
-  record.learn({ branches: facts });
-  for (const timelineId of [...known.lost.keys(), ...facts.lost.keys()]) {
-    if (known.lost.has(timelineId) === facts.lost.has(timelineId) || timelineId === timeline.timelineId) continue;
-    const branch = cluster.timelines.get(formatTenantTimelineId({ tenantId: timeline.tenantId, timelineId }));
-    branch?.invalidateVerdict(clock.monotonicMs());
-    if (branch !== undefined) cluster.enqueue(branch, 'user');
-  }
+  if (facts !== known) learnBranchFacts(observed, record, facts);
 }
 
 /** Whether a timeline that seems to lack nothing lacks a branch point. Its record then has that, for the next reconcile. */
@@ -125,7 +118,10 @@ function withResult(observed: Observed, known: BranchFacts, entry: RescueEntry |
   return withLost(entry.compute === 'Resumed' ? withoutLossesOf(facts, entry.id) : facts, ids, entry.id);
 }
 
-/** Every branch behind a cut is lost, up to the first list that was read after it. Later ones are of the new history. */
+/**
+ * A branch behind a cut is lost if it was seen before the new history reached it. The others are in doubt, up to the first list that
+ * was read after the cut. Later ones are of the new history.
+ */
 function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts {
   const { cluster, timeline, record, clock } = observed;
   const { cutLsn } = facts;
@@ -134,16 +130,12 @@ function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts
   const reading = positions.read(timeline, () => cluster.enqueue(record, 'user'));
   const isListed =
     reading !== undefined && reading.answer.kind !== 'Unknown' && clock.monotonicMs() - reading.ageMs >= record.cutAtMs;
-  const beyond = positions.branchesOf(timeline).flatMap(({ timelineId, lsn }) => (lsn > cutLsn ? timelineId : []));
-  return withLost(isListed ? { ...facts, cutLsn: undefined } : facts, withDescendants(observed, beyond), NO_RESCUE);
-}
-
-function withDescendants({ cluster, timeline: { tenantId } }: Observed, branches: readonly TimelineId[]): TimelineId[] {
-  const all = new Set(branches);
-  for (const timelineId of all) {
-    if (all.size >= LOST_BRANCHES_MAX) break;
-    for (const each of cluster.pageservers?.positions.branchesOf({ tenantId, timelineId }) ?? [])
-      all.add(each.timelineId);
-  }
-  return [...all];
+  const beyond = positions.branchesOf(timeline).filter(({ lsn }) => lsn > cutLsn);
+  const idsOf = (branches: typeof beyond) => withDescendants(observed, branches.map(({ timelineId }) => timelineId));
+  const reachedLsn = maxLsn(positions.ingested(timeline)?.highestLsn ?? cutLsn, record.positions.baseline?.endLsn ?? cutLsn);
+  const planned = observed.status.rescue?.lostBranches ?? [];
+  const lost = beyond.filter(({ timelineId, lsn }) => lsn > reachedLsn || planned.includes(timelineId));
+  const proven = withLost(facts, idsOf(lost), NO_RESCUE);
+  const doubt = Math.floor(clock.wallTimeMs()).toString(16).padStart(NO_RESCUE.length, '0');
+  return isListed ? withDoubts({ ...proven, cutLsn: undefined }, idsOf(beyond), doubt) : proven;
 }

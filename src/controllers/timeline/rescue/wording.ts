@@ -23,8 +23,6 @@ export function describeDisabled(observed: Observed): Obstacle {
 
 const BRANCH_POINT_LOST =
   'It branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete it in Neon, and create it again.';
-const BRANCH_POINT_REPLACED =
-  'It branches off where its ancestor has changed to another history. Unless it was created after that change, a compute on it reads rows of both. Save what you need of it, delete it in Neon, and create it again.';
 
 export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): string {
   const what = replicas.every(({ state }) => state === 'Lost')
@@ -105,8 +103,8 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
 }
 
 /** As the end of "Retired: …". */
-export function describeRetirement({ refusal, lostWith }: RescueEntry): string {
-  if (refusal === 'BranchPointLost') return lostWith === undefined ? BRANCH_POINT_REPLACED : BRANCH_POINT_LOST;
+export function describeRetirement({ refusal }: RescueEntry): string {
+  if (refusal === 'BranchPointLost') return BRANCH_POINT_LOST;
   if (refusal === 'NotOnPageserver') return 'The pageserver no longer has this timeline, so it counts as deleted.';
   return `It cannot go on under its id (${refusal}). Its data stays on the pageserver for its branches.`;
 }
