@@ -11,7 +11,7 @@ import { type Fork, forkBetween, forkFrom, hasWal, type Log, relate, writerAt } 
 /**
  * The record cut back to a conflict that these logs show, if nobody has decided it. A later history that the record exposes by
  * itself is only hollow: its electors leave no quorum. Should there be one all the same, `mayRepair` makes that a conflict too.
- * So does a pageserver that stands at its end, short of the other's.
+ * So does a pageserver that stands at its end, short of the other's. After a crash it can also return to a history that was replaced.
  */
 export function findConflict(
   known: Baseline | undefined,
@@ -19,7 +19,8 @@ export function findConflict(
   mayRepair: boolean,
   { wallTimeMs, ingested }: { readonly wallTimeMs: number; readonly ingested?: Ingested | undefined },
 ): Baseline | undefined {
-  if (known?.conflict !== undefined || known?.replacedBytes !== undefined) return undefined;
+  if (known?.conflict !== undefined) return undefined;
+  const isReplaced = known?.replacedBytes !== undefined;
   const logs = all.filter(hasWal);
   const fitting = logs.filter((log) => known === undefined || relate(known, log).kind !== 'Other');
   for (const log of logs) {
@@ -27,7 +28,8 @@ export function findConflict(
     const fork =
       fitting.flatMap((each) => forkBetween(each, log) ?? [])[0] ?? (isExposed ? exactFork(known, log) : undefined);
     if (fork === undefined || isDecided(known, fork, isExposed)) continue;
-    if (isExposed && fork.other.term > fork.own.term && !mayRepair && !isFollowed(log, fork, ingested)) continue;
+    const isOnlyHollow = isReplaced || (isExposed && fork.other.term > fork.own.term && !mayRepair);
+    if (isOnlyHollow && !isFollowed(log, fork, ingested)) continue;
     return cutBack({ ...(known ?? baselineFrom(log, 0)), readAtMs: wallTimeMs }, fork, [log, ...logs]);
   }
   return undefined;
@@ -66,6 +68,7 @@ function cutBack(known: Baseline, { lsn: endLsn, own, other }: Fork, logs: reado
     commitLsn: minLsn(known.commitLsn, endLsn),
     term: logs.map(({ lastLogTerm }) => lastLogTerm).reduce(maxTerm, known.term),
     terms: baselineFrom({ ...logs[0], commitLsn: endLsn }, 0).terms,
+    replacedBytes: undefined,
     conflict: own.term < other.term ? [own, other] : [other, own],
   };
 }

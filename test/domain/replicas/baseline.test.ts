@@ -189,3 +189,13 @@ test('the record follows the commits of a history that nobody has accepted yet',
   );
   expect(planned).toMatchObject({ plan: { reason: 'QuorumLost' }, baseline: { endLsn: 2_000n, replacedBytes: 5n } });
 });
+
+test('a pageserver that has returned to a replaced history reopens the conflict', () => {
+  const [replaced, later] = [written(900, [3, 1]), written(2_000, [3, 1], [4, 800])];
+  const conflictAt = (at: bigint) => {
+    const known = { baseline: recordOf(later, { replacedBytes: 100n }), ingested: position(at) };
+    return planRecovery(planInput({ 1: replaced, 2: later, 3: later }, known)).baseline!.conflict;
+  };
+  expect(conflictAt(900n)).toHaveLength(2);
+  expect(conflictAt(1_500n)).toBeUndefined();
+});
