@@ -73,6 +73,16 @@ async function restartWithoutObjects({ world, timelines }: Hour): Promise<void> 
   world.operator.start();
 }
 
+/** Waits for the question about a branch, and answers it. */
+async function answer(it: Hour, branch: Timeline, word: 'retire' | 'keep-branch'): Promise<void> {
+  const { resources } = it.world;
+  await until(it, () => resources.objectOf(branch)?.status?.state === 'BranchInDoubt');
+  await it.world.pass(5);
+  expect(resources.saysSafe).toBe(false);
+  const [, id] = /=(\w+) keep-branch/.exec(resources.describe(branch))!;
+  resources.annotate(branch, annotations.rescue, `${id} ${word}`);
+}
+
 /** The cluster ends as safe, and never counts more than the sound timelines as that. */
 async function expectRetired(it: Hour, count: number): Promise<void> {
   const { resources } = it.world;
@@ -179,11 +189,12 @@ test.each(['up', 'down'])('force-donor cuts a branch off while the pageserver is
     await writeOn(it);
     lost.start();
     it.world.operator.start();
+    if (state === 'down') await answer(it, lost.timeline, 'retire');
     await expectRetired(it, 1);
   }),
 );
 
-test('a compute begins the ancestor again and writes past the branch point while no operator runs', () =>
+test('a person tells the branches of two histories apart, if a compute has written past them while no operator ran', () =>
   hour(UNPROTECTED, async (it) => {
     it.world.operator.kill();
     const lost = await exposedBranch(it);
@@ -191,9 +202,21 @@ test('a compute begins the ancestor again and writes past the branch point while
     await crash(it);
     await writeOn(it);
     expect(it.pageserver.of(mainOf(it)).memory).toBeGreaterThan(point);
+    const sound = branchOf(it, mainOf(it));
+    const descendant = branchOf(it, sound.timeline);
     it.world.operator.start();
     await rescue(it);
-    lost.start();
+    for (const each of [lost, sound, descendant]) each.start();
+    await answer(it, lost.timeline, 'retire');
+
+    // A branch in doubt is healed, and only its own id decides.
+    it.world.resources.annotate(sound.timeline, annotations.rescue, '0123456789ab keep-branch');
+    it.world.neon.safekeeper(2).lose(sound.timeline);
+    await until(it, () => it.world.neon.holdersOf(sound.timeline).length === 3);
+    await restartWithoutObjects(it);
+    await answer(it, sound.timeline, 'keep-branch');
+    await it.untilSafe();
+    await restartWithoutObjects(it);
     await expectRetired(it, 1);
   }));
 
@@ -236,6 +259,32 @@ test.each([[ALL], [[1, 2]]])(
       it.decide();
       await world.pass(60);
       lost.start();
+      await answer(it, lost.timeline, 'retire');
       await until(it, () => it.entryOf(lost.timeline)?.phase === 'Retired');
     }),
 );
+
+test('a branch is not retired because a crashed pageserver has lacked it while two histories waited', () =>
+  hour(UNPROTECTED, async (it) => {
+    const { world, pageserver } = it;
+    world.operator.kill();
+    await world.pass(10);
+    const sound = await exposedBranch(it);
+    await it.stopComputes();
+    it.strike([2, 3], 'Snapshot');
+    world.deletePod(world.neon.safekeeper(1));
+    await writeOn(it, 60);
+    world.restart(world.neon.safekeeper(1));
+    pageserver.takesNoWal = true;
+    pageserver.crash();
+    world.operator.start();
+    await planned(it);
+    expect(it.entryOf(mainOf(it))!.lostBranches).toEqual([sound.timeline.id]);
+    pageserver.takesNoWal = false;
+    await until(it, () => it.entryOf(mainOf(it))!.survivor === 1);
+    expect(it.entryOf(mainOf(it))!.lostBranches).toBeUndefined();
+    it.decide([mainOf(it)]);
+    await world.pass(10);
+    sound.start();
+    await answer(it, sound.timeline, 'keep-branch');
+  }));

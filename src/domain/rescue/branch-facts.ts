@@ -2,7 +2,7 @@ import type { TimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import type { Baseline } from '../replicas/baseline.ts';
-import { type Log, relate, writerAt } from '../replicas/history.ts';
+import { type Log, relate } from '../replicas/history.ts';
 import { LOST_BRANCHES_MAX } from './branches.ts';
 import type { BranchPoint } from './pageserver.ts';
 
@@ -67,15 +67,6 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
   if (startLsn > before.startLsn && before.startLsn !== INVALID_LSN) return startLsn;
   if (replacedBytes === before.replacedBytes) return undefined;
   return maxLsn(INVALID_LSN, (before.endLsn - replacedBytes + (before.replacedBytes ?? 0n)) as Lsn);
-}
-
-/**
- * Where two histories part, once the record has left their conflict. A pageserver that has the earlier one has had it all along, and so
- * have its branches.
- */
-export function forkGivenUp({ conflict, endLsn }: Baseline, after: Baseline | undefined): Lsn | undefined {
-  if (after === undefined || after.conflict !== undefined) return undefined;
-  return writerAt(after.terms, endLsn)?.term === conflict?.[0]?.term ? undefined : endLsn;
 }
 
 /** Where a log has left the record, if the pageserver stands at its end, and so has taken it unseen. */

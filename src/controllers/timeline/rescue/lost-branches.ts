@@ -8,7 +8,6 @@ import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';
 import {
   type BranchFacts,
   causeOfLoss,
-  forkGivenUp,
   forkOfPageserver,
   NO_RESCUE,
   replacedFrom,
@@ -57,7 +56,8 @@ export function learnMissingBranchPoint({ record, ingested }: Observed, { planne
 function findCut(observed: Observed, acted: Acted, before: Baseline | undefined): Lsn | undefined {
   // A list from pageservers that are named much later would have the branches of the new history.
   if (observed.cluster.pageservers === undefined) return undefined;
-  if (before?.conflict !== undefined) return forkGivenUp(before, observed.record.positions.baseline);
+  // After each crash the pageserver may have taken either of two histories, whichever it has now.
+  if (before?.conflict !== undefined) return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
   return cutByPerson(observed, acted, before) ?? cutByNeon(observed, acted, before);
 }
 

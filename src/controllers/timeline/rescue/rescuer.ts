@@ -171,13 +171,21 @@ function allowsAutoRescue({ cluster, object }: Observed): boolean {
 /** A void annotation is marked as handled, so that it fits no later plan. That gives this plan another id. */
 function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
   const { status } = observed;
-  const earlier = earlierPlanOf(status.rescue);
+  const earlier = earlierPlan(observed, input);
   const plan = planRescue(input, status.lastHandledRescue, earlier);
   const given = pendingAnnotation(observed);
   const verdict = given === undefined ? undefined : judgeDecision(input.timeline, plan, parseDecision(given));
   return verdict === 'Void' && isFresh
     ? { plan: planRescue(input, given, earlier), verdict, handled: given }
     : { plan, verdict, handled: undefined };
+}
+
+/** Once the record knows of another history, it says which branches are lost. A plan also lists those that a crashed pageserver lacks for a moment. */
+function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
+  const earlier = earlierPlanOf(status.rescue);
+  const { conflict, replacedBytes } = record.positions.baseline ?? {};
+  if (earlier === undefined || pageserver.kind !== 'Position' || (conflict ?? replacedBytes) === undefined) return earlier;
+  return { ...earlier, lostBranches: earlier.lostBranches.filter((id) => record.branches.lost.has(id)) };
 }
 
 /** With what only people read. */
