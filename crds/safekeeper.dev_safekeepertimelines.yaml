@@ -529,7 +529,7 @@ spec:
                   properties:
                     branches:
                       description: Branches of WAL that was given up, as in the ledger.
-                      maxLength: 48048
+                      maxLength: 96048
                       type: string
                     rescue:
                       description: What the rescue has to remember beside status.rescue.

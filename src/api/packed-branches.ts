@@ -12,7 +12,10 @@ export const PACKED_BRANCHES_LENGTH_MAX = (2 * LOST_BRANCHES_MAX + 1) * WORD_LEN
 
 /** Empty without any. */
 export function packBranches({ cutLsn, lost, doubted }: BranchFacts): string {
-  const words = [...[...lost].map(([id, cause]) => `b=${id}:${cause}`), ...[...doubted].map(([id, doubt]) => `q=${id}:${doubt}`)].sort();
+  const words = [
+    ...[...lost].map(([id, cause]) => `b=${id}:${cause}`),
+    ...[...doubted].map(([id, doubt]) => `q=${id}:${doubt}`),
+  ].sort();
   return [...words, ...(cutLsn === undefined ? [] : [`c=${cutLsn.toString(16)}`])].join(' ');
 }
 
@@ -20,7 +23,9 @@ export function packBranches({ cutLsn, lost, doubted }: BranchFacts): string {
 export function unpackBranches(line: string, known = NO_BRANCH_FACTS): BranchFacts {
   return [...line.matchAll(WORD)].reduce(
     (facts, [, cut, kind, id, cause = '']) =>
-      cut === undefined ? (kind === 'b' ? withLost : withDoubts)(facts, [id as TimelineId], cause) : withCut(facts, lsn(BigInt(`0x${cut}`))),
+      cut === undefined
+        ? (kind === 'b' ? withLost : withDoubts)(facts, [id as TimelineId], cause)
+        : withCut(facts, lsn(BigInt(`0x${cut}`))),
     known,
   );
 }

@@ -189,7 +189,6 @@ test.each(['up', 'down'])('force-donor cuts a branch off while the pageserver is
     await writeOn(it);
     lost.start();
     it.world.operator.start();
-    if (state === 'down') await answer(it, lost.timeline, 'retire');
     await expectRetired(it, 1);
   }),
 );
@@ -212,6 +211,7 @@ test('a person tells the branches of two histories apart, if a compute has writt
     // A branch in doubt is healed, and only its own id decides.
     it.world.resources.annotate(sound.timeline, annotations.rescue, '0123456789ab keep-branch');
     it.world.neon.safekeeper(2).lose(sound.timeline);
+    it.world.restart(it.world.neon.safekeeper(2));
     await until(it, () => it.world.neon.holdersOf(sound.timeline).length === 3);
     await restartWithoutObjects(it);
     await answer(it, sound.timeline, 'keep-branch');

@@ -3,10 +3,10 @@ import { PACKED_BRANCHES_LENGTH_MAX, packBranches, unpackBranches } from '../../
 import { lsn } from '../../../src/domain/lsn.ts';
 import {
   causeOfLoss,
-  forkGivenUp,
   NO_BRANCH_FACTS,
   NO_RESCUE,
   withCut,
+  withDoubts,
   withLost,
   withoutLossesOf,
 } from '../../../src/domain/rescue/branch-facts.ts';
@@ -64,9 +64,10 @@ test('a rescue loses the branches that the old history does not reach, and none 
   expect(lostBranchesAfter({ kind: 'Unknown', problem: '' }, rescue, lsn(100n))).toEqual(['kept', 'planned']);
 });
 
-test('the end of a conflict cuts branches off, unless the earlier history goes on', () => {
-  const conflict = [4n, 5n].map((term) => ({ term, lsn: 900n }));
-  const before = recordOf(written(500, [3, 1]), { conflict });
-  const cuts = [4, 5].map((kept) => forkGivenUp(before, recordOf(written(900, [3, 1], [kept, 500]))));
-  expect([forkGivenUp(before, before), ...cuts]).toEqual([undefined, undefined, 500n]);
+test('a doubt is stored, and yields to a loss in either copy', () => {
+  const [first, second] = ['1', '2'].map((digit) => digit.repeat(32));
+  const doubts = withDoubts(NO_BRANCH_FACTS, [first, second], 'd'.repeat(12));
+  const loss = withLost(NO_BRANCH_FACTS, [first], NO_RESCUE);
+  for (const read of [unpackBranches(packBranches(doubts), loss), unpackBranches(packBranches(loss), doubts)])
+    expect([[...read.lost.keys()], [...read.doubted]]).toEqual([[first], [[second, 'd'.repeat(12)]]]);
 });

@@ -5,6 +5,7 @@ import type { Finding } from './findings.ts';
 import { type Knowledge, showsDeletion } from './knowledge.ts';
 import { premisesOfCalm } from './reports.ts';
 import {
+  asksAboutBranch,
   describeReplicas,
   hasEnoughWitnesses,
   hasGoneBack,
@@ -65,6 +66,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   }
 
   if (!neon.liveTimelines.every((timeline) => isHealthy(world, timeline))) return;
+  if (asksAboutBranch(world)) return;
   const detail = resources.describe();
   if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };

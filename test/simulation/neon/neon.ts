@@ -159,7 +159,7 @@ export class Neon extends EventEmitter<Events> {
   /** From now on only this counts as acknowledged. */
   acceptLoss(timeline: Timeline, kept: Log): void {
     timeline.goOnWith(kept);
-    Object.assign(timeline, { replaced: [], hasLostCommits: false });
+    Object.assign(timeline, { replaced: [], hasLostCommits: false, hasAcceptedLoss: true });
     this.emit('lossAccepted', timeline);
   }
 

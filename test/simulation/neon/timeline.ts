@@ -39,6 +39,7 @@ export class Timeline {
   hasLostCommits = false;
   /** It stays set when a person accepts the loss. */
   hasEverForked = false;
+  hasAcceptedLoss = false;
   /** No pageserver can serve it, and its status says so. */
   isGivenUp = false;
 

@@ -1,3 +1,4 @@
+import { annotations } from '../../../src/api/names.ts';
 import { hasEnoughWitnesses, hasGoneBack, hasPersonsObject, rescueOf, waitsForCompute } from '../checks/truth.ts';
 import type { World } from '../world.ts';
 import { withLostQuorum } from './decisions.ts';
@@ -61,6 +62,12 @@ export function* followAdvice(world: World): Generator<string> {
     yield `deletes the object of ${timeline.name}`;
   }
   for (const timeline of neon.liveTimelines) {
+    const [, doubt] = /=(\w+) keep-branch/.exec(resources.describe(timeline)) ?? [];
+    if (doubt !== undefined) {
+      const word = world.pageserver!.cannotServe(timeline) ? 'retire' : 'keep-branch';
+      resources.annotate(timeline, annotations.rescue, `${doubt} ${word}`);
+      yield `says ${word} of ${timeline.name}`;
+    }
     if (waitsForCompute(world, timeline)) {
       neon.startCompute(timeline);
       yield `starts a compute of ${timeline.name}`;

@@ -84,7 +84,10 @@ export function tellBranches(
   return { lostBranches, lostWith };
 }
 
-export function withDescendants({ cluster, timeline: { tenantId } }: ReconcileContext, branches: readonly TimelineId[]): TimelineId[] {
+export function withDescendants(
+  { cluster, timeline: { tenantId } }: ReconcileContext,
+  branches: readonly TimelineId[],
+): TimelineId[] {
   const all = new Set(branches);
   for (const timelineId of all) {
     if (all.size >= LOST_BRANCHES_MAX) break;
@@ -95,7 +98,11 @@ export function withDescendants({ cluster, timeline: { tenantId } }: ReconcileCo
 }
 
 /** Changes the facts of one of the tenant's timelines, and has the other branches judged again that this concerns. */
-export function learnBranchFacts({ cluster, timeline, clock }: ReconcileContext, owner: TimelineRecord, facts: BranchFacts): void {
+export function learnBranchFacts(
+  { cluster, timeline, clock }: ReconcileContext,
+  owner: TimelineRecord,
+  facts: BranchFacts,
+): void {
   const known = owner.branches;
   owner.learn({ branches: facts });
   for (const timelineId of [known, facts].flatMap(({ lost, doubted }) => [...lost.keys(), ...doubted.keys()])) {

@@ -57,7 +57,8 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
   // A list from pageservers that are named much later would have the branches of the new history.
   if (observed.cluster.pageservers === undefined) return undefined;
   // After each crash the pageserver may have taken either of two histories, whichever it has now.
-  if (before?.conflict !== undefined) return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
+  if (before?.conflict !== undefined)
+    return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
   return cutByPerson(observed, acted, before) ?? cutByNeon(observed, acted, before);
 }
 
@@ -131,8 +132,15 @@ function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts
   const isListed =
     reading !== undefined && reading.answer.kind !== 'Unknown' && clock.monotonicMs() - reading.ageMs >= record.cutAtMs;
   const beyond = positions.branchesOf(timeline).filter(({ lsn }) => lsn > cutLsn);
-  const idsOf = (branches: typeof beyond) => withDescendants(observed, branches.map(({ timelineId }) => timelineId));
-  const reachedLsn = maxLsn(positions.ingested(timeline)?.highestLsn ?? cutLsn, record.positions.baseline?.endLsn ?? cutLsn);
+  const idsOf = (branches: typeof beyond) =>
+    withDescendants(
+      observed,
+      branches.map(({ timelineId }) => timelineId),
+    );
+  const reachedLsn = maxLsn(
+    positions.ingested(timeline)?.highestLsn ?? cutLsn,
+    record.positions.baseline?.endLsn ?? cutLsn,
+  );
   const planned = observed.status.rescue?.lostBranches ?? [];
   const lost = beyond.filter(({ timelineId, lsn }) => lsn > reachedLsn || planned.includes(timelineId));
   const proven = withLost(facts, idsOf(lost), NO_RESCUE);

@@ -184,7 +184,8 @@ function judgePlan(observed: Observed, input: RescueInput, isFresh: boolean) {
 function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) {
   const earlier = earlierPlanOf(status.rescue);
   const { conflict, replacedBytes } = record.positions.baseline ?? {};
-  if (earlier === undefined || pageserver.kind !== 'Position' || (conflict ?? replacedBytes) === undefined) return earlier;
+  if (earlier === undefined || pageserver.kind !== 'Position' || (conflict ?? replacedBytes) === undefined)
+    return earlier;
   return { ...earlier, lostBranches: earlier.lostBranches.filter((id) => record.branches.lost.has(id)) };
 }
 
