@@ -125,3 +125,5 @@ function parseJson<Schema extends z.ZodType>(schema: Schema, text: string): z.ou
     return undefined;
   }
 }
+
+export type SealReport = Omit<NonNullable<RestoreReport['sealed']>, 'isManaged'>;

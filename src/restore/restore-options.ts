@@ -16,7 +16,7 @@ import type { TransferRegistry } from '../transfer/transfer-progress.ts';
 import type { PeerServerAddress } from './peer-server.ts';
 import type { FindRemoteTail } from './remote-tail.ts';
 import type { Tally } from './tally.ts';
-import type { SealReport } from './seal-report.ts';
+import type { SealReport } from '../api/roster.ts';
 
 /** What the operator knows of one timeline. */
 export interface ToldTimeline {

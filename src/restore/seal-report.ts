@@ -1,9 +1,7 @@
-import type { RestoreReport } from '../api/roster.ts';
+import type { SealReport } from '../api/roster.ts';
 import type { TenantTimelineId } from '../domain/ids.ts';
 import { formatLsn, INVALID_LSN } from '../domain/lsn.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
-
-export type SealReport = Omit<NonNullable<RestoreReport['sealed']>, 'isManaged'>;
 
 /** The kubelet cuts a termination message at 4 KiB. */
 const SEALS_NAMED_MAX = 16;

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { CONTAINER_REVISION, type RestoreReport } from '../../api/roster.ts';
+import { CONTAINER_REVISION, type RestoreReport, type SealReport } from '../../api/roster.ts';
 import type { Logger } from '../../base/log.ts';
 import { nodeFileSystem } from '../../disk/node-file-system.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
@@ -7,7 +7,6 @@ import { isLasting, type RestoreFailure } from '../../domain/start/restore-failu
 import { measureQuarantine } from '../quarantine.ts';
 import { readSafekeeperId } from '../../transfer/timelines/safekeeper-identity.ts';
 import { type ProofOptions, RefillProof } from './pod-proof.ts';
-import type { SealReport } from '../seal-report.ts';
 
 /** The kubelet cuts a termination message at 4 KiB, or earlier in pods with many containers. */
 const PROBLEM_LENGTH_MAX = 500;
