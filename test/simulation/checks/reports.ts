@@ -6,7 +6,16 @@ import type { Finding, Premises } from './findings.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
 import { exposes, ROUND_S } from './record.ts';
 import { Lately } from './spell.ts';
-import { describeReplicas, hasAllData, hasLeftovers, isHealthy, isUnderWay, rescueOf, revenantsOf } from './truth.ts';
+import {
+  describeReplicas,
+  hasAllData,
+  hasEnoughWitnesses,
+  hasLeftovers,
+  isHealthy,
+  isUnderWay,
+  rescueOf,
+  revenantsOf,
+} from './truth.ts';
 
 /** WAL files are read in every sixth round, and what is missing is read again. */
 export const SCRUB_S = 7 * ROUND_S;
@@ -85,12 +94,14 @@ export class Reports {
     const { world } = this;
     this.update();
     for (const timeline of world.neon.liveTimelines) {
-      if (timeline.isGivenUp || isUnderWay(rescueOf(world, timeline))) continue;
+      const isRepair = world.resources.status.protection?.repair?.safekeeper === id;
+      // Two rescues may each need the restart of the other's survivor. Neither timeline has a quorum to lose.
+      const isRescued = isUnderWay(rescueOf(world, timeline)) && !hasEnoughWitnesses(world, timeline);
+      if (timeline.isGivenUp || (isRepair && isRescued)) continue;
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
       // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
-      const isRepair = world.resources.status.protection?.repair?.safekeeper === id;
       if (isRepair && lacking.every((other) => votesHonestlyOrNever(world.neon.safekeeper(other), timeline))) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;

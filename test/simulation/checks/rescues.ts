@@ -69,7 +69,7 @@ export class RescueChecks {
       const isRetired = resources.objectOf(timeline)
         ? rescueOf(world, timeline)?.phase === 'Retired'
         : isDead && this.areAllDeadRetired();
-      if (isRetired && !isDead && !timeline.isGivenUp)
+      if (isRetired && !isDead && !timeline.isGivenUp && !this.isCutOffByGap(timeline))
         yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
       timeline.isGivenUp = isRetired;
       const isClaimed = resources.saysSafe && !isRetired && !pageserver.isDown && !pageserver.takesNoWal;
@@ -91,6 +91,11 @@ export class RescueChecks {
           },
         };
     }
+  }
+
+  /** A person has given it up, and the pageserver can really not go on from its replicas. */
+  private isCutOffByGap(timeline: Timeline): boolean {
+    return rescueOf(this.world, timeline)?.refusal === 'WalBehindGap' && !this.hasQuorum(timeline);
   }
 
   private areAllDeadRetired(): boolean {

@@ -10,6 +10,7 @@ import { exposes } from './record.ts';
 import { Lately, Spells } from './spell.ts';
 import { Storm } from './storm.ts';
 import { describeReplicas, hasAllData, hasGoneBack, isUnderWay, rescueOf } from './truth.ts';
+import { parsePosition } from '../neon/wire.ts';
 
 /** From a decision to its effect: a final read and a request, both of which the network may delay. */
 const IN_FLIGHT_S = 30;
@@ -134,10 +135,11 @@ export class Safety {
     this.starts.set(disk, vouched);
     for (const timeline of world.neon.liveTimelines) {
       const replica = safekeeper.replica(timeline);
-      // A rescue plants a seed, or takes a replica out of quarantine.
-      if (replica && isUnderWay(rescueOf(world, timeline))) continue;
+      // A seed, or a replica from quarantine, owes only what the decision keeps.
+      const rescue = rescueOf(world, timeline);
+      const owed = isUnderWay(rescue) ? Math.floor(parsePosition(rescue!.keepLsn!)) : Infinity;
       const isOwed = timeline.computeList.includes(id) && !timeline.hasLostCommits && !timeline.isGivenUp;
-      const lacksCommits = (replica ? timeline.heldIn(replica.log) : 0) < timeline.promiseOf(id).stored;
+      const lacksCommits = (replica ? timeline.heldIn(replica.log) : 0) < Math.min(owed, timeline.promiseOf(id).stored);
       if (!isOwed || !lacksCommits || seals.has(timeline) || (!replica && timeline.membership.generation > 0)) continue;
       const replicas = heard.flatMap((peer) => (timeline.members.includes(peer.id) && peer.replica(timeline)) || []);
       const isListed = replicas.length > 0 && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S);
