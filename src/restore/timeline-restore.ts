@@ -140,7 +140,7 @@ export class TimelineRestore implements AsyncDisposable {
     const { map, log } = this.context;
     const id = { tenantId: this.known.tenantId, timelineId: this.known.timelineId };
     const told = this.context.told.timelines.get(formatTenantTimelineId(id));
-    if (told?.seed === undefined) return undefined;
+    if (told?.seed === undefined || told.isDeleted) return undefined;
     const { seed } = told;
     const present = this.present();
     const status = present === undefined ? undefined : ownStatus(present);

@@ -10,7 +10,7 @@ import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
-import { beginsEarlier, hasWal, relate, soundEnd } from '../replicas/history.ts';
+import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../replicas/history.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
@@ -315,7 +315,8 @@ export function foreignTermOf(input: RescueInput): Term | undefined {
     relate(baseline, log).kind === 'Other' &&
     soundEnd(baseline, log) < log.flushLsn &&
     !beginsEarlier(log, baseline);
-  return logs.find((log) => contradicts(log) || endsBeforePageserver(input, log))?.lastLogTerm;
+  // Of several, only the last can still have its compute.
+  return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log)))?.lastLogTerm;
 }
 
 /** A compute that writes again no longer ends before the pageserver. It stays foreign unless the pageserver takes its WAL. */

@@ -79,7 +79,8 @@ export function objectionToSeed(
   history: History | undefined,
 ): { readonly isFinal: boolean; readonly message: string } | undefined {
   const statuses = new Map([[own.id, own.status]]);
-  for (const { id, answer } of peers.values()) {
+  // Without generations, the rescue itself has excluded the members that had neither a replica nor a seal.
+  for (const { id, answer } of (seed.membership.generation === 0 ? withoutTraces(peers) : peers).values()) {
     if (id === own.id || seed.gone.includes(id)) continue;
     if (answer.kind !== 'Status' && answer.kind !== 'NotFound')
       return { isFinal: false, message: `safekeeper ${id} does not say what it has` };

@@ -148,7 +148,8 @@ export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue>
     statuses.some((status) => hasGoneOn(status, rescue))
   )
     return undefined;
-  const foreignTerm = rescue.foreignTerm ?? foreignTermOf(input);
+  const shown = foreignTermOf(input);
+  const foreignTerm = shown === undefined ? rescue.foreignTerm : maxTerm(shown, rescue.foreignTerm ?? shown);
   const found = mayBeElecting(input, rescue) ? undefined : findCompute(input, rescue);
   const compute = found === undefined ? rescue.compute : found === foreignTerm ? 'Foreign' : 'Found';
   const writers = [

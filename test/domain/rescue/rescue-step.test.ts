@@ -5,7 +5,16 @@ import { EMPTY_MEMORY, remember } from '../../../src/domain/recovery/recovery-me
 import { nextRescueStep } from '../../../src/domain/rescue/rescue-step.ts';
 import { beginRescue } from '../../../src/domain/rescue/rescue.ts';
 import { LOST, NOW_MS, observe, SILENT, WALL_MS } from '../../support/domain/observations.ts';
-import { ALL_LOST, type Answers, changed, position, situation, written } from '../../support/domain/rescues.ts';
+import {
+  ALL_LOST,
+  type Answers,
+  changed,
+  position,
+  recordOf,
+  situation,
+  written,
+} from '../../support/domain/rescues.ts';
+import { objectionToSeed } from '../../../src/domain/rescue/seed.ts';
 
 const SEGMENT = 16 << 20;
 const EXCLUDED: Answer = { kind: 'NotFound', isExcluded: true };
@@ -170,4 +179,19 @@ test('the first seed replaces a replica that could vote beside it, or else the s
     stepAt({ 1: SEALED, 2: SEALED, 3: third }, { phase: 'Probing', term: 3n }, { quarantined });
   expect(step(written(900, [3, 100]))).toMatchObject({ kind: 'Restart', id: 3n });
   expect(step(SEALED)).toMatchObject({ kind: 'Restart', id: 2n });
+});
+
+test('the last of several other histories names the compute that is not taken over', () => {
+  const baseline = recordOf(written(1_000, [3, 100]));
+  const answers = { 1: written(700, [3, 100], [4, 500]), 2: written(2_000, [3, 100], [5, 400]), 3: SEALED };
+  expect(situation(answers, { baseline }).plan.foreignTerm).toBe(5n);
+  expect(stepAt(answers, { foreignTerm: 4n }, { baseline })).toMatchObject({ rescue: { foreignTerm: 5n } });
+});
+
+test("restore plants a relay beside the rescue's own tombstone", () => {
+  const { id, seed } = stepAt({ 1: SEALED, 2: SEALED, 3: EXCLUDED }, REPLAYING)!;
+  const objection = (third: Answer) =>
+    objectionToSeed(seed, { id, status: undefined }, observe({ 2: LOST, 3: third }), undefined);
+  expect(objection({ kind: 'Deleted' })).toBeUndefined();
+  expect(objection(SILENT)).toMatchObject({ isFinal: false });
 });
