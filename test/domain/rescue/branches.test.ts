@@ -11,6 +11,7 @@ import {
   withoutLossesOf,
 } from '../../../src/domain/rescue/branch-facts.ts';
 import { judgeAncestry, LOST_BRANCHES_MAX, lostBranchesAfter } from '../../../src/domain/rescue/branches.ts';
+import { position } from '../../support/domain/rescues.ts';
 
 const link = (more = {}) => ({ branch: 'child', ancestor: 'main', isReached: true, ...more }) as never;
 const cut = (ids: string[], isFinal = true, rescue = 'first') => ({ lost: { rescue, ids, isFinal } });
