@@ -1,8 +1,8 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
-import type { ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
+import type { Finding, ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { listAll, mayChangePods, unlessMissing } from './api-calls.ts';
-import { needsProof } from './disruptions/adoption-plan.ts';
+import { needsProof, whyNotAdopted } from './disruptions/adoption-plan.ts';
 import { closedBudget } from './disruptions/budget-plan.ts';
 import {
   type Budgets,
@@ -15,6 +15,7 @@ import {
 import { GUARD_BINDINGS, type GuardPolicyState, readGuardPolicy } from './disruptions/guard-policy.ts';
 import { crashingIds } from './disruptions/repair-plan.ts';
 import { rolloutStatesOf } from './disruptions/rollout-state.ts';
+import { obstaclesAt } from './disruptions/stranding.ts';
 import { openEviction } from './withholding.ts';
 import type { Evidence, Registration } from './findings/evidence.ts';
 import { Surveys } from './findings/surveys.ts';
@@ -201,19 +202,10 @@ export class Observer {
       this.recent.owners.forget();
       this.recent.budgets.forget();
     }
-    const input = pods.map((pod) => [
-      pod.metadata.uid,
-      pod.spec.nodeName,
-      successorOf(pod, owners.get(pod)?.workload).spec,
-    ]);
     const eviction = openEviction(observed);
     const isAway = eviction !== undefined && pods.every((pod) => idOf(observed, pod) !== eviction.safekeeper);
     return {
-      sites: await attempt(round, 'read the nodes and volumes', () =>
-        this.recent.sites.get(input, isInSight ? RECHECK_MS : ADVICE_RECHECK_MS, () =>
-          readSites(client, observed, pods, round.signal),
-        ),
-      ),
+      sites: await attempt(round, 'read the nodes and volumes', () => this.readSites(round, observed, isInSight)),
       refusedCreation: isAway
         ? await attempt(round, 'read the events', () =>
             this.recent.creation.get(eviction, RECHECK_MS, () =>
@@ -222,6 +214,24 @@ export class Observer {
           )
         : undefined,
     };
+  }
+
+  /** For a finding's advice they are read again soon only if somebody has to remove an obstacle. */
+  private async readSites({ signal }: Round, observed: Observed, isInSight: boolean) {
+    const { pods, owners, status } = observed;
+    const input = pods.map((pod) => [
+      pod.metadata.uid,
+      pod.spec.nodeName,
+      successorOf(pod, owners.get(pod)?.workload).spec,
+    ]);
+    const read = (lifetimeMs: number) =>
+      this.recent.sites.get(input, lifetimeMs, () => readSites(this.options.client, observed, pods, signal));
+    if (isInSight) return await read(RECHECK_MS);
+    const sites = await read(SLOW_RECHECK_MS);
+    const isStranded = pods.some(
+      (pod) => obstaclesAt({ ...observed, sites }, pod)?.some(({ isCertain }) => isCertain) === true,
+    );
+    return isStranded || (status.timelines?.blocked ?? 0) > 0 ? await read(ADVICE_RECHECK_MS) : sites;
   }
 
   private async readPermission(round: Round, view: ClusterView): Promise<boolean | undefined> {
@@ -320,8 +330,11 @@ export function isRestartInSight(observed: Observed): boolean {
 }
 
 /** Whether a timeline or a finding may ask a person for a restart. */
-function mayAdviseRestart({ status: { timelines, protection, maintenance }, owners, pods }: Observed): boolean {
+function mayAdviseRestart(observed: Observed): boolean {
+  const { status, owners, pods } = observed;
+  if ((status.timelines?.blocked ?? 0) > 0) return true;
   const usesRestore = owners.size > 0 || pods.some((pod) => findRestore(pod) !== undefined);
-  const hasFindings = usesRestore && maintenance?.allowed === true && (protection?.findings.length ?? 0) > 0;
-  return hasFindings || (timelines?.blocked ?? 0) > 0;
+  const mayAdvise = ({ reason }: Finding) =>
+    reason !== 'NoRestore' || pods.some((pod) => whyNotAdopted(observed, pod) !== undefined);
+  return usesRestore && status.maintenance?.allowed === true && status.protection?.findings.some(mayAdvise) === true;
 }

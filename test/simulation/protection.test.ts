@@ -347,7 +347,7 @@ test('a healthy pod that one compute cannot reach is restarted once, and the sta
     ]);
     expect(protectionOf(world).backoffs?.[0]?.until).toBeUndefined();
     expect(protectionOf(world).history?.find(({ cause }) => cause === 'ReplicaStuck')?.result).toBe('Unchanged');
-    expect(world.resources.describe(timeline)).toMatch(/Needs you.*neon.safekeepers.*the last restart changed nothing/);
+    expect(world.resources.describe(timeline)).toMatch(/Needs you.*the last restart changed nothing.*neon.safekeepers/);
   });
 });
 

@@ -1,3 +1,4 @@
+import type { Outage } from '../../api/outages.ts';
 import { countOf, nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions/conditions.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
@@ -11,8 +12,8 @@ import type { SafekeeperView } from '../access/inventory/inventory.ts';
 import { commandOf, describeAdvice } from '../../domain/advice.ts';
 
 /** What the status of a scanned cluster says first. */
-export function judgeCluster(cluster: ClusterRuntime, census: Census): Verdict {
-  const verdict = unlessPlanned(judgeFaults(cluster, census), cluster, census);
+export function judgeCluster(cluster: ClusterRuntime, census: Census, outages: readonly Outage[] = []): Verdict {
+  const verdict = unlessPlanned(judgeFaults(cluster, census, outages), cluster, census);
   const { undecidedCount, rescuingCount, retiredCount, counts } = census;
   const { reason } = verdict.ready;
   // Without these nothing is known for sure, and no rescue runs.
@@ -69,7 +70,11 @@ function unreadyIds({ expected, podSearch, podWatch }: ClusterRuntime): Safekeep
   return expected.flatMap(({ id, state }) => (state.kind === 'Reachable' && isUnready(id) ? id : []));
 }
 
-function judgeFaults(cluster: ClusterRuntime, { counts, troubles, detached }: Census): Verdict {
+function judgeFaults(
+  cluster: ClusterRuntime,
+  { counts, troubles, detached }: Census,
+  outages: readonly Outage[],
+): Verdict {
   const { presence, expected } = cluster;
   const { unnamedCount } = cluster.timelines;
   const views = expected.map((view) => presence.views.get(view.id) ?? view);
@@ -108,7 +113,7 @@ function judgeFaults(cluster: ClusterRuntime, { counts, troubles, detached }: Ce
   }
   if (unnamedCount > 0) return needsYou('AllReplicasLost', describeAllDisksEmpty(unnamedCount));
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
-  const unreachable = describeAbsent(cluster, views);
+  const unreachable = describeAbsent(cluster, views, outages);
   if (unreachable !== undefined) {
     const lead = counts.unavailable === undefined ? 'At risk' : describeUnavailable(counts.unavailable);
     return {
@@ -187,7 +192,11 @@ function describeAllDisksEmpty(count: number): string {
 }
 
 /** Names the safekeepers that do not respond, and the first problem; undefined when all respond. */
-function describeAbsent(cluster: ClusterRuntime, views: readonly SafekeeperView[]): string | undefined {
+function describeAbsent(
+  cluster: ClusterRuntime,
+  views: readonly SafekeeperView[],
+  outages: readonly Outage[],
+): string | undefined {
   // That of a replaced safekeeper waits for good, and is no longer expected.
   const replacedIn = ({ waitingId }: { readonly waitingId?: number | undefined }) =>
     [...cluster.spec.replace.keys()].filter((id) => Number(id) === waitingId);
@@ -197,7 +206,7 @@ function describeAbsent(cluster: ClusterRuntime, views: readonly SafekeeperView[
   ]);
   const pods = cluster.podSearch?.pods?.filter(({ waitingId }) => ids.some((id) => Number(id) === waitingId)) ?? [];
   const others = views.filter(({ id }) => !ids.includes(id));
-  const unreachable = describeUnreachable(cluster, others, new Set(pods.map(({ name }) => name)));
+  const unreachable = describeUnreachable(cluster, others, new Set(pods.map(({ name }) => name)), outages);
   if (ids.length === 0) return unreachable;
   const waiting = `${nameAll('safekeeper', ids)} ${ids.length === 1 ? 'waits' : 'wait'} for restore, whose log says what it does`;
   return unreachable === undefined ? waiting : `${unreachable}, and ${waiting}`;
@@ -207,6 +216,7 @@ function describeUnreachable(
   { discovery }: ClusterRuntime,
   views: readonly SafekeeperView[],
   waitingPods: ReadonlySet<string>,
+  outages: readonly Outage[],
 ): string | undefined {
   const troubles = new Map(discovery?.safekeepers.map(({ id, trouble }) => [id, trouble]));
   const unreachable = views.flatMap(({ id, state }) =>
@@ -224,8 +234,19 @@ function describeUnreachable(
   }
   // A new pod that has not reported its id is mostly that of an unreachable safekeeper.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
-  const problem = named.includes(first) ? first.problem : `${nameByKind([first])}: ${first.problem}`;
+  const problem =
+    describeDeadNodes(outages.filter(({ safekeeper }) => unreachable.some(({ name }) => name === `${safekeeper}`))) ??
+    (named.includes(first) ? first.problem : `${nameByKind([first])}: ${first.problem}`);
   return `${nameByKind(named)} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
+}
+
+/** They say more than a request that has timed out. */
+function describeDeadNodes(outages: readonly Outage[]): string | undefined {
+  const dead = outages.filter(
+    ({ state, backSince }) => state !== 'Unknown' && state !== 'Cordoned' && backSince === undefined,
+  );
+  const nodes = [...new Set(dead.flatMap(({ node }) => node ?? []))];
+  return nodes.length === 0 ? undefined : `${nameAll('node', nodes)} ${nodes.length === 1 ? 'is' : 'are'} down`;
 }
 
 /** `pod a and safekeepers 1 and 3` */

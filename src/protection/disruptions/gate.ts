@@ -32,6 +32,8 @@ export type Purpose =
   /** The pod does not serve, and its successor differs: it is updated, or has no `restore`. */
   | 'Revive'
   | 'NewVolume'
+  /** The same for a person who accepts that the disk may have the last copy of commits. */
+  | 'GiveUpDisk'
   | 'Drain';
 
 /** What is not known is absent. */
@@ -52,9 +54,9 @@ interface Rule {
 }
 
 /** Others have chosen the moment. The operator's own new volume has its limits in new-disk-plan.ts. */
-const ORDERED = ['Request', 'NewVolume', 'Drain'] as const;
+const ORDERED = ['Request', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** The pod is meant to leave its node, or has nothing to lose there. */
-const LEAVING = ['Revive', 'NewVolume', 'Drain'] as const;
+const LEAVING = ['Revive', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
 /** These are not for the sake of the successor's `restore`. */
 const PLAIN = ['Rollout', 'Revive', 'Drain'] as const;
 /** Nothing is lost by leaving out an adoption, so a doubt is reason enough against it. */
@@ -84,10 +86,10 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
     except: ORDERED,
     isPassing: true,
   },
-  Needed: { ask: objectionTo, except: ['Drain'], isPassing: true },
+  Needed: { ask: objectionTo, except: ['Drain', 'GiveUpDisk'], isPassing: true },
   DiskNeeded: {
     ask: (view, pod, losesDisk) => losesDisk && whyDiskStays(view, idOf(view, pod)),
-    except: PLAIN,
+    except: [...PLAIN, 'GiveUpDisk'],
     isPassing: true,
   },
   WitnessAway: {
@@ -98,7 +100,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
   BudgetClosed: {
     ask: whyBudgetHolds,
     // They ask whether this very pod is needed.
-    except: ['Adopt', 'Rollout', 'Repair', 'Request', 'Revive', 'NewVolume'],
+    except: ['Adopt', 'Rollout', 'Repair', 'Request', 'Revive', 'NewVolume', 'GiveUpDisk'],
     isPassing: true,
   },
   RestartUnderWay: { ask: whyNotItsTurn, except: [], isPassing: true },
@@ -114,7 +116,8 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
 
 /** All that speaks against the removal of a pod. A pure function. Nobody removes a pod, or advises that, without asking it. */
 export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[] {
-  const losesDisk = purpose === 'NewVolume' || !isPersistent(layoutOf(pod, view.identities));
+  const losesDisk =
+    purpose === 'NewVolume' || purpose === 'GiveUpDisk' || !isPersistent(layoutOf(pod, view.identities));
   return (Object.keys(RULES) as BlockerReason[]).flatMap((reason) => {
     const { ask, except, isPassing = false } = RULES[reason];
     const found = except.includes(purpose) ? undefined : ask(view, pod, losesDisk);

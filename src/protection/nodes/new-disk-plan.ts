@@ -1,10 +1,11 @@
 import { EMPTY_CLAIM_LENGTH_MAX, type NewDisk } from '../../api/outages.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import type { Claim } from '../../kube/core-objects.ts';
-import { isUnderWay, objectionTo } from '../disruptions/may-go.ts';
-import { type ClusterView, entryOf, idOf, isReplaced, isVerified, neededIds } from '../pods/cluster-view.ts';
+import { blockersOf } from '../disruptions/gate.ts';
+import { isUnderWay, objectionTo, whyDiskStays } from '../disruptions/may-go.ts';
+import { type ClusterView, entryOf, idOf, isReplaced } from '../pods/cluster-view.ts';
 import { isUp, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
-import { hasTemplate, isReady, isTerminating, type Pod, workloadOf } from '../pods/pod.ts';
+import { hasTemplate, isReady, isTerminating, type Pod } from '../pods/pod.ts';
 import { isFitSuccessor, usesClaim } from '../pods/steering.ts';
 import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
 import { homeOf, isHomeGivenUp, placeSuccessor } from './placement.ts';
@@ -64,7 +65,7 @@ function decide(facts: DiskFacts): DiskStep {
   const [pod] = podsOf(view, id);
   if (pod === undefined) return refuse(`no pod is known to be safekeeper ${id}`);
   if (claim === undefined) return refuse(`the data of pod ${pod.metadata.name} is on no PersistentVolumeClaim`);
-  const why = whyNotOurs(facts, pod, claim) ?? whyAlive(facts) ?? whyNeeded(facts) ?? whyNotAlone(facts);
+  const why = whyNotOurs(facts, claim) ?? whyAlive(facts) ?? whyNeeded(facts) ?? whyNotAlone(facts);
   if (why !== undefined) return refuse(why);
   const placement = placeSuccessor(facts, claim);
   if (!placement.ok) return refuse(placement.error.why);
@@ -101,9 +102,8 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
 }
 
-function whyNotOurs({ view, id, foreign }: DiskFacts, pod: Pod, { metadata: { name } }: Claim): string | undefined {
+function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Claim): string | undefined {
   if (isReplaced(view, id)) return `safekeeper ${id} is replaced by another one`;
-  if (workloadOf(pod) === undefined) return `nothing would create pod ${pod.metadata.name} again`;
   const sharing = [...view.pods.filter((other) => idOf(view, other) !== id), ...foreign].find((other) =>
     usesClaim(other, name),
   );
@@ -111,20 +111,21 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, pod: Pod, { metadata: { na
 }
 
 /** Whether the disk is dispensable, and can be refilled. Asked again before each deletion. */
-function whyNeeded({ view, id, decided, acceptsLoss, successorProblem }: DiskFacts): string | undefined {
-  return ((acceptsLoss ?? decided?.acceptsLoss) === true ? undefined : whyIndispensable(view, id)) ?? successorProblem;
+function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: DiskFacts): string | undefined {
+  const [pod] = podsOf(view, id);
+  const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
+  // The first two also hold between two pods.
+  return (
+    (purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined) ??
+    successorProblem ??
+    (pod === undefined ? undefined : blockersOf({ ...view, nowMs }, pod, purpose)[0]?.message)
+  );
 }
 
 /** Why the safekeeper's disk may have the last copy of something. Only a person overrules that. */
 export function whyIndispensable(view: ClusterView, id: number): string | undefined {
   const [pod] = podsOf(view, id);
-  const isProven = (other: number) => view.pods.some((each) => idOf(view, each) === other && isVerified(view, each));
-  const unproven = neededIds(view).find((other) => other !== id && !isProven(other));
-  return (
-    (pod === undefined ? whyTimelinesNeed(view, id) : objectionTo(view, pod, true)) ??
-    (unproven === undefined ? undefined : `safekeeper ${unproven} has not shown all its replicas`) ??
-    (view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy')
-  );
+  return (pod === undefined ? whyTimelinesNeed(view, id) : objectionTo(view, pod, true)) ?? whyDiskStays(view, id);
 }
 
 function whyTimelinesNeed({ status }: ClusterView, id: number): string | undefined {

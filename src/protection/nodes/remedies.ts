@@ -2,6 +2,7 @@ import { cut } from '../../api/bounds.ts';
 import type { Outage } from '../../api/outages.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { absentIds } from '../disruptions/may-go.ts';
+import { doubtAboutSuccessor } from '../disruptions/successor-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import { restoreState } from '../pods/layout.ts';
 import { nodeOfVolume } from '../pods/nodes.ts';
@@ -9,7 +10,7 @@ import { isReady, readinessChangedAtMs } from '../pods/pod.ts';
 import { awaitedBefore } from '../pods/workloads.ts';
 import { claimNameOf, type DiskFacts, earlierDisk, podsOf, startableSinceMs, type Surroundings } from './facts.ts';
 import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
-import { doubtAboutSuccessor, whyCommandDoubts } from './successor-problem.ts';
+import { whyCommandDoubts } from './successor-problem.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
 
 // What a person should do about an outage. `repair --new-disk` is advised only where its own plan would not refuse.
@@ -70,7 +71,7 @@ function otherRefusal(view: Evidence, { outage, disk, surroundings }: OutageFact
   // An interrupted command has left it without a claim.
   if (disk !== undefined && disk.claim === undefined && earlierDisk(view, id) !== undefined) return undefined;
   if (claimNameOf(view, pod) === undefined) return `safekeeper ${id} has no pod with a PersistentVolumeClaim`;
-  const doubt = doubtAboutSuccessor(view.status);
+  const doubt = doubtAboutSuccessor(view);
   if (doubt !== undefined) return `its successor would not be refilled (${doubt.reason})`;
   const successorProblem = whyCommandDoubts(view, surroundings?.next ?? pod);
   if (disk === undefined || surroundings === undefined) return successorProblem;

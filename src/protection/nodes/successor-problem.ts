@@ -1,5 +1,4 @@
-import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
-import type { Finding } from '../../api/protection.ts';
+import { doubtAboutSuccessor } from '../disruptions/successor-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
@@ -7,36 +6,18 @@ import type { Pod } from '../pods/pod.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { podsOf } from './facts.ts';
 
-/** Findings with which the next pod may not start, or not refill its disk. */
-const OF_SUCCESSORS: ReadonlySet<string> = new Set([
-  'WebhookUnavailable',
-  'PodRefused',
-  'PodWouldNotStart',
-  'RestoreDoesNotRun',
-  'RestoreRefused',
-  'ImageNotPullable',
-  'NetworkPolicyMissing',
-  'RestoreMisconfigured',
-  'PeersUnreachable',
-]);
-
-/** What the operator has reported against any pod's successor. */
-export function doubtAboutSuccessor({ protection }: SafekeeperClusterStatus): Finding | undefined {
-  return protection?.findings.find(({ reason }) => OF_SUCCESSORS.has(reason));
-}
-
 /** The command goes by the cluster's findings. */
-export function whyCommandDoubts({ spec, status }: ClusterView, next: Pod | undefined): string | undefined {
-  if (next !== undefined && findRestore(next) === undefined && spec.protection?.injectRestore !== true)
+export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): string | undefined {
+  if (next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true)
     return `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`;
-  const doubt = doubtAboutSuccessor(status);
+  const doubt = doubtAboutSuccessor(view);
   return doubt?.message.concat(' ', doubt.fix);
 }
 
 /** The operator itself needs a dry run. Between two pods of a StatefulSet that of any workload has to do. */
 export function whyNotRefilled(evidence: Evidence, id: number): string | undefined {
   const { status, rehearsals = [], registration } = evidence;
-  const reason = doubtAboutSuccessor(status)?.reason ?? status.protection?.withheld?.reason;
+  const reason = doubtAboutSuccessor(evidence)?.reason ?? status.protection?.withheld?.reason;
   if (reason !== undefined) return `its successor would not be refilled (${reason})`;
   const [pod] = podsOf(evidence, id);
   const isProven = (pod === undefined ? rehearsals : [rehearsalOf(evidence, pod) ?? []].flat()).some(
