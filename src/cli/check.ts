@@ -6,13 +6,12 @@ import { Failure } from '../base/failure.ts';
 import { escapeControls, printable } from '../base/text.ts';
 import { listAll, unlessMissing } from '../protection/api-calls.ts';
 import { hasEnded, PODS } from '../protection/pods/pod.ts';
-import { KubeClient } from '../kube/kube-client.ts';
+import type { KubeClient } from '../kube/kube-client.ts';
 import type { KubeObject } from '../kube/object.ts';
 import {
-  accessOf,
   addNamespaceOptions,
   connectionArguments,
-  interactiveRuntime,
+  connectionOf,
   type NamespaceFlags,
   namespaceOf,
 } from './options/kube-options.ts';
@@ -59,9 +58,9 @@ export function checkCommand(program: string): Command {
 }
 
 async function check(flags: CheckFlags): Promise<number> {
-  const access = accessOf(flags);
+  const { access, openClient } = connectionOf(flags);
   const only = flags.allNamespaces === true ? undefined : await namespaceOf(flags, access);
-  await using client = new KubeClient(access, interactiveRuntime());
+  await using client = openClient();
   const scopes = await findScopes(client, only, new AbortController().signal);
   if (scopes.length === 0) {
     const where = only === undefined ? 'any namespace' : `namespace ${only}: name another with -n, or all with -A`;

@@ -4,15 +4,14 @@ import { systemClock } from '../base/clock.ts';
 import { NEVER_ABORTED, untilAborted } from '../base/deadline.ts';
 import { limits } from '../base/limits.ts';
 import { isSet } from '../base/text.ts';
-import type { AccessSource } from '../kube/access/kube-access.ts';
-import { KubeClient } from '../kube/kube-client.ts';
 import { NameArgument } from './completion/name-argument.ts';
 import { badUsage, oneOrAll } from '../base/failure.ts';
 import { withExamples } from './process/help.ts';
 import {
-  accessOf,
   addNamespaceOptions,
+  type Connection,
   connectionArguments,
+  connectionOf,
   interactiveRuntime,
   type NamespaceFlags,
   namespaceOf,
@@ -56,6 +55,7 @@ export interface StatusInvocation {
   readonly commands: readonly string[];
 }
 
+const STANDALONE = 'safekeeper-operator';
 const NO_TERMINAL = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
 /** SIGINT is the normal end of a watch. */
 const INTERRUPTED = 130;
@@ -66,7 +66,7 @@ const INTERRUPTED = 130;
  * be read; 2 for bad usage; 130 when a watch is interrupted.
  */
 export function statusCommand(): Command {
-  return addStatusOptions(new Command('status'), { program: 'safekeeper-operator', commands: [] });
+  return addStatusOptions(new Command('status'), { program: STANDALONE, commands: [] });
 }
 
 /** Makes `command` show the status. */
@@ -120,7 +120,8 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
     throw badUsage(`-o ${format} cannot be watched: leave out one of the two`);
   if (flags.all === true && flags.limit !== undefined) print(process.stderr, 'warning: --all overrides --limit\n');
   const targets = parseTargets(names);
-  const access = accessOf(flags);
+  const connection = connectionOf(flags);
+  const { access, clock, openClient } = connection;
   const scope: Scope = {
     namespace: flags.allNamespaces === true ? undefined : await namespaceOf(flags, access),
     ...(isSet(flags.selector) ? { labelSelector: flags.selector } : {}),
@@ -129,9 +130,9 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
     isWide: flags.output === 'wide',
   };
   checkScope(scope);
-  if (flags.watch === true) return await watch(access, scope, flags, invocation);
-  await using client = new KubeClient(access, interactiveRuntime());
-  await using operators = new OperatorWatch(client, systemClock, scope.namespace);
+  if (flags.watch === true) return await watch(connection, scope, flags, invocation);
+  await using client = openClient();
+  await using operators = new OperatorWatch(client, clock, scope.namespace);
   const { commands } = invocation;
   const signal = NEVER_ABORTED;
   if (format !== undefined) {
@@ -151,7 +152,7 @@ async function showStatus(names: readonly string[], flags: StatusFlags, invocati
     warn(notices);
   } else {
     const { columns, rows } = process.stdout.isTTY ? sizeOf(process.stdout) : NO_TERMINAL;
-    const context = viewContext(flags, invocation, scope, columns);
+    const context = viewContext(flags, invocation, scope, columns, clock.wallTimeMs());
     const lines = reportLines(overview, context);
     // Repeats the first lines at the end when they have scrolled away.
     const repeated = lines.length < rows ? [] : notices.filter(isAbsent).flatMap((each) => noticeLines(each, context));
@@ -167,15 +168,15 @@ function warn(notices: readonly OperatorNotice[]): void {
 }
 
 async function watch(
-  access: AccessSource,
+  { access, clock, openClient }: Connection,
   scope: Scope,
   flags: StatusFlags,
   invocation: StatusInvocation,
 ): Promise<number> {
   const stop = stopSignal();
   await using store = new LiveStore(access, interactiveRuntime(), scope);
-  await using client = new KubeClient(access, interactiveRuntime());
-  await using operators = new OperatorWatch(client, systemClock, scope.namespace);
+  await using client = openClient();
+  await using operators = new OperatorWatch(client, clock, scope.namespace);
   try {
     await Promise.all([store.start(invocation.commands, stop), untilAborted(operators.start(), stop)]);
     await watchStatus(
@@ -184,10 +185,10 @@ async function watch(
         operators,
         limit: limitOf(flags),
         namespace: scope.namespace,
-        contextOf: (width, rateOf) => ({ ...viewContext(flags, invocation, scope, width), rateOf }),
+        contextOf: (width, rateOf) => ({ ...viewContext(flags, invocation, scope, width, clock.wallTimeMs()), rateOf }),
         output: process.stdout,
         environment: process.env,
-        clock: systemClock,
+        clock,
       },
       stop,
     );
@@ -197,8 +198,13 @@ async function watch(
   return INTERRUPTED;
 }
 
-function viewContext(flags: StatusFlags, invocation: StatusInvocation, scope: Scope, width: number): ViewContext {
-  const nowMs = systemClock.wallTimeMs();
+function viewContext(
+  flags: StatusFlags,
+  invocation: StatusInvocation,
+  scope: Scope,
+  width: number,
+  nowMs: number,
+): ViewContext {
   return {
     width,
     glyphs: knowsUnicode(process.env) ? UNICODE_GLYPHS : ASCII_GLYPHS,
@@ -206,7 +212,7 @@ function viewContext(flags: StatusFlags, invocation: StatusInvocation, scope: Sc
     isDetailed: (timeline) => wantsDetails(scope, timeline),
     showNamespace: scope.namespace === undefined,
     isContextNamespace: scope.namespace !== undefined && !isSet(flags.namespace),
-    program: invocation.commands.length === 0 ? ownCommand() : invocation.program,
+    program: invocation.program === STANDALONE ? ownCommand() : invocation.program,
     connectionArguments: connectionArguments(flags),
     rateOf: (_key, recovery) => averageRate(recovery, nowMs),
   };

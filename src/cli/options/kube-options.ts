@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
-import { systemClock } from '../../base/clock.ts';
+import { type Clock, systemClock } from '../../base/clock.ts';
 import { limits } from '../../base/limits.ts';
 import { createLogger } from '../../base/log.ts';
 import { isSet, shellWord } from '../../base/text.ts';
 import type { PluginTerms } from '../../kube/access/credential-plugin.ts';
 import { type AccessSource, kubeConfigAccess } from '../../kube/access/kube-access.ts';
+import { KubeClient } from '../../kube/kube-client.ts';
 import type { Runtime } from '../../kube/runtime.ts';
 import { createRegistry, createRuntimeMetrics } from '../../observability/metrics.ts';
 
@@ -41,6 +42,27 @@ export function accessOf({ kubeconfig, context }: ConnectionFlags, plugins = ATT
     ...(isSet(context) ? { context } : {}),
   };
   return kubeConfigAccess(location, systemClock, plugins);
+}
+
+/** How a command reaches the API server. */
+export interface Connection {
+  readonly access: AccessSource;
+  readonly clock: Clock;
+  readonly openClient: () => KubeClient;
+}
+
+let simulated: Connection | undefined;
+
+export function connectionOf(flags: ConnectionFlags): Connection {
+  if (simulated !== undefined) return simulated;
+  const access = accessOf(flags);
+  return { access, clock: systemClock, openClient: () => new KubeClient(access, interactiveRuntime()) };
+}
+
+/** Sends commands to a simulated API server, until the result is disposed. */
+export function useConnection(connection: Connection): Disposable {
+  simulated = connection;
+  return { [Symbol.dispose]: () => void (simulated = undefined) };
 }
 
 /** Runtime for interactive commands, without log and metrics. */

@@ -2,29 +2,21 @@ import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { type Command, Option } from 'commander';
 import type { Console, Session } from '../../admin/session.ts';
-import { systemClock } from '../../base/clock.ts';
 import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { printableOutput } from '../../base/text.ts';
-import { KubeClient } from '../../kube/kube-client.ts';
-import {
-  accessOf,
-  connectionArguments,
-  interactiveRuntime,
-  type NamespaceFlags,
-  namespaceOf,
-} from '../options/kube-options.ts';
+import { connectionArguments, connectionOf, type NamespaceFlags, namespaceOf } from '../options/kube-options.ts';
 
 export async function openSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
-  const access = accessOf(flags);
+  const { access, clock, openClient } = connectionOf(flags);
   const namespace = await namespaceOf(flags, access);
-  const client = new KubeClient(access, interactiveRuntime());
+  const client = openClient();
   return {
     client,
     context: (await access.current()).context,
     connectionArguments: connectionArguments(flags),
     namespace,
     console: processConsole(process),
-    clock: systemClock,
+    clock,
     signal: NEVER_ABORTED,
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
   };
