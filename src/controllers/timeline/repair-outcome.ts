@@ -7,6 +7,7 @@ import { blocked } from '../../domain/recovery/plan.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
 import { interruptsCompute, repairTarget } from '../../domain/replicas/repair.ts';
 import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
+import type { Blocker } from '../../protection/disruptions/blocker.ts';
 import { isSameTrouble } from '../../protection/disruptions/repair-plan.ts';
 import { adviseAgainst } from '../../protection/disruptions/restart-advice.ts';
 import { allowFence } from './advise.ts';
@@ -123,12 +124,21 @@ function byPerson(
   if (pod === undefined) return { text: `Wait until the operator has read the pod of safekeeper ${id}` };
   const note = advice?.note;
   const [refusal] = refusals.filter(({ reason }) => reason !== 'NoRestore' || restart?.needsRestore !== false);
-  if (refusal !== undefined) return { ...adviseAgainst(pod, refusal), note };
+  if (refusal !== undefined) return { ...(byHand(advice, refusals) ?? adviseAgainst(pod, refusal)), note };
   return {
     text,
     note,
     action: refusals.length > 0 ? { kind: 'DeletePod', pod } : { kind: 'Repair', safekeeper: Number(id) },
   };
+}
+
+/** The plan's own advice, if the safekeeper may stop, and only no new pod would do the work. */
+function byHand(advice: Advice | undefined, refusals: readonly Blocker[]): Advice | undefined {
+  const [first] = refusals;
+  const mayStop = refusals.every(({ reason }) => reason === 'NoController' || reason === 'NoRestore');
+  if (advice === undefined || first === undefined || !mayStop) return undefined;
+  const text = `${advice.text}. To delete its pod does not help, because ${first.message}`;
+  return first.advice === undefined ? { text } : { ...first.advice, text: `${text}. ${first.advice.text}` };
 }
 
 function needsPerson(outcome: Trouble, why: string, advice: Advice | undefined): Outcome {

@@ -26,12 +26,24 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
   return [
     ...(advised.command === undefined ? [] : [advised]),
     ...(isCluster ? [] : rescueNotes(object.status?.rescue, context.nowMs)),
-    ...(isPlanned ? [{ text: 'This asks, and then goes on:', ...note({ kind: 'RescueTimeline' }) }] : []),
+    ...(isPlanned ? nextStepOfPlan(object, context) : []),
     ...(proposal === undefined ? [] : proposal.forced ? forced : [note({ kind: 'Approve' })]),
     ...(isPausedItself(object, context.nowMs)
       ? [note({ kind: 'Resume', of: isCluster ? 'Cluster' : 'Timeline' })]
       : []),
   ];
+}
+
+/** `rescue` is offered only for a plan that can be decided. Safekeepers that are away have their own advice. */
+function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Advice[] {
+  const { problem, command, refusal } = timeline.status?.rescue ?? {};
+  if (problem === undefined)
+    return [
+      { text: 'This asks, and then goes on:', command: commandFor(timeline, { kind: 'RescueTimeline' }, context) },
+    ];
+  return refusal === 'TooFewSafekeepers'
+    ? []
+    : [{ text: `A rescue cannot begin yet. ${problem}`, ...withConnection(command, context) }];
 }
 
 /** The plan of a rescue that waits or runs. The timeline's message says how far it is. */
@@ -60,8 +72,11 @@ export function commandFor(
 }
 
 /** The command that the operator advises for a timeline. It goes to the API server that the status came from. */
-export function advisedCommand({ status }: SafekeeperTimeline, { connectionArguments }: ViewContext): Advice {
-  const { command } = status?.advice ?? {};
+export function advisedCommand({ status }: SafekeeperTimeline, context: ViewContext): Advice {
+  return withConnection(status?.advice?.command, context);
+}
+
+function withConnection(command: string | undefined, { connectionArguments }: ViewContext): Advice {
   return command === undefined
     ? {}
     : { command: command + (command.startsWith('kubectl ') ? connectionArguments : '') };
