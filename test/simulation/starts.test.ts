@@ -1,4 +1,9 @@
-import { expect, test } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { SEAL_FILE_NAME } from '../../src/disk/data-directory.ts';
 import { annotations } from '../../src/api/names.ts';
 import { isHealthy } from './checks/truth.ts';
 import { scenario } from './play.ts';
@@ -196,7 +201,7 @@ test('a restart that cannot help is not repeated, and the status says why restor
   });
 });
 
-test('the seals of a loss that was forgotten are reported', async () => {
+test('the seals of a loss that was forgotten are not "Safe", and the advised command lifts them, and nothing else', async () => {
   await scenario(TYPICAL, async (world) => {
     const { resources, neon } = world;
     const timeline = neon.timelines[0]!;
@@ -205,6 +210,17 @@ test('the seals of a loss that was forgotten are reported', async () => {
     expect(resources.condition('LeftoverSeals')).toBeUndefined();
     resources.deleteObject(timeline);
     expect(await world.within(120, () => resources.condition('LeftoverSeals') === 'True')).toBe(true);
-    expect(resources.status.conditions?.find(({ type }) => type === 'LeftoverSeals')?.message).toContain(timeline.id);
+    const { message } = resources.status.conditions!.find(({ type }) => type === 'LeftoverSeals')!;
+    expect([resources.saysSafe, message]).toEqual([false, expect.stringContaining(timeline.id)]);
+
+    const [, script] = /`kubectl exec -n neon safekeeper-3 -c safekeeper -- sh -c 'cd \/data && (.*?)'`/.exec(message)!;
+    const cwd = mkdtempSync(join(tmpdir(), 'seals-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    for (const file of [`t/${timeline.id}/${SEAL_FILE_NAME}`, 't/new/safekeeper.control']) {
+      mkdirSync(dirname(join(cwd, file)), { recursive: true });
+      writeFileSync(join(cwd, file), '');
+    }
+    execFileSync('sh', ['-c', script!], { cwd });
+    expect(readdirSync(cwd, { recursive: true })).toEqual(['t', 't/new', 't/new/safekeeper.control']);
   });
 });

@@ -1,25 +1,61 @@
-import { nameAll } from '../../base/text.ts';
+import { nameAll, shellWord } from '../../base/text.ts';
+import { SEAL_FILE_NAME } from '../../disk/data-directory.ts';
+import { type Action, commandOf } from '../../domain/advice.ts';
+import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 
-const NAMES_SHOWN = 3;
+/** So many fit a message. */
+const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 5];
 
 /**
- * Names the seals of timelines that the operator does not know, as after a wipe whose loss was forgotten. No restart lifts
- * them: a SafekeeperCluster that was created again has forgotten a real loss just as well.
+ * Seals of timelines that the operator does not know, as after a wipe whose loss was forgotten. No restart lifts them: a
+ * SafekeeperCluster that was created again has forgotten a real loss just as well.
  */
-export function describeForgottenSeals({ podSearch, timelines, presence }: ClusterRuntime): string | undefined {
-  const pods = podSearch?.pods?.filter(({ sealed }) => sealed !== undefined && sealed.count > 0) ?? [];
-  if (pods.length === 0 || timelines.unnamedCount > 0) return undefined;
+export interface ForgottenSeals {
+  readonly timelineIds: readonly string[];
+  readonly pods: readonly SafekeeperPod[];
+  /** The operator knows no timeline, and most pods have such seals. */
+  readonly areAllThereIs: boolean;
+}
+
+export function findForgottenSeals({ podSearch, timelines, presence }: ClusterRuntime): ForgottenSeals | undefined {
+  const all = podSearch?.pods ?? [];
+  const forgotten = new Set(all.flatMap(({ sealed }) => sealed?.timelines ?? []));
+  if (forgotten.size === 0 || timelines.unnamedCount > 0) return undefined;
   // One that is away may list them.
   if ([...presence.views.values()].some(({ state }) => state.kind === 'Unreachable')) return undefined;
-  const forgotten = new Set(pods.flatMap(({ sealed }) => sealed?.timelines ?? []));
-  for (const { name } of timelines.values()) forgotten.delete(name.timelineId);
+  const known = [...timelines.values()];
+  for (const { name } of known) forgotten.delete(name.timelineId);
   if (forgotten.size === 0) return undefined;
-  const holders = pods.filter(({ sealed }) => sealed?.timelines.some((id) => forgotten.has(id)) === true);
-  const ids = [...forgotten].slice(0, NAMES_SHOWN).join(', ');
-  const more = forgotten.size > NAMES_SHOWN ? ' and others' : '';
-  return `${ids}${more}, in ${nameAll(
+  const pods = all.filter(({ sealed }) => sealed?.timelines.some((id) => forgotten.has(id)) === true);
+  return { timelineIds: [...forgotten], pods, areAllThereIs: known.length === 0 && 2 * pods.length > all.length };
+}
+
+/** Names the timelines and the pods, with a command for each pod. */
+export function describeForgottenSeals(cluster: ClusterRuntime): string | undefined {
+  const seals = findForgottenSeals(cluster);
+  if (seals === undefined) return undefined;
+  const { timelineIds, pods, areAllThereIs } = seals;
+  const shown = timelineIds.slice(0, TIMELINES_SHOWN);
+  const commands = pods
+    .slice(0, PODS_SHOWN)
+    .flatMap((pod) => lift(pod, areAllThereIs ? ['*'] : shown.map(shellWord)) ?? [])
+    .map((action) => `\`${commandOf(action, { namespace: cluster.namespace })}\``);
+  const where = nameAll(
     'pod',
-    holders.map(({ name }) => name),
-  )}`;
+    pods.map(({ name }) => name),
+  );
+  return (
+    `${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}, in ${where}. ` +
+    'Seals are read when a pod starts, so this stays until the timelines exist again or the pods restart. ' +
+    `If their commits are no longer wanted, lift the seals: ${commands.join(', ') || 'remove their directories'}.`
+  );
+}
+
+/** The command removes only the file of a seal, and the directory that this leaves empty, so it can harm no replica. */
+function lift({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {
+  if (sealsAt === undefined) return undefined;
+  const files = patterns.map((each) => `*/${each}/${SEAL_FILE_NAME}`).join(' ');
+  const script = `cd ${shellWord(sealsAt.dataDirectory)} && for seal in ${files}; do rm $seal && rmdir \${seal%/*}; done`;
+  return { kind: 'Exec', pod: name, container: sealsAt.container, words: ['sh', '-c', script] };
 }

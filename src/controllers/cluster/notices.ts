@@ -97,11 +97,7 @@ export function noticesOf(
       'LeftoverReplicas',
       `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines`,
     ),
-    ...when(
-      describeForgottenSeals(cluster),
-      'LeftoverSeals',
-      `${REASONS.LeftoverSeals} If their commits are no longer wanted, remove the directories of these timelines from the data directory of each pod (docs/runbooks/troubleshooting.md#leftoverseals). Timelines`,
-    ),
+    ...when(describeForgottenSeals(cluster), 'LeftoverSeals', `${REASONS.LeftoverSeals} Timelines`),
     ...when(
       cluster.timelines.ledgerProblem,
       'RecordsIncomplete',

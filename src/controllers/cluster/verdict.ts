@@ -9,7 +9,8 @@ import { type Census, isUpIn, type TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
-import { commandOf, describeAdvice } from '../../domain/advice.ts';
+import { commandOf, describeAdvice, MAKE_OBJECTS } from '../../domain/advice.ts';
+import { findForgottenSeals } from './forgotten-seals.ts';
 
 /** What the status of a scanned cluster says first. */
 export function judgeCluster(cluster: ClusterRuntime, census: Census, outages: readonly Outage[] = []): Verdict {
@@ -25,7 +26,10 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, outages: r
   const keep = 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits.';
   const command = `\`${commandOf({ kind: 'Rescue' }, { namespace: cluster.namespace })}\``;
   if (undecidedCount > 0) {
-    const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum. ${keep} Bring the lost disks back, or run ${command}.`;
+    const makeObjects = commandOf(MAKE_OBJECTS, { namespace: cluster.namespace, cluster: cluster.name });
+    const first =
+      cluster.spec.inventory.timelines === 'None' ? `give the timelines objects with \`${makeObjects}\` and ` : '';
+    const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum. ${keep} Bring the lost disks back, or ${first}run ${command}.`;
     return { ...verdict, message };
   }
   const message = `${some(rescuingCount, 'is', 'are')} being rescued. ${keep}`;
@@ -159,11 +163,18 @@ function judgeRedundant(
       message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or that has not caught up. ${figures}.`,
     };
   }
+  const seals = findForgottenSeals(cluster);
+  if (seals?.areAllThereIs === true)
+    return needsYou(
+      'LeftoverSeals',
+      'the disks have only seals of forgotten timelines, so no compute can start on those. The condition LeftoverSeals says how to lift them.',
+    );
+  const sealed = seals === undefined ? '' : ' Not counted: forgotten timelines that are sealed (LeftoverSeals).';
   return {
     ready: { status: 'True', reason: 'AllReplicasPresent' },
     reconciling: undefined,
     stalled: undefined,
-    message: `Safe: ${figures}.${notesOn(views)}`,
+    message: `Safe: ${figures}.${notesOn(views)}${sealed}`,
   };
 }
 

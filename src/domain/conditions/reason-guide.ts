@@ -191,7 +191,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl get skt'],
   },
   LeftoverSeals: {
-    todo: 'If the disks were wiped on purpose, lift the seals: remove `DATA_DIRECTORY/TENANT/TIMELINE` in each named pod, also while it runs. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead. The operator learns of seals only when a pod starts, so the condition stays until the timeline exists again or the pods are restarted.',
+    todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message. The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead. The operator learns of seals only when a pod starts, so the condition stays until the timeline exists again or the pods are restarted.',
     commands: ["kubectl exec POD -- sh -c 'cat /data/*/*/safekeeper-operator.sealed'"],
   },
   ReplicaRecreated: {

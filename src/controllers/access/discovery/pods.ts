@@ -6,6 +6,7 @@ import { podTrouble } from '../../../kube/pod-trouble.ts';
 import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
 import { podMarks } from '../../../api/protection.ts';
 import { parseRestoreReport, parseRoster, type RestoreReport } from '../../../api/roster.ts';
+import { findRestore, flagValue, readLayout } from '../../../protection/pods/layout.ts';
 import { type PodStorageReader, storageReaderOf } from '../../../protection/pods/storage-access.ts';
 
 /** A pod of a safekeeper, ready or not. */
@@ -26,6 +27,8 @@ export interface SafekeeperPod {
   readonly waitingId?: number | undefined;
   /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
   readonly sealed?: RestoreReport['sealed'];
+  /** Where its seals can be lifted, if it has any. */
+  readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
   /** Set if its `restore` container reads remote storage for a rescue, or that of its successor would. */
   readonly storageReader?: PodStorageReader | undefined;
 }
@@ -68,7 +71,7 @@ export async function listPods(
         isUnready: isUnready(pod),
         trouble: restoreTrouble(pod) ?? podTrouble(pod),
         waitingId: waitingIdOf(pod),
-        sealed: sealedBy(pod),
+        ...sealsOf(pod),
         storageReader: pod.spec?.containers === undefined ? undefined : storageReaderOf(pod),
       });
   }
@@ -90,11 +93,15 @@ function restoreTrouble({ status }: Pod): string | undefined {
   return undefined;
 }
 
-function sealedBy({ status }: Pod): RestoreReport['sealed'] {
-  const reports = status?.initContainerStatuses?.map(({ state }) =>
+function sealsOf(pod: Pod): Pick<SafekeeperPod, 'sealed' | 'sealsAt'> {
+  const reports = pod.status?.initContainerStatuses?.map(({ state }) =>
     parseRestoreReport(state?.terminated?.message ?? ''),
   );
-  return reports?.findLast((report) => report !== undefined)?.sealed;
+  const sealed = reports?.findLast((report) => report !== undefined)?.sealed;
+  const restore = sealed === undefined || pod.spec === undefined ? undefined : findRestore(pod);
+  const layout = restore === undefined ? undefined : readLayout(pod, flagValue(restore, '--data-dir'));
+  if (layout?.ok !== true) return { sealed };
+  return { sealed, sealsAt: { container: layout.value.container.name, dataDirectory: layout.value.dataDirectory } };
 }
 
 /** RFC 3339 times in UTC sort as text. */
