@@ -2,6 +2,7 @@ import { Random } from './machine/random.ts';
 import { randomSetup, type Setup, TYPICAL_SETUP } from './setup.ts';
 import { DECISION_ACTIONS } from './steps/decisions.ts';
 import { DISK_ACTIONS } from './steps/disks.ts';
+import { LASTING_ACTIONS } from './steps/lasting.ts';
 import { MACHINE_ACTIONS } from './steps/machines.ts';
 import { MEMBER_ACTIONS } from './steps/members.ts';
 import { NODE_ACTIONS } from './steps/nodes.ts';
@@ -10,7 +11,8 @@ import { RESCUE_ACTIONS } from './steps/rescues.ts';
 import { SETTING_ACTIONS } from './steps/settings.ts';
 import { WORKLOAD_ACTIONS } from './steps/workload.ts';
 
-export const ACTIONS = {
+/** Any history may have these. */
+const COMMON_ACTIONS = {
   ...DISK_ACTIONS,
   ...OUTAGE_ACTIONS,
   ...WORKLOAD_ACTIONS,
@@ -22,7 +24,10 @@ export const ACTIONS = {
   ...RESCUE_ACTIONS,
 };
 
-export type Kind = keyof typeof ACTIONS;
+export const ACTIONS = { ...COMMON_ACTIONS, ...LASTING_ACTIONS };
+
+/** `advice`: the person follows one piece of it, while the outages last. */
+export type Kind = keyof typeof ACTIONS | 'advice';
 
 /** Seconds, or until the product's next request of that kind has arrived: races are there, and last milliseconds. */
 export type Pause = number | 'fence' | 'copy' | 'write' | 'volume';
@@ -90,10 +95,65 @@ const INGREDIENTS: Readonly<Record<string, Ingredient>> = {
   people: { chance: 0.4, kinds: kindsOf({ ...SETTING_ACTIONS, ...DECISION_ACTIONS }) },
 };
 
+/** What takes a person. Each has its own random numbers, so that a new one leaves the other histories as they are. */
+interface Complication extends Pick<Ingredient, 'chance' | 'suits' | 'setup'> {
+  /** They stay together, and often come first. */
+  readonly steps?: (random: Random) => Kind[];
+}
+
+const hasNodes = ({ nodes }: Setup) => nodes !== 'None';
+
+const COMPLICATIONS: Readonly<Record<string, Complication>> = {
+  deadNodes: {
+    chance: 0.45,
+    suits: hasNodes,
+    setup: (random) => ({ autoscaler: random.chance(0.25) }),
+    steps: (random) => [random.pick(['nodeDies', 'twoNodesDie', 'twoNodesDie', 'twoNodesDie', 'upgradePool'])],
+  },
+  cordons: {
+    chance: 0.3,
+    suits: hasNodes,
+    setup: () => ({ cordonsStay: true }),
+    steps: (random) => ['cordon', random.pick(['damageWal', 'corruptControlFile']), 'advice'],
+  },
+  quota: { chance: 0.1, suits: hasNodes, steps: () => ['lowerQuota'] },
+  fencing: { chance: 0.04, setup: () => ({ fencing: 'Never' }) },
+  noVolume: {
+    chance: 0.06,
+    suits: (setup) => setup.isProtected && !hasNodes(setup),
+    setup: (random) => ({ volume: random.pick(['EmptyDir', 'None']), heedsCheck: true }),
+    steps: () => ['advice'],
+  },
+  check: { chance: 0.1, suits: ({ isProtected }) => isProtected, setup: () => ({ heedsCheck: true }) },
+  startOver: {
+    chance: 0.1,
+    suits: (setup) => setup.isProtected && !setup.pageserver && !setup.storageController,
+    setup: () => ({ startsOver: true }),
+  },
+};
+
 const PAUSES: readonly Pause[] = [0, 0, 1, 5, 5, 12, 25, 40, 80, 'fence', 'copy', 'write'];
 
 /** Each history has only some ingredients, and a few kinds of steps of each ("swarm testing"), so that rare combinations come up. */
 export function historyOf(seed: number): History {
+  let { setup, steps } = faultsOf(seed);
+  const streams = new Random(~seed);
+  const onCall = streams.fork();
+  if (onCall.chance(0.2))
+    steps = steps.toSpliced(onCall.between(1, steps.length), 0, ['advice', 0, onCall.pick(PAUSES)]);
+  for (const each of Object.values(COMPLICATIONS)) {
+    const random = streams.fork();
+    if (!random.chance(each.chance) || each.suits?.(setup) === false) continue;
+    setup = { ...setup, ...each.setup?.(random) };
+    // With the same choice they hit the same safekeeper.
+    const choice = random.between(0, 999_999);
+    const added = each.steps?.(random).map((kind): Step => [kind, choice, random.pick(PAUSES)]) ?? [];
+    steps = steps.toSpliced(random.pick([0, random.between(0, steps.length)]), 0, ...added);
+  }
+  return { seed, setup, steps };
+}
+
+function faultsOf(seed: number): History {
   const random = new Random(seed);
   let setup = randomSetup(random);
   const [kinds, leads]: [Kind[], Kind[]] = [[], []];
@@ -103,7 +163,7 @@ export function historyOf(seed: number): History {
     if (each.leads) leads.push(random.pick(each.leads));
     if (each.kinds) kinds.push(...Array.from({ length: random.between(1, 3) }, () => random.pick(each.kinds!)));
   }
-  const pool = [...kinds, ...leads, random.pick(kindsOf(ACTIONS))];
+  const pool = [...kinds, ...leads, random.pick(kindsOf(COMMON_ACTIONS))];
   const chosen = Array.from({ length: random.between(1, 7) }, () => random.pick(pool));
   // Often at the front: after a lost quorum most faults change little.
   for (const lead of leads.toReversed()) chosen.splice(random.pick([0, random.between(0, chosen.length)]), 0, lead);

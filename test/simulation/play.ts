@@ -1,19 +1,20 @@
+import { checkAgreement } from './checks/agreement.ts';
 import { type Assumption, brokenAssumption } from './checks/findings.ts';
 import { SCAN_S } from './checks/knowledge.ts';
 import { ROUND_S } from './checks/record.ts';
 import { Referee } from './checks/referee.ts';
 import { SCRUB_S } from './checks/reports.ts';
-import { hasAllData, isAbsent, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
+import { hasAllData, isHealthy, isUnderWay, rescueOf } from './checks/truth.ts';
 import { ACTIONS, type History, type Pause, type Step } from './history.ts';
 import { Random } from './machine/random.ts';
 import type { Pageserver } from './neon/pageserver.ts';
-import type { Timeline } from './neon/timeline.ts';
+import { Person } from './person/person.ts';
 import { PLAIN_SETUP, type Setup } from './setup.ts';
 import type { Action, Target } from './steps/action.ts';
-import { acceptLoss, withLostQuorum } from './steps/decisions.ts';
+import { withLostQuorum } from './steps/decisions.ts';
+import { endOutages, hasLastingObstacle } from './steps/end-outages.ts';
+import { startOver } from './steps/lasting.ts';
 import { updateComputeLists } from './steps/members.ts';
-import { endOutages, followAdvice } from './steps/repairs.ts';
-import { agreeTo, withPlans } from './steps/rescues.ts';
 import { traceTraffic } from './trace.ts';
 import { World } from './world.ts';
 
@@ -36,7 +37,6 @@ const NEW_MEMBER_S = 30;
 const PAUSE_MAX_S = 45;
 /** Until a dead node is NotReady, and the delay for its volume has passed. */
 const NEW_VOLUME_S = 100;
-const RESCUES_S = 900;
 
 /** Plays a history, lets the world come to rest, and judges the product all along. */
 export async function play({ seed, setup, steps }: History, print?: (line: string) => void): Promise<Outcome> {
@@ -50,22 +50,24 @@ export async function play({ seed, setup, steps }: History, print?: (line: strin
 /** For tests: runs a script in a world whose operator has seen everything once. Throws when a check fails meanwhile. */
 export async function scenario(
   setup: Partial<Setup>,
-  script: (world: World, referee: Referee) => Promise<void>,
+  script: (world: World, referee: Referee, person: Person) => Promise<void>,
   print?: (line: string) => void,
 ): Promise<void> {
   const game = new Game(new World({ ...PLAIN_SETUP, ...setup }, 1, print));
-  const { failures } = await game.run(() => script(game.world, game.referee));
+  const { failures } = await game.run(() => script(game.world, game.referee, game.person));
   if (failures.size > 0) throw new Error([...failures].map((failure) => failure.join(': ')).join('\n'));
 }
 
 class Game {
   readonly world: World;
   readonly referee: Referee;
+  readonly person: Person;
   private readonly story: string[] = [];
 
   constructor(world: World) {
     this.world = world;
     this.referee = new Referee(world);
+    this.person = new Person(world, this.referee.advice, (what) => this.tell(what));
     traceTraffic(world);
   }
 
@@ -86,10 +88,12 @@ class Game {
 
   async perform([kind, choice, pause]: Step): Promise<void> {
     const { world } = this;
+    if (kind === 'advice') return await this.takeAdvice(pause);
     const random = new Random(choice);
     const pick: Target['pick'] = (items) => random.pick(items);
     const action: Action = ACTIONS[kind];
     this.referee.noteDisturbance();
+    this.referee.advice.noteChange();
     const done = await action(world, {
       safekeeper: pick(world.inService),
       timeline: pick(world.neon.liveTimelines),
@@ -105,7 +109,14 @@ class Game {
     const { world } = this;
     if (this.hasFailed) return;
     endOutages(world);
+    this.referee.advice.noteChange();
     this.tell('all outages end');
+    if (hasLastingObstacle(world)) {
+      await world.within(HEALING_S, () => this.referee.isWatching);
+      await world.pass(SCAN_S);
+      for (const { deadConnections } of world.neon.timelines) deadConnections.clear();
+      if (!(await this.expectAdviceToHelp())) return;
+    }
     await this.expectHealing();
     if (this.hasFailed) return;
     if (world.neon.timelines.some(({ deadConnections }) => deadConnections.size > 0)) {
@@ -122,29 +133,36 @@ class Game {
     await this.referee.checkMetrics();
     await this.expectSameAfterRestart();
     if (this.hasFailed) return;
-    const repairs = [...followAdvice(world)];
-    if (repairs.length > 0) {
-      this.tell(`a person ${repairs.join(', ')}`);
-      await world.pass(SCAN_S + 5);
-      await this.expectHealing();
-    }
-    for (const timeline of withLostQuorum(world)) if (!this.hasFailed) await this.expectForcedHealing(timeline);
-    if (world.pageserver && !this.hasFailed) await this.expectRescues();
+    await this.expectAdviceToHelp();
+    if (world.pageserver && !this.hasFailed) this.referee.findings.add(this.referee.unfinishedRescues());
     if (world.pageserver && !this.hasFailed) await this.expectToGoOn(world.pageserver);
+    if (!world.setup.startsOver || !world.resources.saysSafe || this.hasFailed) return;
+    this.referee.advice.noteChange();
+    startOver(world);
+    this.tell('Neon is wiped on purpose, and installed again');
+    await world.pass(SCAN_S);
+    await this.expectAdviceToHelp();
   }
 
-  private async expectRescues(): Promise<void> {
-    const { world, referee } = this;
-    if (referee.unfinishedRescues().length === 0) return;
-    const isOver = () => this.hasFailed || referee.unfinishedRescues().every(brokenAssumption);
-    for (let seconds = 1; seconds <= RESCUES_S && !isOver(); seconds++) {
-      const agreed = seconds % 10 === 1 && agreeTo(world, withPlans(world));
-      if (agreed) this.tell(agreed);
-      if (seconds % 120 === 0) for (const repair of followAdvice(world)) this.tell(`a person ${repair}`);
-      await world.pass(1);
-    }
-    if (!this.hasFailed) referee.findings.add(referee.unfinishedRescues());
-    if (!this.hasFailed) await this.expectHealing();
+  /** Nothing shows the absence of an operator, because leases are not played. So the person comes only while one reports. */
+  private async takeAdvice(pause: Pause): Promise<void> {
+    await this.awaitScrub();
+    await this.world.pass(SCAN_S);
+    if (!this.referee.isWatching) return;
+    await this.person.glance();
+    await this.wait(pause);
+  }
+
+  /** Returns false if the last advice is beyond the simulation. */
+  private async expectAdviceToHelp(): Promise<boolean> {
+    const { world, referee, person, story } = this;
+    const toldCount = story.length;
+    referee.findings.add(await checkAgreement(world, person.terminal));
+    const isSafe = await person.attend(() => this.hasFailed);
+    if (story.length === toldCount || this.hasFailed) return isSafe;
+    if (!hasLastingObstacle(world)) await this.expectHealing();
+    referee.findings.add(await checkAgreement(world, person.terminal));
+    return isSafe && !this.hasFailed;
   }
 
   /** What is called safe survives a crash of the pageserver, and takes the commits of a new compute. */
@@ -168,30 +186,6 @@ class Game {
       await world.pass(ROUND_S + 5);
   }
 
-  /** With five members one decision may not be enough. */
-  private async expectForcedHealing(timeline: Timeline): Promise<void> {
-    const { world, referee } = this;
-    const { resources } = world;
-    while (withLostQuorum(world).includes(timeline)) {
-      resources.agreed.delete(timeline);
-      resources.edit({ recovery: { maxLost: '100%', maxUnavailable: '100%' } });
-      await world.within(HEALING_S, () => world.protection?.isRepairDue() !== true);
-      if (!withLostQuorum(world).includes(timeline)) break;
-      // Outside pods with restore that is left to a person, also after the start that the person has just ordered.
-      for (const { id, seals } of world.protection ? [] : world.inService)
-        if (seals.delete(timeline)) this.tell(`a person lifts the seal of safekeeper ${id}`);
-      this.tell(await acceptLoss(world, timeline));
-      const recipient = resources.agreed.get(timeline);
-      if (recipient === undefined) return;
-      if (!(await world.within(HEALING_S, () => !isAbsent(world, timeline, recipient))))
-        return referee.findings.add([
-          { kind: 'an accepted loss is not carried out', detail: resources.describe(timeline) },
-        ]);
-      await world.pass(10);
-    }
-    await this.expectHealing();
-  }
-
   private async expectHealing(): Promise<void> {
     const { world, referee } = this;
     await world.within(HEALING_S, () => {
@@ -203,10 +197,16 @@ class Game {
     });
     if (this.hasFailed) return;
     referee.findings.add(referee.unfinishedWork());
+    if (await this.awaitScrub()) await this.expectRest();
+  }
+
+  /** Returns whether there was damage that the operator had yet to find. */
+  private async awaitScrub(): Promise<boolean> {
+    const { world } = this;
     const hasDamage = world.inService.some(({ disk }) => [...disk.values()].some(({ damage }) => damage));
-    if (!hasDamage || !world.resources.saysSafe) return;
+    if (!hasDamage || !world.resources.saysSafe) return false;
     await world.within(SCRUB_S, () => !world.resources.saysSafe);
-    await this.expectRest();
+    return true;
   }
 
   /** A whole round has to pass in which nothing changes; in a healthy cluster, without any write. */

@@ -15,7 +15,7 @@ export interface Setup extends NeonOptions {
   readonly source: 'List' | 'Pods';
   readonly storageController: boolean;
   readonly witnesses: 'All' | 'Quorum';
-  readonly fencing: 'Always' | 'WhenIdle';
+  readonly fencing: 'Always' | 'WhenIdle' | 'Never';
   /** The operator starts only after the first things have gone wrong. */
   readonly installedLate: boolean;
   /** With `spec.protection`; needs pods. */
@@ -28,6 +28,16 @@ export interface Setup extends NeonOptions {
   readonly nodes: 'None' | 'Parallel' | 'OrderedReady' | 'Deployments';
   /** With `replaceVolumesAfter`. */
   readonly replacesVolumes: boolean;
+  /** There is no spare node until a pod waits that a new one would help. */
+  readonly autoscaler: boolean;
+  /** Cordons outlast the outages. */
+  readonly cordonsStay: boolean;
+  /** Where protected pods without nodes have their data. Only a claim outlasts its pod. */
+  readonly volume: 'Claim' | 'EmptyDir' | 'None';
+  /** The person also does what `check` says. */
+  readonly heedsCheck: boolean;
+  /** At the end Neon is wiped on purpose, and installed again with the same ids. */
+  readonly startsOver: boolean;
   /** See limits.ts. */
   readonly tinyLimits: boolean;
 }
@@ -53,6 +63,11 @@ export const PLAIN_SETUP: Setup = {
   autoRescue: false,
   nodes: 'None',
   replacesVolumes: false,
+  autoscaler: false,
+  cordonsStay: false,
+  volume: 'Claim',
+  heedsCheck: false,
+  startsOver: false,
   tinyLimits: false,
   brokerMs: 0,
 };

@@ -45,8 +45,8 @@ export class World {
   readonly bugs: string[] = [];
   readonly trace: ((line: string) => void) | undefined;
   private readonly random: Random;
-  /** Unprotected safekeepers that run `restore` before their starts, until their disks are complete. */
-  private readonly restoring = new Set<Safekeeper>();
+  /** Unprotected safekeepers that run `restore` before their starts, until their disks are complete. The value is `--repair`. */
+  private readonly restoring = new Map<Safekeeper, Timeline | undefined>();
   readonly pods = new Pods(this.kubernetes);
 
   constructor(setup: Setup, seed: number, print?: (line: string) => void) {
@@ -73,7 +73,8 @@ export class World {
       recovery: { unknownTimeout: '60s', witnesses: setup.witnesses, fencing: setup.fencing },
     });
     if (setup.nodes === 'None') return;
-    this.nodes = new Nodes(this, SPARE_NODES);
+    this.nodes = new Nodes(this, setup.autoscaler ? 0 : SPARE_NODES);
+    if (setup.autoscaler) this.nodes.startAutoscaler();
     this.nodes.createsClaims = setup.nodes !== 'Deployments';
     if (setup.replacesVolumes) this.resources.edit({ protection: { replaceVolumesAfter: '20s' } });
   }
@@ -141,7 +142,7 @@ export class World {
   startPod(safekeeper: Safekeeper, disk: Disk, podUrl?: string): void {
     this.deletePod(safekeeper);
     if (disk !== safekeeper.disk) this.restoring.delete(safekeeper);
-    safekeeper.disk = disk;
+    safekeeper.disk = this.protection && this.setup.volume !== 'Claim' ? new Map() : disk;
     if (this.setup.source === 'Pods')
       safekeeper.podUrl = this.pods.create(
         safekeeper.id,
@@ -174,7 +175,13 @@ export class World {
     if (this.nodes) return this.wipe(safekeeper);
     safekeeper.stop();
     safekeeper.disk = new Map();
-    this.restoring.add(safekeeper);
+    this.restoring.set(safekeeper, undefined);
+    this.restart(safekeeper);
+  }
+
+  /** Stops a safekeeper that has no `restore` container, runs `restore --repair` on its disk, and starts it. */
+  repairByHand(safekeeper: Safekeeper, timeline: Timeline | undefined): void {
+    this.restoring.set(safekeeper, timeline);
     this.restart(safekeeper);
   }
 
@@ -217,15 +224,18 @@ export class World {
 
   private async runRestore(safekeeper: Safekeeper, pod: RestoreFlags['pod']): Promise<void> {
     const restore = new Restore(this.neon, safekeeper, this.hostOf('restore'));
-    const { members } = this.neon.liveTimelines[0]!;
+    const { members } = this.neon.liveTimelines[0] ?? this.neon.timelines[0]!;
     const byFlags = {
       peerUrls: this.inService.filter((peer) => peer !== safekeeper).map(({ url }) => url),
+      repair: this.restoring.get(safekeeper),
       // Other numbers than three have to be declared.
       members: this.setup.generations === 'None' && members.length !== 3 ? members : undefined,
     };
     const storageControllerUrl = this.setup.storageController ? STORAGE_CONTROLLER_URL : undefined;
     safekeeper.initContainer = restore;
-    const flags = pod ? { peerUrls: [], members: undefined, pod } : byFlags;
+    const flags = pod
+      ? { peerUrls: [], members: undefined, pod, fencing: this.protection!.fencingOf(safekeeper) }
+      : byFlags;
     if (!(await restore.run({ ...flags, storageControllerUrl }))) return;
     if (pod) this.pods.endInitContainer(safekeeper.id, JSON.stringify(restore.report));
     this.letStart(safekeeper);
@@ -237,7 +247,7 @@ export class World {
     return { safekeepers: listed.map(({ id, url }) => ({ id, url })) };
   }
 
-  private connect(origin: string): Server {
+  connect(origin: string): Server {
     if (origin === KUBERNETES_URL) return (this.protection ?? this.kubernetes).serve;
     if (origin === STORAGE_CONTROLLER_URL) return this.storageController.serve;
     if (origin === PAGESERVER_URL && this.pageserver) return this.pageserver.serve;

@@ -15,6 +15,7 @@ import {
   isUnderWay,
   rescueOf,
   revenantsOf,
+  seemsDetached,
   waitsForCompute,
   witnessesOf,
 } from './truth.ts';
@@ -125,7 +126,10 @@ function mayBeRestarted(world: World, id: number): boolean {
     witnessesOf(world, each).includes(id) &&
     !hasEnoughWitnesses(world, each) &&
     each.members.some((other) => mayVote(each, other));
-  return world.protection !== undefined && !world.neon.liveTimelines.some(isNeeded);
+  return (
+    world.protection !== undefined &&
+    world.neon.liveTimelines.every((each) => !isNeeded(each) && !seemsDetached(world, each))
+  );
 }
 
 /** A member that was refilled unseen, and lags now, cannot show that it has all that it had acknowledged. */

@@ -1,4 +1,5 @@
 import type { World } from '../world.ts';
+import { AdviceChecks } from './advice.ts';
 import { type Finding, Findings } from './findings.ts';
 import { checkCopyOverFork, checkForks } from './forks.ts';
 import { Knowledge } from './knowledge.ts';
@@ -13,6 +14,7 @@ const INTERVAL_MS = 2_000;
 /** Watches a world from its beginning, and runs every check when it is due. */
 export class Referee {
   readonly findings: Findings;
+  readonly advice: AdviceChecks;
   /** What the product has done. Writes are to Kubernetes objects, but for events. */
   readonly counts = { requests: 0, writes: 0, fences: 0, copies: 0 };
   private readonly world: World;
@@ -24,6 +26,7 @@ export class Referee {
   constructor(world: World) {
     this.world = world;
     this.findings = new Findings(world.trace);
+    this.advice = new AdviceChecks(world, this.findings);
     this.knowledge = new Knowledge(world);
     this.safety = new Safety(world, this.knowledge);
     this.reports = new Reports(world, this.knowledge);
@@ -74,6 +77,7 @@ export class Referee {
   private check(): void {
     this.knowledge.update();
     this.safety.update();
+    this.advice.check();
     this.findings.add(this.rescues?.check() ?? []);
     if (this.rescues) this.findings.add(checkForks(this.world, this.knowledge));
     for (const detail of this.world.nodes?.violations.splice(0) ?? [])

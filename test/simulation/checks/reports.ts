@@ -101,8 +101,16 @@ export class Reports {
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
-      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
-      if (isRepair && lacking.every((other) => votesHonestlyOrNever(world.neon.safekeeper(other), timeline))) continue;
+      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas,
+      // or members that a person has given up for a rescue.
+      const gone = world.neon.liveTimelines
+        .map((each) => rescueOf(world, each))
+        .flatMap((each) => (isUnderWay(each) ? each!.absent : []));
+      if (
+        isRepair &&
+        lacking.every((other) => gone.includes(other) || votesHonestlyOrNever(world.neon.safekeeper(other), timeline))
+      )
+        continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
       yield {

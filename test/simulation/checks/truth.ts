@@ -40,12 +40,16 @@ export function hasAllData(world: World, timeline: Timeline): boolean {
   return !timeline.hasLostCommits && timeline.membership.newMembers === undefined && timeline.members.every(isComplete);
 }
 
+/** A dead compute looks like an idle one that does not reach a member which has started since. */
+export function seemsDetached({ neon }: World, timeline: Timeline): boolean {
+  return (
+    timeline.deadConnections.size > 0 &&
+    timeline.members.some((id) => timeline.connectionsTo(neon.safekeeper(id)).length === 0)
+  );
+}
+
 export function isHealthy(world: World, timeline: Timeline): boolean {
-  // A dead compute looks like an idle one that does not reach a member which has started since.
-  const isListedByAll =
-    timeline.deadConnections.size === 0 ||
-    timeline.members.every((id) => timeline.connectionsTo(world.neon.safekeeper(id)).length > 0);
-  const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0 && isListedByAll;
+  const isConnected = (timeline.compute?.cutOffFrom.length ?? 0) === 0 && !seemsDetached(world, timeline);
   return isConnected && hasAllData(world, timeline) && timeline.members.every(world.neon.isReachable);
 }
 

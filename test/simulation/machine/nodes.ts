@@ -32,6 +32,8 @@ export class Nodes {
   readonly violations: string[] = [];
   /** `METHOD plural` of each write that took effect on a pod's existence, a claim or a volume. */
   readonly writes: string[] = [];
+  /** Nodes that never return. */
+  readonly scrapped = new Set<string>();
   /** Told of each, before its sender. */
   onWrite: (write: string) => void = () => undefined;
   /** A StatefulSet does; with a Deployment nobody. */
@@ -74,7 +76,14 @@ export class Nodes {
     return this.hosts.get(safekeeper)!;
   }
 
+  /** Switches it off for good. */
+  scrap(node: string): void {
+    this.fail(node, 'Off');
+    this.scrapped.add(node);
+  }
+
   fail(node: string, fault: Fault): void {
+    if (this.scrapped.has(node)) return;
     this.faults.set(node, { fault, atS: this.faults.get(node)?.atS ?? this.nowS });
     this.world.kubernetes.silentNodes.add(node);
     for (const safekeeper of this.guestsOf(node)) {
@@ -85,6 +94,7 @@ export class Nodes {
 
   /** Its kubelet registers it again. */
   bringBack(node: string): void {
+    if (this.scrapped.has(node)) return;
     this.faults.delete(node);
     this.deletedAtS.delete(node);
     this.world.kubernetes.silentNodes.delete(node);
@@ -299,6 +309,7 @@ export class Nodes {
     const isClosed = protection!.needsWebhook('inject', nameOf(safekeeper));
     const isRefused = isClosed && (!operator.isRunning || protection!.obstacles.blocksWebhook);
     if (isRefused) return;
+    if (protection!.obstacles.exceedsQuota) return;
     if (this.createsClaims && this.claimOf(safekeeper)?.metadata.deletionTimestamp) return;
     const metadata = { name: nameOf(safekeeper), labels: POD_LABELS };
     const status = {

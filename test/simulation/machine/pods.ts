@@ -3,6 +3,11 @@ import { nodeNamed } from '../../support/protection/nodes.ts';
 import type { Kubernetes, Stored } from './kubernetes.ts';
 
 export const POD_LABELS = { app: 'safekeeper' };
+export const CONTAINER = {
+  name: 'safekeeper',
+  args: ['-D', '/data'],
+  volumeMounts: [{ name: 'data', mountPath: '/data' }],
+};
 
 const PROBE_INTERVAL_MS = 2_000;
 
@@ -40,7 +45,11 @@ export class Pods {
         apiVersion: 'v1',
         kind: 'Pod',
         metadata: { name, labels: POD_LABELS },
-        spec: { nodeName, containers: [{ name: 'safekeeper' }] },
+        spec: {
+          nodeName,
+          containers: [CONTAINER],
+          volumes: [{ name: 'data', persistentVolumeClaim: { claimName: name } }],
+        },
       });
     const status = { phase: 'Running', podIP, podIPs: [{ ip: podIP }], ...readiness(false, this.kubernetes) };
     this.kubernetes.put('pods', { ...pod, status: { ...status, ...initStatus(pod, { running: {} }) } });

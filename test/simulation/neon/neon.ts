@@ -110,16 +110,16 @@ export class Neon extends EventEmitter<Events> {
   }
 
   /** Members that are unreachable do not get it. */
-  createTimeline(members: readonly number[]): Timeline {
+  createTimeline(members: readonly number[], number = this.timelines.length + 1): Timeline {
     const generation = this.options.generations === 'None' ? 0 : 1;
-    const timeline = new Timeline(this.timelines.length + 1, { generation, members });
+    const timeline = new Timeline(number, { generation, members });
     const membership = generation === 0 ? NO_MEMBERSHIP : timeline.membership;
     const horizon = members.every(this.isReachable) ? 1 : 0;
     for (const id of members.filter(this.isReachable)) {
       this.safekeeper(id).install(timeline, { term: 1, log: timeline.acknowledged, commit: 1, horizon, membership });
       timeline.promises.set(id, { stored: 1, term: 1 });
     }
-    this.timelines.push(timeline);
+    this.timelines[number - 1] = timeline;
     this.pageserver?.of(timeline);
     return timeline;
   }

@@ -33,6 +33,8 @@ export class Timeline {
   /** Whose bytes these segments have. */
   remoteLog: Log | undefined;
   deletedAtMs: number | undefined;
+  /** It was wiped on purpose, and a script tries to create one with the same id. */
+  isWantedAgain = false;
   /** Safekeepers on which the control plane still has to delete or exclude it. */
   readonly pendingRemovals = new Set<number>();
   /** A leader was elected without acknowledged commits. */

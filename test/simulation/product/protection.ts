@@ -6,14 +6,14 @@ import { parseNewDisk } from '../../../src/api/outages.ts';
 import { podMarks } from '../../../src/api/protection.ts';
 import { apiErrorFromBody } from '../../../src/kube/api-error.ts';
 import type { ObjectName } from '../../../src/kube/object.ts';
-import { findRestore } from '../../../src/protection/pods/layout.ts';
+import { findRestore, flagValue } from '../../../src/protection/pods/layout.ts';
 import { isReady, type Pod } from '../../../src/protection/pods/pod.ts';
 import { reviewEviction } from '../../../src/protection/review-eviction.ts';
 import { admit, ECHO, withNewestFacts } from '../../../src/protection/webhook/admit.ts';
 import type { Route } from '../../../src/protection/webhook/registration.ts';
 import { NAMESPACE, type Stored } from '../machine/kubernetes.ts';
 import { json, type Reply, type Request, type Response } from '../machine/network.ts';
-import { allowsEviction, POD_LABELS } from '../machine/pods.ts';
+import { allowsEviction, CONTAINER, POD_LABELS } from '../machine/pods.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
 import { WEBHOOK } from './operator.ts';
@@ -21,12 +21,13 @@ import type { RestoreFlags } from './restore.ts';
 
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
 const POD_PATH = /\/pods\/safekeeper-(\d+)(\/eviction)?$/;
-const CONTAINER = { name: 'safekeeper', args: ['-D', '/data'], volumeMounts: [{ name: 'data', mountPath: '/data' }] };
+const OVER_QUOTA =
+  'pods "safekeeper" is forbidden: exceeded quota: team, requested: pods=1, used: pods=9, limited: pods=5';
 
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
 export class Protection {
   /** What comes between the operator and the next pod. */
-  readonly obstacles = { blocksWebhook: false, refusesRestore: false, refusesClosedBudget: false };
+  readonly obstacles = { blocksWebhook: false, refusesRestore: false, refusesClosedBudget: false, exceedsQuota: false };
   /** From the end of a pod to its successor. */
   recreateS = 4;
   private readonly world: World;
@@ -56,14 +57,14 @@ export class Protection {
 
   changeTemplate(): void {
     const metadata = { labels: POD_LABELS, annotations: { revision: `${++this.revision}` } };
-    const template = { metadata, spec: { containers: [CONTAINER] } };
-    const { nodes, safekeepers } = this.world.setup;
+    const template = { metadata, spec: this.podSpec() };
+    const { nodes, safekeepers, volume } = this.world.setup;
     const spec = {
       replicas: nodes === 'None' ? 5 : safekeepers,
       ...(nodes === 'OrderedReady' && { podManagementPolicy: nodes }),
       ordinals: { start: 1 },
       template,
-      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+      ...(volume === 'Claim' && { volumeClaimTemplates: [{ metadata: { name: 'data' } }] }),
     };
     const status = { observedGeneration: this.revision, updateRevision: `${this.revision}` };
     this.world.kubernetes.put('statefulsets', {
@@ -86,8 +87,8 @@ export class Protection {
       },
       spec: {
         ...(spec as object),
-        containers: [CONTAINER],
-        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: metadata.name } }],
+        volumes: [],
+        ...this.podSpec(metadata.name),
       },
     };
     return this.mutate(pod);
@@ -99,8 +100,22 @@ export class Protection {
     return findRestore(next as unknown as Pod) !== undefined && !this.obstacles.refusesRestore;
   }
 
+  /** Without a name, that of the template. */
+  private podSpec(claimName?: string) {
+    const { volume } = this.world.setup;
+    if (volume === 'None') return { containers: [{ ...CONTAINER, volumeMounts: [] }] };
+    const source = volume === 'EmptyDir' ? { emptyDir: {} } : claimName && { persistentVolumeClaim: { claimName } };
+    return { containers: [CONTAINER], ...(source && { volumes: [{ name: 'data', ...source }] }) };
+  }
+
+  fencingOf(safekeeper: Safekeeper): NonNullable<RestoreFlags['fencing']> {
+    const restore = findRestore(this.podOf(safekeeper)!);
+    return restore && flagValue(restore, '--fencing')?.toLowerCase() === 'never' ? 'Never' : 'Always';
+  }
+
   private dryRun(sent: Stored): Reply {
     const pod = this.mutate(sent, true);
+    if (this.obstacles.exceedsQuota) return json({ reason: 'Forbidden', message: OVER_QUOTA }, 403);
     const isRefused = this.obstacles.refusesRestore && findRestore(pod as unknown as Pod) !== undefined;
     return isRefused ? json({ reason: 'Forbidden', message: 'no init containers' }, 403) : json(pod, 201);
   }
@@ -195,7 +210,8 @@ export class Protection {
     if (this.obstacles.refusesClosedBudget && request.body?.includes('"minAvailable":3'))
       return json({ reason: 'Forbidden', message: 'a policy denied request: one pod must be free to go' }, 403);
     const [, id, isEviction] = POD_PATH.exec(request.path) ?? [];
-    if (id === undefined || !kubernetes.isUp || request.method === 'PATCH') return kubernetes.serve(request);
+    if (id === undefined || !kubernetes.isUp || ['GET', 'PATCH'].includes(request.method))
+      return kubernetes.serve(request);
     const safekeeper = neon.safekeeper(Number(id));
     const sent = JSON.parse(request.body!);
     const { uid, resourceVersion } = this.podOf(safekeeper)?.metadata ?? {};

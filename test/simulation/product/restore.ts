@@ -9,6 +9,7 @@ import { toReplicaStatus } from '../../../src/recovery/access/safekeeper-access.
 import type { Faults } from '../../../src/restore/disk-check.ts';
 import { followRoster, type FollowRosterOptions } from '../../../src/restore/follow-roster.ts';
 import { RefillProof } from '../../../src/restore/pod/pod-proof.ts';
+import { startCommand } from '../../../src/restore/pod/start-command.ts';
 import { restore, type RestoreResult } from '../../../src/restore/restore.ts';
 import type { RestoreOptions } from '../../../src/restore/restore-options.ts';
 import type { StoppedSafekeeper } from '../../../src/restore/stopped-safekeeper.ts';
@@ -18,6 +19,7 @@ import { StorageControllerClient } from '../../../src/safekeeper/storage-control
 import { requirePageMagic } from '../../../src/safekeeper/wal/wal-end.ts';
 import type { TimelineMap } from '../../../src/transfer/timelines/timeline-map.ts';
 import { TransferRegistry } from '../../../src/transfer/transfer-progress.ts';
+import { NAMESPACE } from '../machine/kubernetes.ts';
 import type { Server } from '../machine/network.ts';
 import type { Neon } from '../neon/neon.ts';
 import { adopt, marksOf, type Safekeeper, seedReplica } from '../neon/safekeeper.ts';
@@ -29,6 +31,8 @@ export interface RestoreFlags {
   readonly peerUrls: readonly string[];
   readonly members: readonly number[] | undefined;
   readonly storageControllerUrl: string | undefined;
+  readonly repair?: Timeline | undefined;
+  readonly fencing?: RestoreOptions['fencing'];
   /** `--roster`, in a protected pod. */
   readonly pod?: Pick<FollowRosterOptions, 'readAnnotation' | 'readLedger' | 'address'>;
 }
@@ -43,7 +47,6 @@ const SETTINGS = {
   onPartial: 'wait',
   ownAddress: { url: 'http://0.0.0.0:7676' },
   replaceHollow: false,
-  fencing: 'Always',
   concurrencyMax: 4,
   perDonorMax: 2,
   attemptsMax: 3,
@@ -63,6 +66,8 @@ const NOTHING = { [Symbol.asyncDispose]: async () => undefined };
 export class Restore {
   /** Its termination message. */
   report: RestoreReport = { restored: 0, bytes: 0 };
+  /** The end of its log. */
+  lastWarning = '';
   private listener: Parameters<StoppedSafekeeper['listen']>[1] | undefined;
   private readonly process = new AbortController();
   private readonly neon: Neon;
@@ -145,10 +150,27 @@ export class Restore {
     );
   }
 
-  private optionsFor({ peerUrls, members, storageControllerUrl: url, pod }: RestoreFlags): RestoreOptions {
+  private optionsFor({
+    peerUrls,
+    members,
+    storageControllerUrl: url,
+    pod,
+    repair,
+    fencing = 'Always',
+  }: RestoreFlags): RestoreOptions {
     const { clock, network, random } = this.host;
     const http = network.client(this.process.signal) as HttpClient;
     const log = loggerOf(this.host, `restore ${this.safekeeper.id}`);
+    const { warn } = log;
+    log.warn = (fields: object, message?: string) => {
+      if ('waitsFor' in fields) this.lastWarning = JSON.stringify({ ...fields, message });
+      warn(fields, message);
+    };
+    const environment = {
+      KUBERNETES_SERVICE_HOST: '',
+      POD_NAME: `safekeeper-${this.safekeeper.id}`,
+      POD_NAMESPACE: NAMESPACE,
+    };
     const tally = new Tally({
       onFound: () => undefined,
       onSilence: (problems) => log.info({ problems }, 'unreachable'),
@@ -159,6 +181,9 @@ export class Restore {
       ...SETTINGS,
       safekeeperId: undefined,
       peerUrls,
+      fencing,
+      repair: repair && [idOf(repair)],
+      startCommand: startCommand(SETTINGS.dataDirectory, environment),
       declared: members?.map((id) => BigInt(id) as SafekeeperId),
       storageController: url === undefined ? undefined : new StorageControllerClient({ http, url }),
       onSealed: (seals) => (this.report = { ...this.report, sealed: { ...seals, isManaged: pod !== undefined } }),

@@ -42,7 +42,7 @@ export function withLostQuorum(world: World): Timeline[] {
 }
 
 /** Step 5 of docs/runbooks/lost-timelines.md. From then on, only what the best witness has counts as acknowledged. */
-export async function acceptLoss(world: World, timeline: Timeline): Promise<string> {
+async function acceptLoss(world: World, timeline: Timeline): Promise<string> {
   const { neon } = world;
   const proposal = await proposalFor(world, timeline, true);
   if (proposal === undefined || !withLostQuorum(world).includes(timeline))

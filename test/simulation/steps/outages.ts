@@ -13,6 +13,7 @@ const NOISES = [
 
 export function bringBack(world: World, safekeeper: Safekeeper): void {
   const node = world.nodes?.hostOf(safekeeper);
+  if (node && world.nodes!.scrapped.has(node)) return;
   if (node && world.nodes!.down.includes(node)) world.nodes!.bringBack(node);
   safekeeper.partition = 'None';
   safekeeper.noise = undefined;

@@ -1,0 +1,128 @@
+import { prefixOf } from '../neon/log.ts';
+import { marksOf, type Safekeeper } from '../neon/safekeeper.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import { type Piece, piecesIn } from '../person/reading.ts';
+import type { Result } from '../person/terminal.ts';
+import type { World } from '../world.ts';
+import type { Findings } from './findings.ts';
+import { describeReplicas, hasAllData, isHealthy, rescueOf } from './truth.ts';
+
+const PIECES_MAX = 5;
+/** From the end of a pod to the first container of its successor. */
+const SUCCESSOR_S = 120;
+const NAMES_LOSS =
+  /Lost +(?!no commit)\S|Unknown .*commits|acknowledged commits|commits .*(lost|missing)|lose .*commits/;
+
+/** Judges what comes of the advice that a person follows. */
+export class AdviceChecks {
+  private readonly world: World;
+  private readonly findings: Findings;
+  /** Since all was last well. A piece counts once for all timelines, and so do the commands that lift their seals. */
+  private incident = { faults: 0, pieces: new Set<string>() };
+  /** Commands that were refused, if nothing was done to the world since. */
+  private readonly refusals = new Set<string>();
+  /** The last piece, until the next fault, with the timelines whose commits were all there before it. */
+  private last: { readonly name: string; readonly kept: Timeline[]; readonly whole: Timeline[] } | undefined;
+  private isLossNamed = false;
+  private readonly accepted = new Set<string>();
+
+  constructor(world: World, findings: Findings) {
+    this.world = world;
+    this.findings = findings;
+    world.neon.on('fault', () => this.incident.faults++);
+    world.kubernetes.observers.add(({ plural }) => {
+      if (plural === 'safekeepertimelines' && this.isLossNamed)
+        for (const each of world.neon.liveTimelines) this.acceptLoss(each);
+    });
+  }
+
+  /** Call it before anything but advice changes the world. */
+  noteChange(): void {
+    this.last = undefined;
+    this.refusals.clear();
+  }
+
+  /** What a command has printed before its prompt. */
+  noteWarning(text: string): void {
+    this.isLossNamed ||= NAMES_LOSS.test(text);
+  }
+
+  check(): void {
+    const { world } = this;
+    const isWell = () => world.neon.liveTimelines.every((each) => isHealthy(world, each));
+    if (world.resources.saysSafe && isWell()) this.incident = { faults: 0, pieces: new Set() };
+    if (world.resources.saysSafe && this.isLossNamed) Object.assign(this, { last: undefined, isLossNamed: false });
+    const { last } = this;
+    if (last === undefined || this.isLossNamed) return;
+    const lost = last.kept.find((each) => !this.isOnSomeDisk(each)) ?? last.whole.find((each) => each.hasLostCommits);
+    if (lost) this.add('advice loses commits that it has not named', `${last.name}: ${describeReplicas(world, lost)}`);
+  }
+
+  ofFlaw({ lead }: Piece, flaw: string): void {
+    this.add('an advised command cannot be pasted', `${flaw}: ${lead}`);
+  }
+
+  ofDeadEnd(pieces: readonly Piece[], shown: string): void {
+    this.add(pieces.length === 0 ? 'trouble lasts without advice' : 'advice does not help', `\n${shown}`);
+  }
+
+  /** `follow` returns the result of a command, or nothing for work by hand. */
+  async during({ name }: Piece, follow: () => Promise<Result | undefined>): Promise<void> {
+    const { world, incident } = this;
+    const { liveTimelines } = world.neon;
+    const running = world.inService.filter(({ isReachable }) => isReachable);
+    const kept = liveTimelines.filter((each) => !each.isGivenUp && this.isOnSomeDisk(each));
+    this.last = { name, kept, whole: kept.filter((each) => hasAllData(world, each)) };
+    incident.pieces.add(name.replaceAll(/main-\S+|\bt\d\b|exec .*sealed/g, ''));
+    if (incident.pieces.size > PIECES_MAX * Math.max(1, incident.faults))
+      this.add('an incident takes too much advice', [...incident.pieces].join('; '));
+    const result = await follow();
+    if (result && this.isRefusal(name, result)) this.ofRefusal(name, result);
+    else this.refusals.clear();
+    await world.pass(2);
+    const isStopped = ({ process, initContainer }: Safekeeper) => !process && !initContainer;
+    if (!(await world.within(SUCCESSOR_S, () => !running.some(isStopped))))
+      this.add('advice stops a safekeeper for good', `${name}: ${world.resources.describe()}`);
+  }
+
+  /** `rescue` also serves to show a plan, and what that needs first. */
+  private isRefusal(name: string, { code, text }: Result): boolean {
+    if (!name.includes('safekeepers rescue')) return code !== 0;
+    return code !== 0 && code !== 4 && piecesIn(this.world, text).every((each) => each.name === name);
+  }
+
+  /** One refusal may be a race. The second, of advice that has stood all the while, is none. */
+  private ofRefusal(name: string, { text }: Result): void {
+    if (this.refusals.has(name))
+      this.add('an advised command is refused', `${name}: ${text}${this.world.resources.describe()}`);
+    this.refusals.add(name);
+  }
+
+  private isOnSomeDisk(timeline: Timeline): boolean {
+    return this.world.neon.safekeepers
+      .flatMap(({ disk }) => [disk.get(timeline), marksOf(disk).quarantine.get(timeline)])
+      .some(
+        (replica) =>
+          replica && !replica.damage && !replica.isCorrupt && timeline.heldIn(replica.log) >= timeline.acknowledged.end,
+      );
+  }
+
+  /** Once a person has agreed, only what the donor has counts as acknowledged. `rescues.ts` does that beside a pageserver. */
+  private acceptLoss(timeline: Timeline): void {
+    const { neon, resources, pageserver } = this.world;
+    const { phase, survivor, startedAt } = (!pageserver && rescueOf(this.world, timeline)) || {};
+    const proposal = resources.isForcing(timeline) ? resources.objectOf(timeline)?.status?.proposal : undefined;
+    const donor = phase === 'Copying' ? survivor : proposal?.donor;
+    const replica = donor === undefined ? undefined : neon.safekeeper(donor).replica(timeline);
+    const decision = [timeline.name, donor, phase === 'Copying' ? startedAt : proposal?.id].join();
+    if (replica === undefined || this.accepted.has(decision)) return;
+    this.accepted.add(decision);
+    if (proposal) resources.agreed.set(timeline, proposal.recipient);
+    neon.acceptLoss(timeline, prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log))));
+    for (const promise of timeline.promises.values()) promise.term = 0;
+  }
+
+  private add(kind: string, detail: string): void {
+    this.findings.add([{ kind, detail }]);
+  }
+}

@@ -1,0 +1,131 @@
+import { annotations } from '../../../src/api/names.ts';
+import { rescueOf } from '../checks/truth.ts';
+import type { Safekeeper } from '../neon/safekeeper.ts';
+import type { Timeline } from '../neon/timeline.ts';
+import { updateComputeLists } from '../steps/members.ts';
+import { bringBack } from '../steps/outages.ts';
+import type { World } from '../world.ts';
+
+/** What a sentence is about. */
+export interface Subject {
+  /** Those that it names, or else the last that its paragraph has named. */
+  readonly safekeepers: readonly Safekeeper[];
+  readonly timeline: Timeline | undefined;
+  /** The words up to the end of the advice. */
+  readonly lead: string;
+}
+
+/** Work by hand, for which no command of kubectl can be given. */
+export interface Chore {
+  readonly words: RegExp;
+  /** Only by what the owner of a cluster knows: which machines are scrapped, what was deleted, and the computes' settings. */
+  readonly applies?: (world: World, subject: Subject) => boolean;
+  /** Undefined for work that the simulation cannot play. */
+  readonly perform?: (world: World, subject: Subject) => unknown;
+}
+
+const forEach = (
+  perform: (world: World, safekeeper: Safekeeper, timeline: Timeline) => unknown,
+): Pick<Chore, 'perform'> => ({
+  perform: (world, { safekeepers, timeline }) => safekeepers.forEach((each) => perform(world, each, timeline!)),
+});
+const hasTimeline: NonNullable<Chore['applies']> = (_world, { timeline }) => timeline !== undefined;
+
+export const CHORES: Readonly<Record<string, Chore>> = {
+  'stops the replaced safekeeper': {
+    words: /Stop it, and keep it from starting again/,
+    ...forEach((world, each) => world.deletePod(each)),
+  },
+  'adds the safekeeper again': {
+    words: /[Aa]dd it again/,
+    applies: ({ unlisted }, { safekeepers }) => safekeepers.some(({ id }) => unlisted.has(id)),
+    ...forEach((world, each) => (world.setListed(each, true), world.retired.has(each.id) || bringBack(world, each))),
+  },
+  'restarts with restore': {
+    words: /run restore --repair|Restart safekeeper \d+ with restore/,
+    applies: ({ protection }) => protection === undefined,
+    ...forEach((world, each, timeline) => world.repairByHand(each, timeline)),
+  },
+  restarts: {
+    words: /[Rr]estart (safekeeper \d+\.|it, and run rescue)/,
+    ...forEach((world, each) => world.restart(each)),
+  },
+  'moves the directory away': {
+    words: /mkdir -p quarantine && mv \S+/,
+    applies: hasTimeline,
+    ...forEach((world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restart(each))),
+  },
+  'deletes what is left': {
+    words: /DELETE \/v1\/tenant\/\w+\/timeline\/\w+/,
+    applies: (_world, { timeline }) => timeline?.isDeleted === true,
+    perform: ({ neon }, { timeline }) => neon.deleteTimeline(timeline!, neon.holdersOf(timeline!)),
+  },
+  'declares the members': {
+    words: /[Ss]et spec.members to/,
+    applies: hasTimeline,
+    perform: ({ resources }, { timeline }) => resources.editObject(timeline!, { members: timeline!.computeList }),
+  },
+  'gives the computes their new list': { words: /the new neon.safekeepers/, perform: updateComputeLists },
+  'lets the safekeeper start': {
+    words: /The log of restore says what safekeepers? .* for\./,
+    // Outside of pods there is no command for that log, which names the order.
+    applies: ({ setup }) => setup.source === 'List',
+    ...forEach((world, each) => world.orderStart(each)),
+  },
+  'starts a compute': {
+    words: /[Ss]tart a compute/,
+    applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
+    perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
+  },
+  'creates the pods again': {
+    words: /Create them again, one at a time/,
+    async perform(world) {
+      for (const safekeeper of world.inService) {
+        world.restart(safekeeper);
+        await world.within(300, () => safekeeper.isReachable);
+        await world.pass(10);
+      }
+    },
+  },
+  'raises the quota': {
+    words: /[Rr]aise the quota/,
+    perform: ({ protection }) => (protection!.obstacles.exceedsQuota = false),
+  },
+  'uncordons the node': {
+    words: /Uncordon the nodes?,/,
+    ...forEach(({ nodes }, each) => nodes!.cordon(nodes!.hostOf(each), false)),
+  },
+  'deletes the object': {
+    words: /deleted on purpose, delete this object/,
+    applies: (_world, { timeline }) => timeline?.isDeleted === true,
+    perform: ({ resources }, { timeline }) => resources.deleteObject(timeline!),
+  },
+  'retires the branch': {
+    words: /=\w+ keep-branch/,
+    // The owner knows when a branch was made.
+    applies: ({ pageserver }, { timeline }) => pageserver!.cannotServe(timeline!),
+    perform: ({ resources }, { timeline, lead }) =>
+      resources.annotate(timeline!, annotations.rescue, `${/(\w+) keep-branch$/.exec(lead)![1]} retire`),
+  },
+  'gives up the timeline for a branch': {
+    words: /go on in a branch, which retires this timeline/,
+    applies: hasTimeline,
+    perform: (world, { timeline }) =>
+      world.resources.annotate(timeline!, annotations.rescue, `${rescueOf(world, timeline!)?.id} retire`),
+  },
+  'adds a node': { words: /Add a node/, perform: ({ nodes, time }) => nodes!.add(`added-${Math.floor(time.nowMs)}`) },
+  'name a pageserver': {
+    words: /spec.pageservers does not say where the pageserver is/,
+    applies: ({ pageserver }) => !pageserver,
+  },
+  'give the pods a volume': {
+    words: /NoPersistentVolume: /,
+    applies: ({ resources, setup }) => setup.volume === 'None' && !resources.saysSafe,
+  },
+  'upgrade Neon': { words: /Upgrade them/, applies: ({ setup }) => setup.oldSafekeepers },
+  'mend the storage controller': {
+    words: /The storage controller has to name the members|Finish or repeat/,
+    applies: ({ setup, neon }) =>
+      !setup.storageController || neon.liveTimelines.some(({ membership }) => membership.newMembers),
+  },
+};

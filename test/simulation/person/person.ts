@@ -1,0 +1,152 @@
+import type { AdviceChecks } from '../checks/advice.ts';
+import { NAMESPACE } from '../machine/kubernetes.ts';
+import type { World } from '../world.ts';
+import { flawOf, onlyReads, runCommand } from './commands.ts';
+import { type Piece, piecesIn } from './reading.ts';
+import { type Result, Terminal } from './terminal.ts';
+
+const STATUS = `kubectl safekeepers status -n ${NAMESPACE}`;
+const LOOK_S = 10;
+/** For so long a person waits whether the operator heals by itself, */
+const PATIENCE_S = 20;
+/** for so long before a last resort or a second attempt, */
+const RELUCTANCE_S = 90;
+/** and for so long without any advice: more than the longest backoff and a recovery after it. */
+const DESPAIR_S = 480;
+const ATTEMPTS_MAX = 3;
+/** Values that only the owner can know. A chore stands for each such command. */
+const OWNERS_VALUES = /"members":\[|\/\/PAGESERVER:/;
+
+interface Sight {
+  readonly status: Result;
+  readonly pieces: readonly Piece[];
+}
+
+/** Knows only what the commands print, and does what they say. */
+export class Person {
+  readonly terminal: Terminal;
+  private readonly world: World;
+  private readonly checks: AdviceChecks;
+  private readonly tell: (what: string) => void;
+  /** When each piece was followed in this incident, in seconds. */
+  private readonly followed = new Map<string, number[]>();
+  /** The output of the last command, which is still on the screen. */
+  private last = { name: '', text: '' };
+
+  constructor(world: World, checks: AdviceChecks, tell: (what: string) => void) {
+    this.world = world;
+    this.checks = checks;
+    this.tell = tell;
+    this.terminal = new Terminal(world);
+  }
+
+  /** Follows the first piece of advice, if there is one. */
+  async glance(): Promise<void> {
+    const piece = (await this.look()).pieces.find((each) => !this.isLastResort(each));
+    if (piece) await this.follow(piece, ' --timeout 20s');
+  }
+
+  /** Follows advice until the status says "Safe" and asks for nothing. Returns whether it has come to that. */
+  async attend(isOver: () => boolean): Promise<boolean> {
+    let shownSinceS = new Map<string, number>();
+    this.followed.clear();
+    for (let actedAtS = this.nowS; !isOver(); await this.world.pass(LOOK_S)) {
+      const { status, pieces } = await this.look();
+      if (status.text.includes('\n  Safe: ') && pieces.every(({ name }) => this.followed.has(name))) return true;
+      shownSinceS = new Map(pieces.map(({ name }) => [name, shownSinceS.get(name) ?? this.nowS]));
+      const piece = pieces.find((each) => this.isDue(each, shownSinceS.get(each.name)!));
+      if (piece?.chore && !piece.chore.perform) {
+        this.tell(`a person would have to ${piece.name}`);
+        return false;
+      }
+      if (piece) {
+        this.world.trace?.(`\n${status.text}`);
+        await this.follow(piece, ' --timeout 2m');
+        shownSinceS.clear();
+        actedAtS = this.nowS;
+      } else if (this.nowS - actedAtS > DESPAIR_S) {
+        this.checks.ofDeadEnd(pieces, `${status.text}${this.last.text}`);
+        return false;
+      }
+    }
+    return false;
+  }
+
+  /** The status, and the output of the commands in it that only read. */
+  private async look(): Promise<Sight> {
+    const status = await this.run(STATUS);
+    const seen = new Set([STATUS]);
+    const read = async (text: string): Promise<Piece[]> => {
+      const pieces: Piece[] = [];
+      for (const piece of piecesIn(this.world, text)) {
+        const { name, chore } = piece;
+        if (seen.has(name) || OWNERS_VALUES.test(name)) continue;
+        seen.add(name);
+        const flaw = chore ? undefined : flawOf(name);
+        if (flaw) this.checks.ofFlaw(piece, flaw);
+        if (flaw || !this.isWilling(piece)) continue;
+        if (name === this.last.name) pieces.push(...(await read(this.last.text)));
+        pieces.push(...(onlyReads(name) ? await read((await this.run(name)).text) : [piece]));
+      }
+      return pieces;
+    };
+    return { status, pieces: await read(status.text) };
+  }
+
+  /** Some advice has a condition, which only the owner can decide. */
+  private isWilling({ name, lead, timeline }: Piece): boolean {
+    const { setup, neon, nodes, retired } = this.world;
+    if (/restartPods|replaceVolumesAfter/.test(name) && !setup.heedsCheck) return false;
+    if (/safekeepers check|"protection"/.test(name))
+      return setup.isProtected && (setup.heedsCheck || !this.world.resources.saysSafe);
+    if (name.includes('keep-branch')) return !neon.pageserver!.cannotServe(timeline!);
+    if (/delete pv|"pageservers"/.test(name)) return false;
+    if (name.startsWith('kubectl safekeepers rescue') && neon.timelines.some((each) => each.isWantedAgain))
+      return false;
+    if (/^kubectl delete .*skt/.test(name)) return timeline?.isDeleted === true || !/on purpose|instead/.test(lead);
+    const isGone = (id: number) => retired.has(id) || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(id)));
+    const givenUp = [...name.matchAll(/--gone (\S+)|repair (\d+) .*--accept-loss/g)];
+    return givenUp.flatMap((match) => match.findLast(Boolean)!.split(',').map(Number)).every(isGone);
+  }
+
+  /** Whoever has cordoned a node had a reason. */
+  private isLastResort({ name, chore }: Piece): boolean {
+    return (
+      (chore && !chore.perform) ||
+      /start-now|lets the safekeeper start|uncordon|force-donor|skip-partial|gives up/.test(name)
+    );
+  }
+
+  private isDue(piece: Piece, shownSinceS: number): boolean {
+    const attempts = this.followed.get(piece.name) ?? [];
+    const waitS = attempts.length > 0 ? RELUCTANCE_S + LOOK_S : this.isLastResort(piece) ? RELUCTANCE_S : PATIENCE_S;
+    return attempts.length < ATTEMPTS_MAX && this.nowS - shownSinceS >= waitS;
+  }
+
+  /** `limit` stands for Ctrl-C, when `rescue` follows the operator for too long. */
+  private async follow(piece: Piece, limit: string): Promise<void> {
+    const { world, checks } = this;
+    const { name, chore } = piece;
+    this.tell(`a person ${chore ? '' : 'runs '}${name}`);
+    // The last command may have asked for this piece, and is worth another attempt then.
+    if (!this.followed.has(name) && !name.includes('rescue') && this.last.name.includes('rescue'))
+      this.followed.delete(this.last.name);
+    this.last = { name, text: '' };
+    this.followed.set(name, [...(this.followed.get(name) ?? []), this.nowS]);
+    await checks.during(piece, async () => {
+      if (chore) return void (await chore.perform!(world, piece));
+      const result = await this.run(name.includes('safekeepers rescue') ? name + limit : name);
+      world.trace?.(`${result.text}exit code ${result.code}`);
+      this.last = { name, text: result.text };
+      return result;
+    });
+  }
+
+  private run(line: string): Promise<Result> {
+    return runCommand(this.world, this.terminal, line, (text) => this.checks.noteWarning(text));
+  }
+
+  private get nowS(): number {
+    return this.world.time.nowMs / 1_000;
+  }
+}
