@@ -50,7 +50,7 @@ export type Answer =
       readonly seal?: 'Managed' | 'Unmanaged';
       /** The safekeeper does not run yet, and its `restore` says so. */
       readonly isRestoring?: true;
-      /** Its container has started again by itself, so the `restore` of its pod has not looked at the disk. */
+      /** It had the replica, and its container has started again by itself, so no `restore` has looked at the disk. */
       readonly hasSkippedRestore?: true;
       /** It says "deleted", because a rescue has excluded it. */
       readonly isExcluded?: true;

@@ -21,9 +21,10 @@ export function addressOfObject({ metadata, spec }: SafekeeperTimeline): Address
 /** The outcome as people read it. Of a message that is too long the advice stays whole. */
 export function withAdvice(outcome: Outcome, address: Address, replicas: readonly Replica[] = []): Outcome {
   if (outcome.kind !== 'Wait' && outcome.kind !== 'Blocked' && outcome.kind !== 'Problem') return outcome;
-  const advice =
-    outcome.advice ?? (outcome.kind === 'Wait' ? undefined : aboutObject(outcome.remedy, address, replicas));
-  if (advice === undefined) return outcome;
+  const own = outcome.advice ?? (outcome.kind === 'Wait' ? undefined : aboutObject(outcome.remedy, replicas));
+  if (own === undefined) return outcome;
+  const needsObject = ['DeleteObject', 'SetTimeline', 'AnnotateTimeline'].includes(own.action?.kind ?? '');
+  const advice = needsObject && address.object === undefined ? { text: 'The timeline has no object. Create a SafekeeperTimeline for it first' } : own;
   const message = `${cut(outcome.message, bounds.messageLengthMax / 2)} ${describeAdvice(advice, address)}`;
   return { ...outcome, advice, message };
 }
@@ -62,11 +63,9 @@ export function setRecovery({ spec }: ReconcileContext, field: 'mode' | 'fencing
 
 function aboutObject(
   remedy: string | undefined,
-  { object }: Address,
   replicas: readonly Replica[],
 ): Advice | undefined {
   if (remedy !== 'DeleteObject' && remedy !== 'NameMembers') return undefined;
-  if (object === undefined) return { text: 'The timeline has no object. Create a SafekeeperTimeline for it first' };
   if (remedy === 'DeleteObject')
     return { text: 'No timeline is deleted when you delete this object', action: { kind: 'DeleteObject' } };
   const members = suggestedMembers(replicas);

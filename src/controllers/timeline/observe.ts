@@ -157,7 +157,7 @@ async function followLosses(
     const seal = cluster.sealOf(id, timeline);
     if (isUnloadable && seal !== 'Managed') observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });
     else if (seal !== undefined) observation.set(id, { ...reading, answer: { ...answer, seal } });
-    else if (cluster.hasSkippedRestore(id))
+    else if (cluster.hasSkippedRestore(id) && record.memberFacts.holders.includes(id))
       observation.set(id, { ...reading, answer: { ...answer, hasSkippedRestore: true } });
   }
   signal.throwIfAborted();

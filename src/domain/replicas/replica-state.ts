@@ -51,11 +51,11 @@ export function judgeReplicas(
   return members.map((id) => judge(id, members, observation, recorded, evidence));
 }
 
-function lost(id: SafekeeperId, answer: Answer & { kind: 'NotFound' }, wasSeen: boolean): Replica {
+function lost(id: SafekeeperId, answer: Answer & { kind: 'NotFound' }): Replica {
   const replica = { id, state: 'Lost', status: undefined } as const;
   if (answer.seal !== undefined) return { ...replica, message: 'it is sealed, so it does not vote' };
   const message = 'the safekeeper reports that it has no such timeline';
-  return { ...replica, message, ...(answer.hasSkippedRestore === true && wasSeen ? { mayBeUnloaded: true } : {}) };
+  return { ...replica, message, ...(answer.hasSkippedRestore === true ? { mayBeUnloaded: true } : {}) };
 }
 
 function judge(
@@ -69,7 +69,7 @@ function judge(
   const absent = (state: ReplicaStateKind, message: string): Replica => ({ id, state, status: undefined, message });
   switch (answer.kind) {
     case 'NotFound':
-      return lost(id, answer, recorded.has(id));
+      return lost(id, answer);
     case 'NotLoaded':
       return absent('Corrupt', 'a directory of this timeline is on its disk but could not be loaded');
     case 'Deleted':

@@ -88,18 +88,17 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
         'Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. Upgrade them, or give their pods restore, which replaces the replicas.',
         { kind: 'Check' },
       );
-    case 'PodNotRestartable': {
-      const [id] = input.unrestartable ?? [];
-      const { message, advice } = (id === undefined ? undefined : cluster.repairOutlooks.strandingOf(id)) ?? {};
-      const remedy = advice === undefined ? '' : ` ${advice.text}.`;
-      return refuse(
-        `It has to restart safekeeper ${id}, but ${message}.${remedy}`,
-        advice?.action ?? { kind: 'ListPods' },
-      );
-    }
+    case 'PodNotRestartable':
+      return refuse(...describeStranding(observed, input));
     case 'BranchPointLost':
       return { refusal, problem: BRANCH_POINT_LOST };
   }
+}
+
+function describeStranding({ cluster }: Observed, { unrestartable: [id] = [] }: RescueInput): [string, Action] {
+  const { message, advice } = (id === undefined ? undefined : cluster.repairOutlooks.strandingOf(id)) ?? {};
+  const remedy = advice === undefined ? '' : ` ${advice.text}.`;
+  return [`It has to restart safekeeper ${id}, but ${message}.${remedy}`, advice?.action ?? { kind: 'ListPods' }];
 }
 
 /** As the end of "Retired: …". */
