@@ -52,6 +52,8 @@ export const podMarks = {
   turn: 'safekeeper.dev/turn',
   /** Annotation, by `repair --timeline`: replicas that the pod's successor replaces, as tenant/timeline with commas. */
   repair: 'safekeeper.dev/repair',
+  /** Annotation, by a person: the id of a safekeeper that has been down for as long as the operator has run. */
+  id: 'safekeeper.dev/id',
   /** Annotation, only in dry runs: what the webhook shall do. */
   dryRun: 'safekeeper.dev/dry-run',
 } as const;

@@ -35,6 +35,7 @@ type KubectlAction =
   | { readonly kind: 'DeleteObject' | 'DescribeCluster' | 'DescribeWorkloads' | 'ListPods' }
   | { readonly kind: 'DeleteObjects'; readonly selector: string }
   | { readonly kind: 'ShowSetting'; readonly field: string }
+  | { readonly kind: 'AnnotatePod'; readonly pod: string; readonly key: string; readonly value: string }
   | { readonly kind: 'DeletePod'; readonly pod: string }
   | { readonly kind: 'Logs'; readonly pod: string; readonly container?: string | undefined }
   | { readonly kind: 'CreateToken'; readonly secret: string };
@@ -139,6 +140,8 @@ export function commandOf(action: Action, address: Address): string {
       return kubectl('get', 'pods', '-o', 'wide', ...inNamespace);
     case 'ListOperators':
       return kubectl('get', 'pods', '-A', '-l', 'app.kubernetes.io/name=safekeeper-operator');
+    case 'AnnotatePod':
+      return kubectl('annotate', '--overwrite', 'pod', action.pod, ...inNamespace, `${action.key}=${action.value}`);
     case 'DeletePod':
       return kubectl('delete', 'pod', action.pod, ...inNamespace);
     case 'Logs':

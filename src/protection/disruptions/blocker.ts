@@ -15,6 +15,7 @@ export type BlockerReason =
   | 'MayStrand'
   | 'Paused'
   | 'Needed'
+  | 'Unidentified'
   | 'DiskNeeded'
   | 'WitnessAway'
   | 'BudgetClosed'

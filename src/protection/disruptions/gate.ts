@@ -87,6 +87,11 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
     isPassing: true,
   },
   Needed: { ask: objectionTo, except: ['Drain', 'GiveUpDisk'], isPassing: true },
+  Unidentified: {
+    ask: (view, pod) => idOf(view, pod) === undefined && 'it is not known which safekeeper it is',
+    except: [...PLAIN, 'Adopt'],
+    isPassing: true,
+  },
   DiskNeeded: {
     ask: (view, pod, losesDisk) => losesDisk && whyDiskStays(view, idOf(view, pod)),
     except: [...PLAIN, 'GiveUpDisk'],

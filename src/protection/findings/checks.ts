@@ -14,6 +14,7 @@ import { applyManifests, finding, findingFor, isAccepted, restartOne, setting } 
 import { checkNextPods } from './next-pods.ts';
 import { checkLedger } from './ledger.ts';
 import { checkOrderedStart } from './ordered-start.ts';
+import { checkUnidentified } from './unidentified.ts';
 
 /** Leaves time to act before safekeepers refuse a copy. */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
@@ -35,9 +36,11 @@ export function runChecks(all: Evidence): Finding[] {
     checkVersions,
     checkPostgres,
   ];
-  return [checkPermission, checkBudgets, checkNextPods, ...(hasNoPods ? [checkSelector] : ofPods)].flatMap((check) =>
-    check(evidence),
+  const found = [checkPermission, checkBudgets, checkNextPods, ...(hasNoPods ? [checkSelector] : ofPods)].flatMap(
+    (check) => check(evidence),
   );
+  // On a dead node a pod terminates for ever.
+  return [...found, ...checkUnidentified(all)];
 }
 
 function checkSelector({ spec: { source }, namespace }: Evidence): Finding[] {

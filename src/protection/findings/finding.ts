@@ -25,6 +25,7 @@ export const FINDING_REASONS = [
   'RestoreMisconfigured',
   'PeersUnreachable',
   'PostgresVersionUnknown',
+  'PodUnidentified',
   'NoRestore',
   'RestoreOutdated',
   'RecordsIncomplete',

@@ -4,7 +4,7 @@ import { TIMELINE_FORM } from '../../api/fields.ts';
 import { BAD_REPLICAS_MAX, type Identity, NAMED_TIMELINES_MAX, podMarks } from '../../api/protection.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { declaredId, findSafekeeper, readLayout } from './layout.ts';
-import { isTerminating, type Pod, slotOf } from './pod.ts';
+import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 
 /** Adds what running safekeepers show. One is forgotten only when it has no pod, and no timeline lacks a replica. */
 export function learnIdentities(
@@ -21,7 +21,7 @@ export function learnIdentities(
     const identity = { ...known, id, hadTimelines: known?.hadTimelines === true || hasTimelines };
     const pod = pods.find(({ metadata }) => metadata.uid === podUid);
     if (pod === undefined || !reachable || isTerminating(pod))
-      return { ...identity, badReplicas: withRequested(identity.badReplicas ?? [], pod) };
+      return { ...withStated(identity, pod), badReplicas: withRequested(identity.badReplicas ?? [], pod) };
     const { badReplicas = [], acceptedLosses = [] } = nextRepairOf(id);
     const learned = {
       ...identity,
@@ -51,6 +51,12 @@ export function learnIdentities(
     }))
     .slice(0, bounds.safekeeperCountMax)
     .sort((a, b) => a.id - b.id);
+}
+
+/** The pod's successor will lack the annotation. What its disk had is unknown, so it counts as needed. */
+function withStated(identity: Identity, pod: Pod | undefined): Identity {
+  const isStated = pod !== undefined && identity.slot === undefined && statedId(pod) === identity.id;
+  return isStated ? { ...identity, ...describe(pod, undefined), hadTimelines: true } : identity;
 }
 
 /** A safekeeper that is away keeps what it was told. Its next pod must not repeat a decision for a later loss. */

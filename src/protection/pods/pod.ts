@@ -1,4 +1,5 @@
 import type { V1Container, V1SecurityContext, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
+import { podMarks } from '../../api/protection.ts';
 import type { AsJson } from '../../base/json.ts';
 import type { Pod } from '../../kube/core-objects.ts';
 
@@ -12,6 +13,12 @@ export type VolumeMount = AsJson<V1VolumeMount>;
 /** Since when the pod has been ready, or not; NaN when the kubelet has not said. */
 export function readinessChangedAtMs({ status }: Pod): number {
   return Date.parse(status?.conditions?.find(({ type }) => type === 'Ready')?.lastTransitionTime ?? '');
+}
+
+/** The id that a person has written on the pod. */
+export function statedId({ metadata }: Pod): number | undefined {
+  const value = metadata.annotations?.[podMarks.id] ?? '';
+  return /^\d{1,15}$/.test(value) ? Number(value) : undefined;
 }
 
 export function hasEnded({ status }: Pod): boolean {

@@ -36,6 +36,7 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
           },
     ),
     ...bringBackSteps(cluster, away, context),
+    ...unidentifiedSteps(cluster),
     ...restoreSteps(facts, context),
     ...decisions,
     ...waitingSteps(facts, context),
@@ -89,6 +90,12 @@ function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], cont
   const what = pods.length === ids.length ? `${nameAll('pod', pods)}, node and network` : 'pod, node and network';
   const text = `Bring back ${nameSafekeepers(ids)}: check ${what}.`;
   return ids.length === 0 ? [] : [{ text, command: commandFor(cluster, { kind: 'ListPods' }, context) }];
+}
+
+function unidentifiedSteps({ status }: SafekeeperCluster): Note[] {
+  return (status?.protection?.findings ?? []).flatMap(({ reason, fix }) =>
+    reason === 'PodUnidentified' ? { text: fix } : [],
+  );
 }
 
 function podsOf({ status }: SafekeeperCluster, ids: readonly number[]): string[] {

@@ -29,6 +29,7 @@ const forEach = (
 ): Pick<Chore, 'perform'> => ({
   perform: (world, { safekeepers, timeline }) => safekeepers.forEach((each) => perform(world, each, timeline!)),
 });
+const ordinalIn = (lead: string) => Number(lead.split('-').at(-1));
 const hasTimeline: NonNullable<Chore['applies']> = (_world, { timeline }) => timeline !== undefined;
 
 export const CHORES: Readonly<Record<string, Chore>> = {
@@ -64,6 +65,15 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     words: /[Ss]et spec.members to/,
     applies: hasTimeline,
     perform: ({ resources }, { timeline }) => resources.editObject(timeline!, { members: timeline!.computeList }),
+  },
+  'says which safekeeper a pod is': {
+    words: /say which safekeeper pod safekeeper-\d+/,
+    applies: ({ nodes, neon }, { lead }) =>
+      !lead.includes('If its node') || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(ordinalIn(lead)))) === true,
+    perform: ({ kubernetes }, { lead }) =>
+      kubernetes.patch('pods', `safekeeper-${ordinalIn(lead)}`, {
+        metadata: { annotations: { 'safekeeper.dev/id': `${ordinalIn(lead)}` } },
+      }),
   },
   'gives the computes their new list': { words: /the new neon.safekeepers/, perform: updateComputeLists },
   'lets the safekeeper start': {

@@ -15,7 +15,7 @@ const RELUCTANCE_S = 90;
 const DESPAIR_S = 480;
 const ATTEMPTS_MAX = 3;
 /** Values that only the owner can know. A chore stands for each such command. */
-const OWNERS_VALUES = /"members":\[|\/\/PAGESERVER:/;
+const OWNERS_VALUES = /"members":\[|\/\/PAGESERVER:|\/id=ID$/;
 
 interface Sight {
   readonly status: Result;

@@ -4,6 +4,7 @@ import type { SafekeeperId } from '../../../domain/ids.ts';
 import { BEING_RESTORED } from '../../../safekeeper/http-api/api.ts';
 import { FORMER_PROCESS } from '../connection/remedies.ts';
 import type { SafekeeperPod } from './pods.ts';
+import { toSafekeeperId } from '../../../api/fields.ts';
 
 /** Where a safekeeper was last found. */
 export interface Place {
@@ -110,6 +111,7 @@ export class PodDirectory {
       if (home !== undefined && home.url !== '' && home.url !== url) moved.push({ id, url });
       this.homes.set(id, { url, podUid: uid, goneSinceMs: undefined });
     }
+    this.noteStated(pods.filter(({ name }) => unreachable.some(({ pod }) => pod === name)));
     const owners = new Map(claims.map(({ pod, id }) => [pod.url, id]));
     this.noteGone((id, url) => owners.get(url) !== id, mayForget, nowMs);
     const homes = [...this.homes].map(([id, { url, podUid, goneSinceMs }]) => {
@@ -180,6 +182,15 @@ export class PodDirectory {
     const uids = await this.probes.podsAt(url, signal).catch((): readonly string[] => []);
     signal.throwIfAborted();
     return uids.length > 0 && !uids.includes(podUid);
+  }
+
+  /** A person's word makes a safekeeper known, but overrules no response. Each scan checks the id at its address. */
+  private noteStated(silent: readonly SafekeeperPod[]): void {
+    for (const { statedId, url = '', uid } of silent) {
+      const id = statedId === undefined ? undefined : toSafekeeperId(statedId);
+      const isKnown = [...this.homes].some(([each, { podUid }]) => each === id || podUid === uid);
+      if (id !== undefined && !isKnown) this.homes.set(id, { url, podUid: uid, goneSinceMs: undefined });
+    }
   }
 
   private noteGone(

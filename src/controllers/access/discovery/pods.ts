@@ -8,6 +8,7 @@ import { podMarks } from '../../../api/protection.ts';
 import { parseRestoreReport, parseRoster, type RestoreReport } from '../../../api/roster.ts';
 import { findRestore, flagValue, readLayout } from '../../../protection/pods/layout.ts';
 import { type PodStorageReader, storageReaderOf } from '../../../protection/pods/storage-access.ts';
+import { statedId } from '../../../protection/pods/pod.ts';
 
 /** A pod of a safekeeper, ready or not. */
 export interface SafekeeperPod {
@@ -25,6 +26,8 @@ export interface SafekeeperPod {
   readonly isUnready?: boolean;
   /** Id of its safekeeper, while its last init container runs and the pod has a roster. */
   readonly waitingId?: number | undefined;
+  /** By a person's annotation. */
+  readonly statedId?: number | undefined;
   /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
   readonly sealed?: RestoreReport['sealed'];
   /** Where its seals can be lifted, if it has any. */
@@ -71,6 +74,7 @@ export async function listPods(
         isUnready: isUnready(pod),
         trouble: restoreTrouble(pod) ?? podTrouble(pod),
         waitingId: waitingIdOf(pod),
+        statedId: statedId(pod),
         ...sealsOf(pod),
         storageReader: pod.spec?.containers === undefined ? undefined : storageReaderOf(pod),
       });

@@ -1,0 +1,35 @@
+import { type Finding, podMarks } from '../../api/protection.ts';
+import { idOf, isNewCluster } from '../pods/cluster-view.ts';
+import { declaredId, restoreState } from '../pods/layout.ts';
+import { isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
+import type { Evidence } from './evidence.ts';
+import { advise, finding } from './finding.ts';
+
+/** Until then a pod may be starting. */
+const DOWN_MS_MIN = 2 * 60_000;
+
+/** The node of such a pod may have died before the operator came. Without an id it has no outage, and gets no new disk. */
+export function checkUnidentified(evidence: Evidence): Finding[] {
+  const { pods, identities, nowMs, status } = evidence;
+  const isDown = (pod: Pod) =>
+    !isReady(pod) &&
+    // A refill may take long.
+    !(isInRestore(pod) && idOf(evidence, pod) !== undefined) &&
+    nowMs - (readinessChangedAtMs(pod) || Date.parse(pod.metadata.creationTimestamp ?? '')) >= DOWN_MS_MIN;
+  const pod = pods.find((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));
+  if (pod === undefined || status.conditions === undefined || isNewCluster(evidence)) return [];
+  const [{ name }, id] = [pod.metadata, declaredId(pod)];
+  const how = id === undefined ? ', with its --id in place of ID' : '';
+  const why = isInRestore(pod)
+    ? 'Its restore container needs the id, so'
+    : `Bring pod ${name} back. If its node is gone for good,`;
+  const fix = advise(evidence, {
+    text: `${why} say which safekeeper pod ${name} is${how}`,
+    action: { kind: 'AnnotatePod', pod: name, key: podMarks.id, value: `${id ?? 'ID'}` },
+  });
+  return [finding('PodUnidentified', `Pod ${name} is down, and has never told the operator its id.`, fix)];
+}
+
+function isInRestore(pod: Pod): boolean {
+  return restoreState(pod)?.running !== undefined;
+}
