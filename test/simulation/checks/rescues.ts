@@ -194,12 +194,14 @@ export class RescueChecks {
   }
 
   /** From now on only what the survivor or the seeds have counts as acknowledged. */
-  private accept(timeline: Timeline, { survivor, lsn }: RescueEntry): void {
+  private accept(timeline: Timeline, { survivor, lsn, foreignTerm }: RescueEntry): void {
     const { neon } = this.world;
     const replica = survivor === undefined ? undefined : neon.safekeeper(survivor).replica(timeline);
     const kept = replica
       ? prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log)))
       : prefixOf(this.pageserver.of(timeline).log, Math.floor(parsePosition(lsn)));
+    const leader = timeline.compute?.leader;
+    if (leader?.term === Number(foreignTerm) && commonLength(leader.log, kept) < kept.end) leader.isGivenUp = true;
     neon.acceptLoss(timeline, kept);
     for (const promise of timeline.promises.values()) promise.term = 0;
   }

@@ -12,6 +12,8 @@ interface Leader {
   horizon: number;
   /** The last position that each member has acknowledged. It goes on counting when that member loses its disk. */
   readonly acks: Map<number, number>;
+  /** A person has agreed to a plan that gives up its commits, so nobody owes its later ones either. */
+  isGivenUp?: boolean;
 }
 
 export interface Connection {
@@ -137,7 +139,8 @@ export class Compute {
 
   private stream(leader: Leader): void {
     const { log, term, acks } = leader;
-    const limit = Math.max(this.timeline.acknowledged.end, log.history.at(-1)!.start) + this.uncommittedMax;
+    const committed = leader.isGivenUp ? this.timeline.furthestCommit : this.timeline.acknowledged.end;
+    const limit = Math.max(committed, log.history.at(-1)!.start) + this.uncommittedMax;
     if (log.end < limit) leader.log = prefixOf(log, log.end + 1);
     for (const [id, connection] of this.connections) {
       if (this.neon.random.chance(0.25) || this.delayedTo.includes(id)) continue;
@@ -159,8 +162,9 @@ export class Compute {
     const commit = Math.min(...setsOf(membership).map((set) => acksOf(set)[set.length >> 1]!));
     // As in Raft, a leader commits only by a record of its own.
     if (commit <= log.history.at(-1)!.start) return;
-    timeline.acknowledge(prefixOf(log, commit));
-    for (const [id, ack] of acks) {
+    if (leader.isGivenUp) timeline.furthestCommit = Math.max(timeline.furthestCommit, commit);
+    else timeline.acknowledge(prefixOf(log, commit));
+    for (const [id, ack] of leader.isGivenUp ? [] : acks) {
       const promise = timeline.promiseOf(id);
       promise.stored = Math.max(promise.stored, Math.min(ack, commit));
     }
