@@ -97,3 +97,22 @@ test('a refused plan keeps its id while a compute writes WAL that the pageserver
   hour({ ...ONE, isProtected: false }, async (it) => {
     expect((await writeAnotherHistory(it)).refusal).toBe('WalBehindGap');
   }));
+
+test('a rescue gives up a new term that the pageserver rejects, although the record is older than the disks', () =>
+  hour(ONE, async (it) => {
+    const { world } = it;
+    world.operator.kill();
+    await world.pass(5);
+    world.backUp();
+    await world.pass(20);
+    await it.stopComputes();
+    it.strike(ALL, 'Snapshot');
+    const kept = it.pageserver.of(it.timelines[0]!).memory;
+    world.operator.start();
+    await it.untilPlanned();
+    await it.restartComputes(120);
+    expect(entryOf(it)?.foreignTerm, it.describe()).toBeDefined();
+    it.decide();
+    await untilPhase(it, 'Done');
+    await it.expectToGoOn(new Map([[it.timelines[0]!, kept]]));
+  }));

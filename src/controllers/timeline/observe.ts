@@ -1,7 +1,7 @@
 import { toSafekeeperId } from '../../api/fields.ts';
 import { withTombstones } from '../../domain/members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
-import { parseLsn } from '../../domain/lsn.ts';
+import { type Lsn, parseLsn } from '../../domain/lsn.ts';
 import { deletionQuery } from '../../domain/members/absence.ts';
 import { hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
@@ -62,15 +62,31 @@ async function read(
 }
 
 /** The stored plan says whether the pageserver has moved. Until a restarted operator has read it, that plan's position counts. */
-function lastIngested({ cluster, timeline, status: { rescue } }: ReconcileContext): Ingested | undefined {
+function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested | undefined {
+  const { rescue } = status;
   const read = cluster.pageservers?.positions.ingested(timeline);
   const lsn = parseLsn(rescue?.pageserverLsn ?? '');
   const isOpen = rescue?.phase === 'Planned' || (rescue?.phase === 'Uploading' && rescue.isReplayed !== true);
-  if (cluster.pageservers === undefined || !isOpen || lsn === undefined) return read;
+  if (cluster.pageservers === undefined || rescue === undefined || lsn === undefined) return read;
+  const absent = rescue.absent.map(toSafekeeperId);
+  if (!isOpen) return isReseeding(status) ? withOpenShortfall(read, lsn, absent) : read;
   const leftLsn = rescue.walLostBytes > 0 ? parseLsn(rescue.lsn) : undefined;
   const ingested = { ...(read ?? { lowestLsn: lsn, highestLsn: lsn }), leftLsn };
   if (rescue.survivor !== undefined) return ingested;
-  return { ...ingested, shortfall: { lsn, absent: rescue.absent.map(toSafekeeperId) } };
+  return { ...ingested, shortfall: { lsn, absent } };
+}
+
+/** Until all seeds are planted, or until the plan that follows an abandoned rescue. */
+function isReseeding({ rescue, state }: ReconcileContext['status']): boolean {
+  if (rescue === undefined || rescue.survivor !== undefined) return false;
+  if (rescue.phase === 'Abandoned') return state?.startsWith('Rescuing') === true;
+  return ['Uploading', 'Feeding', 'Probing', 'Replaying', 'Seeding'].includes(rescue.phase);
+}
+
+/** The rescue itself moves the pageserver, which then proves nothing for a replica that a compute has filled. */
+function withOpenShortfall(read: Ingested | undefined, plannedLsn: Lsn, absent: readonly SafekeeperId[]): Ingested {
+  const ingested = read ?? { lowestLsn: plannedLsn, highestLsn: plannedLsn };
+  return { ...ingested, shortfall: { lsn: ingested.lowestLsn, absent } };
 }
 
 /** A person has set the annotation reconcile-at. */

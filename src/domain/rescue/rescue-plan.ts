@@ -122,6 +122,8 @@ export type EarlierPlan = Pick<
 
 /** A compute that has more WAL sends some within this time. */
 export const REFILL_STALL_MS = 5_000;
+/** A pageserver that is connected takes WAL that continues its own within this time. */
+const REJECTION_MS = 10_000;
 const ID_HEX_DIGITS = 12;
 const RESCUED: ReadonlySet<string> = new Set([
   'QuorumLost',
@@ -305,7 +307,8 @@ export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | und
 
 /**
  * The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. The record shows
- * that, unless it is too old. Then the compute does, by having nothing more to send where the pageserver has more.
+ * that, unless it is too old. Then the compute does, by having nothing more to send where the pageserver has more. Or the
+ * pageserver does, by taking none of its WAL.
  */
 export function foreignTermOf(input: RescueInput): Term | undefined {
   const { baseline, replicas } = input;
@@ -315,14 +318,24 @@ export function foreignTermOf(input: RescueInput): Term | undefined {
     relate(baseline, log).kind === 'Other' &&
     soundEnd(baseline, log) < log.flushLsn &&
     !beginsEarlier(log, baseline);
+  const rejected = replicas.flatMap((replica) => (isRejected(input, replica) ? (replica.status ?? []) : []));
   // Of several, only the last can still have its compute.
-  return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log)))?.lastLogTerm;
+  return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || rejected.includes(log)))
+    ?.lastLogTerm;
 }
 
 /** A compute that writes again no longer ends before the pageserver. It stays foreign unless the pageserver takes its WAL. */
 function earlierForeignTerm({ replicas, ingested }: RescueInput, earlier: EarlierPlan | undefined): Term | undefined {
   const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier?.foreignTerm);
   return logs.some((log) => hasFed(log, ingested)) ? undefined : logs[0]?.lastLogTerm;
+}
+
+/** A term that the record lacks begins within the pageserver's WAL, and the pageserver streams from the replica without advancing. */
+function isRejected({ recorded, ingested, baseline, positionUnmovedMs }: RescueInput, replica: Replica): boolean {
+  const { isRead, termHistory = [] } = replica.status ?? {};
+  if (isRead !== true || ingested === undefined || positionUnmovedMs < REJECTION_MS) return false;
+  const isNew = termHistory.some(({ term, lsn }) => term > (baseline?.term ?? term) && lsn < ingested.lowestLsn);
+  return isNew && awaitsPageserver(replica, recorded, ingested);
 }
 
 function endsBeforePageserver(
