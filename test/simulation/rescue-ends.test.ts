@@ -116,3 +116,19 @@ test('a rescue gives up a new term that the pageserver rejects, although the rec
     await untilPhase(it, 'Done');
     await it.expectToGoOn(new Map([[it.timelines[0]!, kept]]));
   }));
+
+test('a seal that no pod reports is named when it is in the way of an exclusion', () =>
+  hour({ timelines: 1 }, async (it) => {
+    const { seals } = it.world.neon.safekeeper(2);
+    await it.stopComputes();
+    it.strike([1, 3], 'Snapshot', () => {
+      it.world.neon.safekeeper(2).lose(it.timelines[0]!);
+      seals.add(it.timelines[0]!);
+    });
+    await it.untilPlanned();
+    it.decide();
+    await it.world.pass(60);
+    expect(entryOf(it)?.command, it.describe()).toContain(' mv ');
+    seals.clear();
+    await untilPhase(it, 'Done');
+  }));

@@ -243,7 +243,8 @@ async function attempt(
     // The rescue itself restarts safekeepers. One that stays away makes the phase late.
     if (error.reason === 'Unreachable' && 'id' in step)
       return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
-    const isInTheWay = step.kind === 'Create' && /not empty|already exists/i.test(error.message);
+    const isInTheWay =
+      (step.kind === 'Create' || step.kind === 'Exclude') && /not empty|already exists/i.test(error.message);
     return { step, rescue, obstacle: isInTheWay ? describeMoveAway(observed, step.id) : { problem } };
   }
 }
