@@ -46,9 +46,21 @@ export function awaitedClaims(view: ClusterView, nowMs: number): string[] {
   return disksUnderWay(view, nowMs).flatMap((disk) => (isSettled(disk) ? [] : disk.claim));
 }
 
-/** The decisions by which the pod may get an empty volume. */
+/** The decisions by which the pod may get an empty volume. A peer that had no pod then has shown its node since. */
 export function disksFor(view: ClusterView, pod: Pod, nowMs: number): NewDisk[] {
-  return disksUnderWay(view, nowMs).filter(({ claim }) => usesClaim(pod, claim));
+  const withLaterPeers = (disk: NewDisk) => {
+    const later = view.pods.filter(
+      (each) => (each.metadata.creationTimestamp ?? '') > disk.decidedAt && !usesClaim(each, disk.claim),
+    );
+    const nodes = disk.avoidNodes.length === 0 ? [] : later.flatMap(({ spec }) => spec.nodeName ?? []);
+    return {
+      ...disk,
+      avoidNodes: [...new Set([...disk.avoidNodes, ...nodes.filter((node) => node !== disk.volume?.node)])],
+    };
+  };
+  return disksUnderWay(view, nowMs)
+    .filter(({ claim }) => usesClaim(pod, claim))
+    .map(withLaterPeers);
 }
 
 /** JSON Patch for a pod that is being created. */
