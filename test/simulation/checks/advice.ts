@@ -11,7 +11,7 @@ const PIECES_MAX = 5;
 /** From the end of a pod to the first container of its successor. */
 const SUCCESSOR_S = 120;
 const NAMES_LOSS =
-  /Lost +(?!no commit)\S|Unknown .*commits|acknowledged commits|commits .*(lost|missing)|lose .*commits/;
+  /Lost +(?!no commit)\S|Unknown .*commits|acknowledged commits|[Cc]ommits .*(lost|missing)|lose .*commits/;
 
 /** Judges what comes of the advice that a person follows. */
 export class AdviceChecks {
