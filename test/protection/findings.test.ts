@@ -7,6 +7,7 @@ import { permissionsFor } from '../../src/protection/check/installation.ts';
 import { runChecks } from '../../src/protection/findings/checks.ts';
 import type { Evidence } from '../../src/protection/findings/evidence.ts';
 import { FINDING_REASONS } from '../../src/protection/findings/finding.ts';
+import { NOTHING_YET } from '../../src/protection/observe.ts';
 import {
   blockingOperator,
   blockingPeers,
@@ -57,6 +58,8 @@ const policy = (spec: object) => ({
 });
 const MIRRORED = { admission: { kind: 'Admitted', pod: proving({}, 'mirror/operator:2')[0] } };
 const PROVEN = { ...viewOf().status, internal: { provenPodDigest: digestOfProvenPod(viewOf(RESTORING)) } };
+const OUTAGE = { safekeeper: 3, node: 'node-3', state: 'NotReady', since: '2026-01-03T00:00:00Z' } as const;
+const NODE_DOWN = { ...viewOf().status, protection: { ...NOTHING_YET, outages: [OUTAGE] } };
 const unreached = (url: string) => ({ reached: 1, unreached: [{ url, problem: 'timeout' }] });
 
 test.each<[string, Partial<Evidence>]>([
@@ -80,6 +83,10 @@ test.each<[string, Partial<Evidence>]>([
   ['', { ...rehearsed({}, proving({ reached: 0 })), status: PROVEN }],
   ['Undetermined', { ...rehearsed({}, proving({ reached: 0 }, 'operator:3')), status: PROVEN }],
   ['PeersUnreachable,PeersUnreachable,PeersUnreachable', rehearsed({}, proving(unreached('http://10.0.0.1:7676')))],
+  [
+    'PeersUnreachable,PeersUnreachable',
+    { ...rehearsed({}, proving(unreached('http://10.0.0.1:7676'))), status: NODE_DOWN },
+  ],
   // That pod has been replaced since.
   ['', rehearsed({}, proving(unreached('http://10.0.0.9:7676')))],
   ['NetworkPolicyMissing', { networkPolicies: [policy({ ingress: [{ ports: [{ port: 5454 }] }] })] }],

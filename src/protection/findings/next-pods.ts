@@ -195,10 +195,10 @@ function checkTakenBack(evidence: Evidence): Finding[] {
 }
 
 function checkImage(evidence: Evidence): Finding[] {
-  const { pods, rehearsals = [], withheld, namespace } = evidence;
+  const { rehearsals = [], withheld, namespace } = evidence;
   const secret = rehearsals.find(({ missingPullSecret }) => missingPullSecret !== undefined)?.missingPullSecret;
   if (secret !== undefined) return [pullSecretMissing(evidence, secret)];
-  const stuck = pods.filter(cannotPullRestore);
+  const stuck = outsideOutages(evidence).filter(cannotPullRestore);
   const image =
     stuck.map(findRestore)[0]?.image ?? (withheld?.reason === 'ImageNotPullable' ? withheld.image : undefined);
   if (image === undefined) return [];
@@ -241,10 +241,17 @@ function checkNetwork(evidence: Evidence): Finding[] {
   ];
 }
 
+/** The last report from a dying node cannot be renewed, and would block the new volume that ends the outage. */
+function outsideOutages({ pods, status }: Evidence): Pod[] {
+  const down =
+    status.protection?.outages?.filter(({ state, backSince }) => state !== 'Unknown' && backSince === undefined) ?? [];
+  return pods.filter(({ spec }) => down.every(({ node }) => node !== spec.nodeName));
+}
+
 /** What the containers have found when their pods started. */
 function checkStarts(evidence: Evidence): Finding[] {
   const { pods, namespace, spec } = evidence;
-  const findings = pods.flatMap((pod) => {
+  const findings = outsideOutages(evidence).flatMap((pod) => {
     const { problem, proof } = restoreReport(pod) ?? {};
     const whose = `The restore container of ${namePods([pod])}`;
     if (problem !== undefined)
