@@ -2,7 +2,7 @@ import type { World } from '../world.ts';
 import { AdviceChecks } from './advice.ts';
 import { type Finding, Findings } from './findings.ts';
 import { checkCopyOverFork, checkForks } from './forks.ts';
-import { Knowledge } from './knowledge.ts';
+import { Knowledge, SCAN_S } from './knowledge.ts';
 import { isStillHollow, unfinishedRescues, unfinishedWork } from './liveness.ts';
 import { premisesOfCalm, Reports } from './reports.ts';
 import { RescueChecks } from './rescues.ts';
@@ -32,6 +32,7 @@ export class Referee {
     this.reports = new Reports(world, this.knowledge);
     this.rescues = world.pageserver && new RescueChecks(world, world.pageserver, this.knowledge);
     if (world.nodes) world.nodes.lacksWal = (safekeeper) => this.reports.lacksWal(safekeeper);
+    if (world.nodes) world.nodes.isWatched = () => this.knowledge.seconds('watching') > SCAN_S;
     this.subscribe();
     world.time.every(INTERVAL_MS, () => this.check());
   }
@@ -82,6 +83,9 @@ export class Referee {
     if (this.rescues) this.findings.add(checkForks(this.world, this.knowledge));
     for (const detail of this.world.nodes?.violations.splice(0) ?? [])
       this.findings.add([{ kind: 'a volume is replaced unsafely', detail }]);
+    this.knowledge.watched('watching', true);
+    for (const { id } of this.world.nodes?.lockedOut ?? [])
+      this.findings.add([{ kind: 'a node returns, and its safekeeper gets no pod', detail: `safekeeper ${id}` }]);
     this.findings.add(this.reports.check());
     this.findings.add(this.world.bugs.splice(0).map((detail) => ({ kind: 'an unexpected error', detail })));
   }

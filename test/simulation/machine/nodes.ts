@@ -40,6 +40,10 @@ export class Nodes {
   createsClaims = true;
   /** The referee counts only what the operator could know. */
   lacksWal = ({ id }: Safekeeper) => !this.world.neon.liveTimelines.every((each) => this.world.isIntact(each, id));
+  /** Whether the operator has had the time to act. */
+  isWatched = () => true;
+  /** Those whose last pod Kubernetes has evicted from a dead node, while the operator watched. */
+  private readonly evicted = new Set<Safekeeper>();
   private readonly world: World;
   private readonly faults = new Map<string, { readonly fault: Fault; readonly atS: number }>();
   private readonly deletedAtS = new Map<string, number>();
@@ -70,6 +74,14 @@ export class Nodes {
 
   get down(): string[] {
     return [...this.faults.keys()];
+  }
+
+  /** Evicted safekeepers whose node is back, and whose next pod waits for one on a dead node. */
+  get lockedOut(): Safekeeper[] {
+    const isDown = (each: Safekeeper) => this.faults.has(this.hostOf(each));
+    return [...this.evicted].filter(
+      (each) => !isDown(each) && this.waitsForEarlierPod(each) && this.world.inService.some(isDown),
+    );
   }
 
   hostOf(safekeeper: Safekeeper): string {
@@ -242,8 +254,13 @@ export class Nodes {
       kubernetes.patch('pods', name, { status: { conditions: [{ type: 'Ready', status: 'False' }] } });
     const toleration = pod?.spec.tolerations?.find(({ key }) => key === 'node.kubernetes.io/unreachable');
     if (downS >= NOT_READY_S + (toleration ? (toleration.tolerationSeconds ?? Infinity) : EVICTION_S))
-      this.terminate('pods', name);
+      this.evict(safekeeper);
     if (this.nowS - (this.deletedAtS.get(node) ?? Infinity) >= COLLECTION_S) kubernetes.delete('pods', name);
+  }
+
+  private evict(safekeeper: Safekeeper): void {
+    if (!isTerminating(this.podOf(safekeeper)!) && this.isWatched()) this.evicted.add(safekeeper);
+    this.terminate('pods', nameOf(safekeeper));
   }
 
   private runKubelet(safekeeper: Safekeeper): void {
@@ -311,6 +328,7 @@ export class Nodes {
     if (isRefused) return;
     if (protection!.obstacles.exceedsQuota) return;
     if (this.createsClaims && this.claimOf(safekeeper)?.metadata.deletionTimestamp) return;
+    this.evicted.delete(safekeeper);
     const metadata = { name: nameOf(safekeeper), labels: POD_LABELS };
     const status = {
       phase: 'Pending',
