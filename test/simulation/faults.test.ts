@@ -11,7 +11,6 @@ const found = readFileSync(new URL('found.txt', import.meta.url), 'utf8')
 
 test.each(found)('%s', async (_about, history, undoing) => {
   expect(await simulator.failuresOf(history)).toEqual([]);
-  if (undoing === '[]') return;
   expect(await (await loadSimulator(JSON.parse(undoing))).failuresOf(history), 'without its mend').not.toEqual([]);
 });
 

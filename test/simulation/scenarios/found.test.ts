@@ -137,3 +137,39 @@ test('a rollback that only the cluster has stored is an alarm after a restart', 
     expect([said, resources.status.state]).toEqual(['QuorumLost', 'QuorumLost']);
   });
 });
+
+test('a status that the API server has refused is offered again within a minute', async () => {
+  await scenario({}, async (world) => {
+    const { kubernetes, neon, resources } = world;
+    const state = () => resources.objectOf(neon.timelines[0]!)?.status?.state;
+    kubernetes.refusesWrites = true;
+    for (const safekeeper of world.inService) world.wipe(safekeeper);
+    await world.pass(90);
+    expect(state()).toBe('AllReplicasPresent');
+    kubernetes.refusesWrites = false;
+    await world.pass(60);
+    expect(state()).toBe('AllReplicasLost');
+  });
+});
+
+test('a new pod is told of commits that the operator has read, but not stored yet', async () => {
+  await scenario({ busy: 1, source: 'Pods', isProtected: true }, async (world) => {
+    const timeline = world.neon.timelines[0]!;
+    world.kubernetes.refusesWrites = true;
+    world.backUp();
+    const backedUpMs = world.time.nowMs;
+    let readCount = 0;
+    await new Promise<void>((resolve) =>
+      world.network.observers.add(({ url }) => {
+        if (url.endsWith(timeline.id) && world.time.nowMs > backedUpMs + 5_000 && ++readCount === 3) resolve();
+      }),
+    );
+    await world.pass(0.2);
+    timeline.compute = undefined;
+    for (const safekeeper of world.inService) world.deletePod(safekeeper);
+    for (const safekeeper of world.inService) world.rollBack(safekeeper);
+    world.operator.kill();
+    await world.pass(30);
+    expect(world.neon.holdersOf(timeline)).toEqual([]);
+  });
+});
