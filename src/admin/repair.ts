@@ -2,7 +2,7 @@ import { parseClusterSpec } from '../api/parse.ts';
 import { podMarks } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { commandOf, describeAdvice } from '../domain/advice.ts';
-import { isApiError } from '../kube/api-error.ts';
+import { unlessForbidden } from '../protection/api-calls.ts';
 import { blockersOf, type GateView } from '../protection/disruptions/gate.ts';
 import { obstaclesAt } from '../protection/disruptions/stranding.ts';
 import { doubtAboutSuccessor } from '../protection/disruptions/successor-rules.ts';
@@ -52,7 +52,9 @@ async function restart(session: Session, id: SafekeeperId, flags: RepairOptions)
   await poll(session, REQUEST_TIMEOUT_MS, `pod ${name} stays, because the pods keep changing`, async () => {
     const { pod, pods } = await check(session, id, flags);
     if (pod.metadata.uid !== uid) throw refused(`pod ${name} was replaced meanwhile, nothing was deleted`);
-    return await unlessForbidden(takeTurn(client, pods, pod, clock.wallTimeMs(), signal), pod);
+    // The permission to delete the pod is enough for a repair.
+    const isTaken = await unlessForbidden(takeTurn(client, pods, pod, clock.wallTimeMs(), signal).then(Boolean));
+    return isTaken === false ? undefined : pod;
   });
   await client.delete(PODS, first.pod.metadata, { preconditions: { uid } }, signal);
   return name;
@@ -107,16 +109,8 @@ async function readGateView(
   const { name, namespace } = cluster.metadata;
   const { status = {} } = cluster;
   const pods = [pod, ...others.filter((other) => !hasEnded(other))];
-  const owners = await unlessForbidden(readOwners(client, namespace, [pod], signal), new Map());
+  const owners = (await unlessForbidden(readOwners(client, namespace, [pod], signal))) ?? new Map();
   const sites = await readSites(client, { pods, owners }, [pod], signal);
   const identities = status.protection?.identities ?? [];
   return { name, namespace, spec: spec.value, status, identities, pods, owners, sites, nowMs: clock.wallTimeMs() };
-}
-
-/** The permission to delete the pod is enough for a repair. */
-async function unlessForbidden<Value>(call: Promise<Value>, otherwise: Value): Promise<Value> {
-  return await call.catch((error: unknown) => {
-    if (isApiError(error, 'Forbidden')) return otherwise;
-    throw error;
-  });
 }

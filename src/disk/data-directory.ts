@@ -15,6 +15,6 @@ export const QUARANTINE_DIRECTORY_NAME = 'quarantine';
 /** Exists until a restore of the data directory is complete. */
 export const UNFINISHED_FILE_NAME = 'safekeeper-operator.restore-unfinished';
 /** The only file in the directory of a sealed replica. */
-export const SEAL_FILE_NAME = 'safekeeper-operator.sealed';
+export { SEAL_FILE_NAME } from '../base/seal-name.ts';
 /** A person creates it to end a restore now and start the safekeeper with what there is. */
 export const START_NOW_FILE_NAME = 'safekeeper-operator.start-now';

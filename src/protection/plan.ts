@@ -21,7 +21,7 @@ import type { Pod } from './pods/pod.ts';
 import { hasStorageAccess } from './pods/storage-access.ts';
 import { rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
-import { planWebhook } from './webhook/entries.ts';
+import { planWebhook } from './webhook-entries.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
 
 /** What should be so after this reconcile. */

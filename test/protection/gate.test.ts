@@ -12,8 +12,8 @@ const clusterOf = (changes: PodChanges = {}, spec = {}) =>
 const healthy = clusterOf();
 const withoutVolume = clusterOf({ container: { volumeMounts: [] } });
 
-function cordoned(volumes: unknown[]): GateView {
-  const site = { ...EMPTY_SITE, nodes: [{ ...nodeNamed('node-1'), spec: { unschedulable: true } }], volumes };
+function cordoned(volumes: unknown[], allNodes?: unknown[]): GateView {
+  const site = { ...EMPTY_SITE, nodes: [{ ...nodeNamed('node-1'), spec: { unschedulable: true } }], volumes, allNodes };
   return { ...healthy, sites: new Map([...healthy.sites!, ['uid-1', site as never]]) };
 }
 
@@ -36,6 +36,12 @@ test.each<[string, GateView, string]>([
   ],
   ['a local volume on a cordoned node', cordoned([volumeOn('disk', 'node-1')]), 'Adopt Rollout Repair Request'],
   ['a volume that may leave its cordoned node', cordoned([]), 'Adopt'],
+  ['a cordoned node beside a free one', cordoned([], [nodeNamed('spare')]), 'Adopt'],
+  [
+    'a cordoned node beside no free one',
+    cordoned([], [{ ...nodeNamed('spare'), spec: { unschedulable: true } }]),
+    'Adopt Rollout Repair Request',
+  ],
   ['an unread node', { ...healthy, sites: undefined }, 'Adopt Rollout Repair Request'],
   ['data on no volume', withoutVolume, 'Adopt Repair Request NewVolume'],
   ['a refused successor', admitted({ kind: 'PodRefused' }), 'Adopt Rollout Repair Request NewVolume'],
@@ -57,4 +63,10 @@ test('advice names a pod that may go, or what has to happen first', () => {
   expect(advice(view, 3)).toBe('Restart one: `kubectl safekeepers repair 2 -n neon --cluster main`.');
   expect(advice(view, 1)).toMatch(/^Pod sk-0 must not be restarted, .* `kubectl uncordon node-1`\.$/);
   expect(advice(withoutVolume, 3)).toMatch(/^Pod sk-0 must not be restarted, because its data would go with it/);
+});
+
+test('a claim that is being deleted counts as a disk that goes', () => {
+  const claims = new Map([['data-sk-0', { metadata: { deletionTimestamp: 'now' } } as never]]);
+  const view = { ...rehearsed(viewOf()), sites: new Map([['uid-1', { ...EMPTY_SITE, claims }]]) };
+  expect(blockersOf(view, view.pods[0]!, 'Repair').map(({ reason }) => reason)).toContain('DiskNeeded');
 });

@@ -1,5 +1,5 @@
 import { nameAll, shellWord } from '../../base/text.ts';
-import { SEAL_FILE_NAME } from '../../disk/data-directory.ts';
+import { SEAL_FILE_NAME } from '../../base/seal-name.ts';
 import { type Action, commandOf } from '../../domain/advice.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';

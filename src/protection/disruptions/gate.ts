@@ -121,8 +121,7 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
 
 /** All that speaks against the removal of a pod. A pure function. Nobody removes a pod, or advises that, without asking it. */
 export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[] {
-  const losesDisk =
-    purpose === 'NewVolume' || purpose === 'GiveUpDisk' || !isPersistent(layoutOf(pod, view.identities));
+  const losesDisk = purpose === 'NewVolume' || purpose === 'GiveUpDisk' || !outlivesPod(view, pod);
   return (Object.keys(RULES) as BlockerReason[]).flatMap((reason) => {
     const { ask, except, isPassing = false } = RULES[reason];
     const found = except.includes(purpose) ? undefined : ask(view, pod, losesDisk);
@@ -130,6 +129,14 @@ export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[
     const { message, advice }: Objection = typeof found === 'string' ? { message: found } : found;
     return { reason, message, advice, isPassing };
   });
+}
+
+/** Whether the data does. A claim that is being deleted only waits for its pod. */
+function outlivesPod({ identities, sites }: GateView, pod: Pod): boolean {
+  const layout = layoutOf(pod, identities);
+  const name = layout.ok ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined;
+  const claim = sites?.get(pod.metadata.uid ?? '')?.claims.get(name ?? '');
+  return isPersistent(layout) && (typeof claim !== 'object' || claim.metadata.deletionTimestamp === undefined);
 }
 
 function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): string | undefined {

@@ -75,6 +75,7 @@ function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
   const why = whyNot(next) ?? (isMatched ? undefined : 'no longer matches its volume');
   if (why !== undefined) {
     const isBound =
+      fitsNoNode(next, site) ||
       volumes.some((volume) => nodeOfVolume(volume, nodes) !== undefined) ||
       (next.spec.nodeSelector?.[HOSTNAME] ?? '') === node.metadata.labels?.[HOSTNAME];
     return [
@@ -99,6 +100,14 @@ function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
   return [
     { message: `pod ${namespace}/${name} waits for a node, and could take its place on ${its}`, isCertain: false },
   ];
+}
+
+function fitsNoNode(next: Pod, { allNodes: nodes, volumes, neighbours: pods }: Site): boolean {
+  const canMount = (node: Node) => volumes.every(({ spec }) => matchesNode(spec?.nodeAffinity?.required, node));
+  return (
+    nodes?.every((node) => !canMount(node) || whyNotOn(next, unlessUnreported(node), { nodes, pods }) !== undefined) ===
+    true
+  );
 }
 
 /** A Node is created with the taint not-ready. Until its first report that says less than the pod that runs there. */

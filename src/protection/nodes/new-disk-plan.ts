@@ -114,11 +114,12 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
 function whyNeeded({ view, id, decided, acceptsLoss, successorProblem, nowMs }: DiskFacts): string | undefined {
   const [pod] = podsOf(view, id);
   const purpose = (acceptsLoss ?? decided?.acceptsLoss) === true ? 'GiveUpDisk' : 'NewVolume';
+  const [blocker] = pod === undefined ? [] : blockersOf({ ...view, nowMs }, pod, purpose);
   // The first two also hold between two pods.
   return (
     (purpose === 'NewVolume' ? whyIndispensable(view, id) : undefined) ??
     successorProblem ??
-    (pod === undefined ? undefined : blockersOf({ ...view, nowMs }, pod, purpose)[0]?.message)
+    (blocker?.advice?.action?.kind === 'SetCluster' ? `${blocker.message}. ${blocker.advice.text}` : blocker?.message)
   );
 }
 

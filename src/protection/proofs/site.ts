@@ -1,10 +1,10 @@
-import { isApiError } from '../../kube/api-error.ts';
 import { type Claim, CLAIMS } from '../../kube/core-objects.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { KubeObject, ObjectName, ResourceType } from '../../kube/object.ts';
-import { getIfPossible } from '../api-calls.ts';
+import { getIfPossible, unlessForbidden } from '../api-calls.ts';
 import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
-import { type Pod, PODS } from '../pods/pod.ts';
+import { isReady, type Pod, PODS } from '../pods/pod.ts';
+import { whyNotOn } from '../pods/scheduling.ts';
 import { successorOf } from '../pods/successor.ts';
 import type { Owners } from '../pods/workloads.ts';
 import { findMissingReference } from './references.ts';
@@ -13,6 +13,8 @@ import { findMissingReference } from './references.ts';
 export interface Site {
   /** Those of the cluster's pods. */
   readonly nodes: readonly Node[];
+  /** Read only while the pod's own node takes no such pod, and if one page has them. */
+  readonly allNodes?: readonly Node[] | undefined;
   /** Of the successor, by name. */
   readonly claims: ReadonlyMap<string, Claim | 'Missing'>;
   readonly volumes: readonly PersistentVolume[];
@@ -60,14 +62,9 @@ async function readSite(
     }
     return found;
   };
-  const podsOn = (node: string) =>
-    client.list(PODS, { fieldSelector: `spec.nodeName=${node}` }, undefined, signal).then(
-      ({ items }) => items,
-      (error: unknown) => {
-        if (isApiError(error, 'Forbidden')) return [];
-        throw error;
-      },
-    );
+  const podsOn = async (node: string) =>
+    (await unlessForbidden(client.list(PODS, { fieldSelector: `spec.nodeName=${node}` }, undefined, signal)))?.items ??
+    [];
   const nodes = existing(
     await getAll(
       NODES,
@@ -85,8 +82,12 @@ async function readSite(
   const all = [...pods, ...(node === undefined ? [] : await podsOn(node.metadata.name))];
   const neighbours = new Map(all.map((each) => [each.metadata.uid, each]));
   neighbours.delete(uid);
+  const mustMove =
+    node !== undefined && isReady(pod) && whyNotOn(next, node, { nodes, pods: [...neighbours.values()] }) !== undefined;
+  const listed = mustMove ? await unlessForbidden(client.list(NODES, {}, undefined, signal)) : undefined;
   return {
     nodes,
+    allNodes: (listed?.metadata.continue ?? '') === '' ? listed?.items : undefined,
     claims,
     volumes,
     neighbours: [...neighbours.values()],

@@ -1,8 +1,8 @@
-import { planBudget } from '../disruptions/budget-plan.ts';
-import type { Evidence } from '../findings/evidence.ts';
-import { isTerminating } from '../pods/pod.ts';
-import { awaitedClaims } from '../pods/steering.ts';
-import type { WebhookEntries } from './registration.ts';
+import { planBudget } from './disruptions/budget-plan.ts';
+import type { Evidence } from './findings/evidence.ts';
+import { isTerminating } from './pods/pod.ts';
+import { awaitedClaims } from './pods/steering.ts';
+import type { WebhookEntries } from './webhook/registration.ts';
 
 /** The permission to change pods is the administrator's consent to the webhook. */
 export function planWebhook(evidence: Evidence): WebhookEntries | 'Keep' {
