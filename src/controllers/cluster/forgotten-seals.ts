@@ -1,8 +1,8 @@
 import { nameAll, shellWord } from '../../base/text.ts';
-import { SEAL_FILE_NAME } from '../../base/seal-name.ts';
-import { type Action, commandOf } from '../../domain/advice.ts';
+import { commandOf } from '../../domain/advice.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { liftSeals } from '../access/discovery/lift-seals.ts';
 
 /** So many fit a message. */
 const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 5];
@@ -39,7 +39,7 @@ export function describeForgottenSeals(cluster: ClusterRuntime): string | undefi
   const shown = timelineIds.slice(0, TIMELINES_SHOWN);
   const commands = pods
     .slice(0, PODS_SHOWN)
-    .flatMap((pod) => lift(pod, areAllThereIs ? ['*'] : shown.map(shellWord)) ?? [])
+    .flatMap((pod) => liftSeals(pod, areAllThereIs ? ['*'] : shown.map(shellWord)) ?? [])
     .map((action) => `\`${commandOf(action, { namespace: cluster.namespace })}\``);
   const where = nameAll(
     'pod',
@@ -50,12 +50,4 @@ export function describeForgottenSeals(cluster: ClusterRuntime): string | undefi
     'Seals are read when a pod starts, so this stays until the timelines exist again or the pods restart. ' +
     `If their commits are no longer wanted, lift the seals: ${commands.join(', ') || 'remove their directories'}.`
   );
-}
-
-/** The command removes only the file of a seal, and the directory that this leaves empty, so it can harm no replica. */
-function lift({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {
-  if (sealsAt === undefined) return undefined;
-  const files = patterns.map((each) => `*/${each}/${SEAL_FILE_NAME}`).join(' ');
-  const script = `cd ${shellWord(sealsAt.dataDirectory)} && for seal in ${files}; do rm $seal && rmdir \${seal%/*}; done`;
-  return { kind: 'Exec', pod: name, container: sealsAt.container, words: ['sh', '-c', script] };
 }

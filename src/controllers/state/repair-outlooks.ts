@@ -12,6 +12,11 @@ export class RepairOutlooks {
     return this.outlooks.get(Number(id)) ?? { obstacles: [], refusals: [], backoff: undefined };
   }
 
+  /** False for a pod that the operator never restarts, such as one whose data would go with it. */
+  isManaged(id: SafekeeperId): boolean {
+    return !this.of(id).obstacles.some(({ reason }) => reason === 'Unmanaged');
+  }
+
   /** Why the safekeeper would not come back from a restart. */
   strandingOf(id: SafekeeperId): Blocker | undefined {
     return this.of(id).obstacles.find(({ reason }) => ['OutOfOrder', 'Stranded', 'SuccessorRefused'].includes(reason));

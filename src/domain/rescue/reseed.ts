@@ -323,7 +323,8 @@ function plant(scene: Scene, member: Present | undefined): RescueStep | undefine
   if (isExcluded && input.hasLastingTombstones === true) return { kind: 'Reopen', id };
   if (answer?.kind === 'NotFound' && answer.seal === undefined) return { kind: 'Create', id, seed, isExcluded };
   if (input.managed.includes(id)) return { kind: 'Restart', id, seed };
-  return status === undefined ? { kind: 'MoveAway', id } : remove(scene, { id, status });
+  // Only an attempt shows that a person has lifted a seal.
+  return status === undefined ? { kind: 'Create', id, seed, isExcluded } : remove(scene, { id, status });
 }
 
 function remove({ input, rescue }: Scene, { id, status }: Holder): RescueStep {

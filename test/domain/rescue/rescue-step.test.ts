@@ -195,3 +195,8 @@ test("restore plants a relay beside the rescue's own tombstone", () => {
   expect(objection({ kind: 'Deleted' })).toBeUndefined();
   expect(objection(SILENT)).toMatchObject({ isFinal: false });
 });
+
+test('where no pod is restarted, a seed is tried until a person has lifted the seal', () => {
+  const step = stepAt({ 1: SEALED, 2: SEALED, 3: SEALED }, { phase: 'Probing' }, { managed: [] });
+  expect(step).toMatchObject({ kind: 'Create', id: 1n });
+});

@@ -39,7 +39,10 @@ export async function gatherInput(
 ): Promise<RescueInput> {
   const { cluster, timeline } = observed;
   const rescue = isUnderWay(observed.rescue) ? observed.rescue : undefined;
-  const managed = cluster.spec.protection?.injectRestore === true ? members.all : [];
+  const managed =
+    cluster.spec.protection?.injectRestore === true
+      ? members.all.filter((id) => cluster.repairOutlooks.isManaged(id))
+      : [];
   const mayPlant = pageserver.kind === 'Position' && rescue?.survivor === undefined;
   const isFlushed = rescue !== undefined && msInPhase(input, rescue) >= FLUSH_MS_MAX;
   const [remoteLsn, membership, hasLastingTombstones, emptyRecords, isNextRecordCut] = await Promise.all([

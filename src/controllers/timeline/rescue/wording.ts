@@ -10,6 +10,8 @@ import type { Rescue, RescueStep, RescueWait } from '../../../domain/rescue/resc
 import type { Observed } from '../steps.ts';
 import { type Action, commandOf } from '../../../domain/advice.ts';
 import { addressOf, setRecovery } from '../advise.ts';
+import { sealsOf } from '../../../domain/replicas/sealed-replica.ts';
+import { liftSeals } from '../../access/discovery/lift-seals.ts';
 
 /** What a person has to do. */
 export type Obstacle = Pick<RescueEntry, 'refusal' | 'command'> & { readonly problem: string };
@@ -108,7 +110,15 @@ export function describeRetirement({ refusal }: RescueEntry): string {
   return `It cannot go on under its id (${refusal}). Its data stays on the pageserver for its branches.`;
 }
 
-export function describeMoveAway({ timeline, cluster }: Observed, id: SafekeeperId): Obstacle {
+export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle {
+  const { timeline, cluster } = observed;
+  const pod = sealsOf(observed).has(id) ? cluster.podOf(id) : undefined;
+  const lifting = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
+  if (lifting !== undefined)
+    return {
+      problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on.`,
+      command: commandOf(lifting, addressOf(observed)),
+    };
   return {
     problem:
       `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
