@@ -365,3 +365,26 @@ test.each<[string, Changes, Outage | undefined, string]>([
   expect(own?.remedy).toBe(remedy);
   expect(rest.map((each) => each.remedy)).not.toContain('GiveUpDisk');
 });
+
+describe('two dead nodes under OrderedReady', () => {
+  const workload = { metadata: { name: 'sk' }, spec: { podManagementPolicy: 'OrderedReady', template: pod(1) } };
+  const remediesWith = (third: Changes, secondSees?: DiskFacts) => {
+    const facts = factsWith({ ...BOTH, ...third });
+    const pods = facts.view.pods.with(1, pod(2, { status: UNREADY }));
+    const owners = new Map(pods.map((each) => [each, { workload }]));
+    const claim = { ...CLAIM, metadata: { name: 'data-sk-1' } };
+    return withRemedies({ ...facts.view, pods, nowMs, owners } as unknown as Evidence, [
+      { outage: SECOND, disk: { claim, volume: volumeOn('second', 'node-2') }, surroundings: secondSees },
+      { outage: OUTAGE, disk: facts, surroundings: undefined },
+    ]).map(({ remedy }) => remedy);
+  };
+
+  test('the later disk is not offered first, even while the earlier pod has nowhere to go', () => {
+    expect(remediesWith({})).toEqual(['GiveUpDisk', 'BringBack']);
+    expect(remediesWith({}, factsWith({ classes: [STATIC] }))).toEqual(['BringBack', 'BringBack']);
+  });
+
+  test('if a person has begun with the later disk, the earlier one is offered', () => {
+    expect(remediesWith({ pods: [], claim: { ...FRESH, spec: {} } })).toEqual(['GiveUpDisk', 'Wait']);
+  });
+});

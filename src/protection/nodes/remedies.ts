@@ -32,11 +32,11 @@ export function withRemedies(view: Evidence, all: readonly OutageFacts[]): Outag
   const mayGiveUp = isDeadlocked(view, all);
   const outages = all.map((facts) => ({ ...facts.outage, ...judge(view, facts, mayGiveUp) }));
   const offered = outages.filter(({ remedy }) => remedy === 'GiveUpDisk');
-  const isCreatedAtOnce = ({ safekeeper }: Outage) =>
-    podsOf(view, safekeeper).every(
-      (pod) => awaitedBefore(pod, view.pods, view.owners.get(pod)?.workload) === undefined,
-    );
-  const first = offered.find(isCreatedAtOnce) ?? offered[0];
+  const down = outages.flatMap(({ safekeeper }) => podsOf(view, safekeeper));
+  // An `OrderedReady` StatefulSet would create no successor behind an earlier pod that is down.
+  const first = offered.find(({ safekeeper }) =>
+    podsOf(view, safekeeper).every((pod) => awaitedBefore(pod, down, view.owners.get(pod)?.workload) === undefined),
+  );
   return outages.map((each) => (offered.includes(each) && each !== first ? { ...each, remedy: 'BringBack' } : each));
 }
 
@@ -85,8 +85,8 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
   const isStuck = (id: number) => {
     const [facts, [pod]] = [all.find(({ outage }) => outage.safekeeper === id), podsOf(view, id)];
+    if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
-    if (pod === undefined) return true;
     // Its `restore` waits for the dead peer.
     const isOld = view.nowMs - Date.parse(pod.metadata.creationTimestamp ?? '') >= SETTLING_MS;
     return isOld && restoreState(pod)?.running !== undefined;

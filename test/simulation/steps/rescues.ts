@@ -44,12 +44,12 @@ export const RESCUE_ACTIONS = {
 } satisfies Actions;
 
 /** Timelines whose plan waits for a person. */
-function withPlans(world: World): Timeline[] {
+export function withPlans(world: World): Timeline[] {
   return world.neon.liveTimelines.filter((each) => rescueOf(world, each)?.decision !== undefined);
 }
 
 /** As the runbook says, members that a plan gives up are stopped first. Nobody gives up one that is back. */
-function agreeTo(world: World, timelines: readonly Timeline[]): string | undefined {
+export function agreeTo(world: World, timelines: readonly Timeline[]): string | undefined {
   const { neon, resources } = world;
   const agreed = timelines.flatMap((timeline) => {
     const { decision, absent } = rescueOf(world, timeline)!;
