@@ -126,17 +126,22 @@ function caseOf(
       `The operator is restarting ${nameSafekeepers(awaited)}. Wait until it is back.`,
       again(gone, deleteOutdated),
     );
-  if (absent.length > 0)
-    return refuse(
-      `More may be on ${nameSafekeepers(absent)}. Bring that disk back, or make sure that it never starts again, and say that it is gone.`,
-      again([...gone, ...absent], deleteOutdated),
-    );
+  if (absent.length > 0) return refuse(describeAbsent(timeline, absent), again([...gone, ...absent], deleteOutdated));
   if (entry.deletes.length > 0 && !deleteOutdated)
     return refuse(
       'No restore container can move the outdated replicas to quarantine. Give the pods restore, or allow their deletion.',
       again(gone, true),
     );
   return { timeline, result: 'Ready' };
+}
+
+function describeAbsent({ status }: SafekeeperTimeline, ids: readonly number[]): string {
+  const isCorrupt = (id: number) =>
+    status?.replicas?.find(({ safekeeperId }) => safekeeperId === id)?.state === 'Corrupt';
+  const remedy = ids.every(isCorrupt)
+    ? 'The replica there cannot be loaded. Unless you can mend its files, say that it is gone.'
+    : 'Bring that disk back, or make sure that it never starts again, and say that it is gone.';
+  return `More may be on ${nameSafekeepers(ids)}. ${remedy}`;
 }
 
 function resumeCommand({ metadata, spec }: SafekeeperTimeline): string {

@@ -30,11 +30,15 @@ function fromDeclaration(declared: readonly SafekeeperId[], { cluster }: MemberS
   const members = plainMembers(declared);
   if (members.all.length % 2 === 1 || cluster?.every((id) => declared.includes(id)) === true)
     return { kind: 'Members', members };
+  const third =
+    declared.length === 2
+      ? ' If it has only ever had these two, name a third, and add that to neon.safekeepers once it has its copy.'
+      : '';
   const message = `A timeline needs an odd number of members, but spec.members is ${formatIds(declared)}.`;
   if (cluster === undefined) return { kind: 'MembersUnsure', members, message };
   return {
     kind: 'MembersUnknown',
-    message: `${message} Set spec.members to the ids of all safekeepers that have the timeline or have lost it.`,
+    message: `${message} Set spec.members to the ids of all safekeepers that have the timeline or have lost it.${third}`,
   };
 }
 

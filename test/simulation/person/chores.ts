@@ -75,6 +75,17 @@ export const CHORES: Readonly<Record<string, Chore>> = {
         metadata: { annotations: { 'safekeeper.dev/id': `${ordinalIn(lead)}` } },
       }),
   },
+  'names a third member': {
+    words: /only ever had these two, name a third/,
+    applies: (_world, { timeline }) => timeline?.members.length === 2,
+    async perform(world, { timeline }) {
+      const third = world.inService.find(({ id }) => !timeline!.members.includes(id))!;
+      timeline!.membership = { generation: 0, members: [...timeline!.members, third.id] };
+      world.resources.editObject(timeline!, { members: timeline!.members });
+      await world.within(300, () => third.disk.has(timeline!));
+      updateComputeLists(world);
+    },
+  },
   'gives the computes their new list': { words: /the new neon.safekeepers/, perform: updateComputeLists },
   'lets the safekeeper start': {
     words: /The log of restore says what safekeepers? .* for\./,
