@@ -6,6 +6,7 @@ import { blocked, type Plan, type PlanInput, type Refill } from '../recovery/pla
 import { chooseFence, hasWitnessBound, highestTerm, witnessesOf } from '../recovery/recovery-intent.ts';
 import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
+import { forkBetween } from './history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 // A compute that uses no generations creates a lost replica again. In a timeline without them it also refills it, and until
@@ -43,9 +44,8 @@ export function planRefill(
   hollow: Replica,
 ): Plan | undefined {
   const { evidence, policy, wallTimeMs } = input;
-  const { status } = hollow;
   const witnesses = witnessesOf(replicas);
-  if (status === undefined || !hasWitnessBound(members, witnesses) || !witnesses.some(isConnected)) return undefined;
+  if (!hasWitnessBound(members, witnesses) || !mayBeRefilled(hollow, witnesses)) return undefined;
   const isWaiting = isBarred(hollow, members);
   if (isWaiting && (policy.mode !== 'Automatic' || !isAlone(members, replicas))) return undefined;
   const message = describe(hollow, witnesses, isWaiting);
@@ -74,6 +74,12 @@ export function planRefill(
   const areLevel = witnesses.every((witness) => witness.status.flushLsn >= committed);
   if (!(isWaiting || areLevel) || interruption(input, members, replicas, hollow) !== undefined) return alarm;
   return { kind: 'Fence', refill };
+}
+
+/** A safekeeper never truncates committed WAL, so no compute refills a replica that has committed another history. */
+function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): boolean {
+  if (status === undefined || !witnesses.some(isConnected)) return false;
+  return witnesses.every((witness) => forkBetween(witness.status, status) === undefined);
 }
 
 /** Whether all other members are witnesses, in a configuration that is not being changed. */

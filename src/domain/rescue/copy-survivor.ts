@@ -27,7 +27,7 @@ export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
   const survivor = survivorOf(input, rescue);
   const present = replicas.filter(({ id }) => !rescue.absent.includes(id));
   if (present.every(isWitness)) return enter(input, rescue, 'Done');
-  if (hasWitnessBound(members, witnessesOf(replicas))) return { kind: 'Copy' };
+  if (hasWitnessBound(members, witnessesOf(replicas))) return clearGivenUp(input, present) ?? { kind: 'Copy' };
   if (survivor === undefined || !(isWitness(survivor) || isUnheard(survivor))) return enter(input, rescue, 'Abandoned');
   const silent = [survivor, ...present].find(isUnheard);
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
@@ -38,6 +38,16 @@ export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
   if (unmovedForMs(memory, bad.id, nowMs) < REFILL_STALL_MS && bad.status !== undefined)
     return { kind: 'Wait', on: 'Refill', id: bad.id };
   return remove(input, bad);
+}
+
+/** A `restore` that is run by hand knows of no decision, so it repairs nothing while a peer has the history that was given up. */
+function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
+  const { baseline, managed } = input;
+  if (baseline === undefined || present.some(({ status }) => status === undefined)) return undefined;
+  const [first, second] = present.filter(
+    ({ status }) => status !== undefined && relate(baseline, status).kind === 'Other',
+  );
+  return first === undefined || second === undefined || managed.includes(first.id) ? undefined : remove(input, first);
 }
 
 /** Another history that would win an election against the survivor's copies has to go before the first of them. */

@@ -199,3 +199,12 @@ test('a pageserver that has returned to a replaced history reopens the conflict'
   expect(conflictAt(900n)).toHaveLength(2);
   expect(conflictAt(1_500n)).toBeUndefined();
 });
+
+test('nobody waits for a compute to refill a replica that has committed another history', () => {
+  const kept = changed(written(1_000, [3, 1], [4, 500]), { compute: 'Streaming', computes: 1 });
+  const known = { baseline: recordOf(kept, { commitLsn: 1_000n, decidedLsn: 1_000n }) };
+  const planWith = (endLsn: number) =>
+    planRecovery(planInput({ 1: written(endLsn, [3, 1]), 2: kept, 3: kept }, known)).plan;
+  expect(planWith(700)).toMatchObject({ remedy: 'ReplaceReplica' });
+  expect(planWith(400)).not.toMatchObject({ remedy: 'ReplaceReplica' });
+});

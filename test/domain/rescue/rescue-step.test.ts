@@ -200,3 +200,15 @@ test('where no pod is restarted, a seed is tried until a person has lifted the s
   const step = stepAt({ 1: SEALED, 2: SEALED, 3: SEALED }, { phase: 'Probing' }, { managed: [] });
   expect(step).toMatchObject({ kind: 'Create', id: 1n });
 });
+
+test('of two replicas with a history that was given up, one is moved away where no pod has restore', () => {
+  const [kept, other] = [written(1_000, [3, 100], [4, 500]), written(700, [3, 100])];
+  const { input, plan } = situation(
+    { 1: other, 2: kept, 3: kept },
+    { baseline: recordOf(kept, { decidedLsn: 1_000n }) },
+  );
+  const rescue = { ...beginRescue(input, plan), phase: 'Copying', survivor: 2n };
+  const step = (replicas: unknown) => nextRescueStep({ ...input, replicas, managed: [] }, rescue);
+  expect(step(input.replicas)).toEqual({ kind: 'Copy' });
+  expect(step([...input.replicas, { ...input.replicas[0], id: 4n }])).toEqual({ kind: 'MoveAway', id: 1n });
+});
