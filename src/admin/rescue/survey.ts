@@ -206,9 +206,17 @@ function isChanging({ metadata, status }: SafekeeperCluster): boolean {
   );
 }
 
-/** The status of an earlier operator names no pod that waits. */
-function podName(listed: string | undefined, slot: string): string {
-  return listed ?? (slot.replace(/^pod\//, '') || 'POD');
+function noteOnWait(session: Session, id: number, pod: string | undefined, dataDirectory: string | undefined): Note {
+  const name = nameSafekeepers([id]);
+  if (pod === undefined || dataDirectory === undefined)
+    return {
+      problem: `The log of restore says what ${name} waits for. If that will not come, start it with the command in that log.`,
+    };
+  const words = ['touch', `${dataDirectory}/safekeeper-operator.start-now`];
+  return {
+    problem: `The pod of ${name} waits in restore, whose log says for what. If that will not come, start it as it is.`,
+    command: commandOf({ kind: 'Exec', pod, container: 'restore', words }, session),
+  };
 }
 
 function notesOn(session: Session, { metadata, spec, status }: SafekeeperCluster, isWhole: boolean): Note[] {
@@ -221,19 +229,9 @@ function notesOn(session: Session, { metadata, spec, status }: SafekeeperCluster
       command: commandOf({ kind: 'ListOperators' }, session),
     });
   for (const { id, pod } of waiting) {
-    const { slot = '', dataDirectory = 'DATA' } = protection?.identities.find((each) => each.id === id) ?? {};
-    notes.push({
-      problem: `The pod of ${nameSafekeepers([id])} waits in restore, whose log says for what. If that will not come, start it as it is.`,
-      command: commandOf(
-        {
-          kind: 'Exec',
-          pod: podName(pod, slot),
-          container: 'restore',
-          words: ['touch', `${dataDirectory}/safekeeper-operator.start-now`],
-        },
-        session,
-      ),
-    });
+    const { slot, dataDirectory } = protection?.identities.find((each) => each.id === id) ?? {};
+    // The status of an earlier operator names no pod that waits.
+    notes.push(noteOnWait(session, id, pod ?? /^pod\/(.+)/.exec(slot ?? '')?.[1], dataDirectory));
   }
   const unshown = missing?.count ?? 0;
   const hasLostQuorum = findCondition(conditions, 'QuorumIntact')?.status === 'False';
