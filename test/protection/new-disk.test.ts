@@ -385,6 +385,9 @@ describe('two dead nodes under OrderedReady', () => {
   });
 
   test('if a person has begun with the later disk, the earlier one is offered', () => {
-    expect(remediesWith({ pods: [], claim: { ...FRESH, spec: {} } })).toEqual(['GiveUpDisk', 'Wait']);
+    const after = (decidedAt: string) =>
+      remediesWith({ pods: [], claim: FRESH, status: { internal: { newDisk: { ...decision(), decidedAt } } } });
+    expect(after(NOW)).toEqual(['BringBack', 'Wait']);
+    expect(after(DIED)).toEqual(['GiveUpDisk', 'Wait']);
   });
 });

@@ -48,7 +48,7 @@ function judge(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): Verdict 
   if (finalizer !== undefined) return { remedy: 'RemoveFinalizer', heldBy: cut(finalizer) };
   if (hasEmptyClaim(view, facts)) {
     const isOverdue = view.nowMs - Date.parse(pod?.metadata.creationTimestamp ?? '') >= SETTLING_MS;
-    return { remedy: isOverdue ? 'AddNode' : 'Wait', heldBy: undefined };
+    return { remedy: isOverdue ? 'AddNode' : 'Wait', heldBy: undefined, newDiskAt: undefined };
   }
   if (newDiskAt !== undefined && heldBy === undefined) return { remedy: 'Wait' };
   if (backSince !== undefined && (pod === undefined || !isLasting(view, outage)))
@@ -85,6 +85,8 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
   const isStuck = (id: number) => {
     const [facts, [pod]] = [all.find(({ outage }) => outage.safekeeper === id), podsOf(view, id)];
+    // The next decision would take the place of this one, which has yet to steer its pod.
+    if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);
     // Its `restore` waits for the dead peer.
