@@ -167,6 +167,8 @@ test('two nodes fail, and that of the later pod returns: commits go on', async (
 test('two nodes never return: what the status names leads to three replicas', async () => {
   if (isReal)
     await kubectl(`patch skc neon --type=merge --patch='{"spec": {"pageservers": {"urls": ["${PAGESERVER}"]}}}'`);
+  // The stand-in cannot prove that it lives, so its timeline is left idle, and needs a rescue.
+  else compute.stop();
   await onNode('node2', 'off');
   await expect.poll(() => status('protection.outages[*].state'), SLOW).toBe('NotReady NotReady');
   await expect.poll(() => status('message'), SLOW).toContain('Add a node');
@@ -177,7 +179,7 @@ test('two nodes never return: what the status names leads to three replicas', as
     console.log(await run(`${command} --yes 2>&1`));
   }
   await untilSafe();
-  await compute.untilCommitting();
+  await (isReal ? compute.untilCommitting() : compute.start(NAMES));
   expect((await nodes()).split(' ').sort()).toEqual(['node1', 'node4', ADDED]);
 });
 
