@@ -71,9 +71,7 @@ describe('the table', () => {
     expect(lines[1]).toMatch(/^● 1{32}\/1{32} on disk +1 \(1\) +1 +0\/4800030 +0\/4800030 +3\/3$/);
     expect(lines[2]).toMatch(/^✖ 1{32}\/2{32} on disk .* 2\/3$/);
     expect(lines[3]).toMatch(
-      new RegExp(
-        `^ {4}✖ SegmentsMissing: Segment ${SEGMENT} is missing: .*repair 4 --timeline 1{32}/2{32}" instead\\.$`,
-      ),
+      new RegExp(`^ {4}✖ SegmentsMissing: Segment ${SEGMENT} is missing: .*repair 4 --timeline 1{32}/2{32}\`\\.$`),
     );
     expect(lines[4]).toMatch(/^● 1{32}\/3{32} offloaded .* 0\/0$/);
     expect(lines.at(-2)).toBe(

@@ -61,7 +61,7 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
 }
 
 function repairOf({ id }: Replica, note?: string) {
-  const text = `Stop safekeeper ${id}, run restore --repair on its disk, and start it again`;
+  const text = `Stop safekeeper ${id}, run restore --repair for this timeline on its disk, and start it again`;
   return { advice: { text, note }, restart: { id, needsRestore: true } };
 }
 

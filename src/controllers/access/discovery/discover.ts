@@ -15,6 +15,7 @@ import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 import type { PodAddresses } from '../connection/pod-addresses.ts';
 import { type Discovery, type Place, PodDirectory, type PodProbes } from './pod-directory.ts';
 import { listPods, type SafekeeperPod } from './pods.ts';
+import { toSafekeeperId } from '../../../api/fields.ts';
 
 export interface PodSearchOptions {
   /** Namespace of the cluster. */
@@ -97,10 +98,18 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
   return undefined;
 }
 
-/** Safekeepers that a former operator found, from a status of exactly this spec. */
-export function foundBefore(object: SafekeeperCluster): Map<SafekeeperId, Place> {
-  if (object.status?.observedGeneration !== object.metadata.generation) return new Map();
-  return valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }));
+/**
+ * Safekeepers that a former operator found. Those of another spec have to respond again, except during the outage of a node: then they
+ * may have no pod that could.
+ */
+export function foundBefore(object: SafekeeperCluster): Map<SafekeeperId, Place | undefined> {
+  const { observedGeneration, protection, internal } = object.status ?? {};
+  const found =
+    observedGeneration === object.metadata.generation
+      ? valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }))
+      : new Map<SafekeeperId, Place>();
+  if (found.size > 0 || protection?.outages === undefined) return found;
+  return new Map(internal?.places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
 }
 
 /** Number of timelines in each safekeeper's last list, as a former operator saw it. */
