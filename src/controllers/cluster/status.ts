@@ -53,7 +53,12 @@ export function buildClusterStatus(
     observedGeneration: object.metadata.generation,
     state: stateOf(claims),
     message: cut(verdict.message),
-    safekeepers: withLastPlaces(safekeepers, object.status?.safekeepers ?? [], cluster.podSearch?.pods ?? []),
+    safekeepers: withLastPlaces(
+      safekeepers,
+      object.status?.safekeepers ?? [],
+      cluster.podSearch?.pods ?? [],
+      cluster.discovery?.unidentified,
+    ),
     maintenance,
     timelines: census.counts,
     healing: healingOf(object.status ?? {}, { counts: census.counts, isRefilling, refillRemaining }, wallTimeMs),

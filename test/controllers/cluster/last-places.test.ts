@@ -17,3 +17,8 @@ test('a pod that has become another safekeeper is named only for that one', () =
   const other = { ...DOWN, id: 4, reachable: true, pod: 'sk-3' };
   expect(withLastPlaces([DOWN, other], BEFORE, []).map(({ pod }) => pod)).toEqual([undefined, 'sk-3']);
 });
+
+test('a safekeeper waits while a restore without a roster responds in its pod', () => {
+  const [entry] = withLastPlaces([DOWN], BEFORE, [], [{ pod: 'sk-3', problem: '', isRestoring: true }]);
+  expect(entry?.waiting).toBe(true);
+});
