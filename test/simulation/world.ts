@@ -45,8 +45,8 @@ export class World {
   readonly bugs: string[] = [];
   readonly trace: ((line: string) => void) | undefined;
   private readonly random: Random;
-  /** Unprotected safekeepers that run `restore` before their starts, until their disks are complete. The value is `--repair`. */
-  private readonly restoring = new Map<Safekeeper, Timeline | undefined>();
+  /** Unprotected safekeepers that run `restore` before their starts, until their disks are complete. With their flags. */
+  private readonly restoring = new Map<Safekeeper, { repair?: Timeline; members?: number[] } | undefined>();
   readonly pods = new Pods(this.kubernetes);
 
   constructor(setup: Setup, seed: number, print?: (line: string) => void) {
@@ -180,8 +180,13 @@ export class World {
   }
 
   /** Stops a safekeeper that has no `restore` container, runs `restore --repair` on its disk, and starts it. */
-  repairByHand(safekeeper: Safekeeper, timeline: Timeline | undefined): void {
-    this.restoring.set(safekeeper, timeline);
+  repairByHand(safekeeper: Safekeeper, timeline: Timeline | undefined, members?: number[]): void {
+    this.restoring.set(safekeeper, { repair: timeline, ...(members && { members }) });
+    this.restart(safekeeper);
+  }
+
+  restartWithoutRestore(safekeeper: Safekeeper): void {
+    this.restoring.delete(safekeeper);
     this.restart(safekeeper);
   }
 
@@ -227,9 +232,9 @@ export class World {
     const { members } = this.neon.liveTimelines[0] ?? this.neon.timelines[0]!;
     const byFlags = {
       peerUrls: this.inService.filter((peer) => peer !== safekeeper).map(({ url }) => url),
-      repair: this.restoring.get(safekeeper),
       // Other numbers than three have to be declared.
       members: this.setup.generations === 'None' && members.length !== 3 ? members : undefined,
+      ...this.restoring.get(safekeeper),
     };
     const storageControllerUrl = this.setup.storageController ? STORAGE_CONTROLLER_URL : undefined;
     safekeeper.initContainer = restore;

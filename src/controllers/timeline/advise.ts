@@ -24,7 +24,10 @@ export function withAdvice(outcome: Outcome, address: Address, replicas: readonl
   const own = outcome.advice ?? (outcome.kind === 'Wait' ? undefined : aboutObject(outcome.remedy, replicas));
   if (own === undefined) return outcome;
   const needsObject = ['DeleteObject', 'SetTimeline', 'AnnotateTimeline'].includes(own.action?.kind ?? '');
-  const advice = needsObject && address.object === undefined ? { text: 'The timeline has no object. Create a SafekeeperTimeline for it first' } : own;
+  const advice =
+    needsObject && address.object === undefined
+      ? { text: 'The timeline has no object. Create a SafekeeperTimeline for it first' }
+      : own;
   const message = `${cut(outcome.message, bounds.messageLengthMax / 2)} ${describeAdvice(advice, address)}`;
   return { ...outcome, advice, message };
 }
@@ -61,10 +64,7 @@ export function setRecovery({ spec }: ReconcileContext, field: 'mode' | 'fencing
   return { kind: isOwn ? 'SetTimeline' : 'SetCluster', spec: { recovery: { [field]: value } } };
 }
 
-function aboutObject(
-  remedy: string | undefined,
-  replicas: readonly Replica[],
-): Advice | undefined {
+function aboutObject(remedy: string | undefined, replicas: readonly Replica[]): Advice | undefined {
   if (remedy !== 'DeleteObject' && remedy !== 'NameMembers') return undefined;
   if (remedy === 'DeleteObject')
     return { text: 'No timeline is deleted when you delete this object', action: { kind: 'DeleteObject' } };

@@ -82,9 +82,9 @@ function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): bool
   return witnesses.every((witness) => forkBetween(witness.status, status) === undefined);
 }
 
-/** Whether all other members are witnesses, in a configuration that is not being changed. */
+/** Whether all other members are witnesses, and can elect a leader by themselves, in a configuration that is not being changed. */
 function isAlone({ sets }: Members, replicas: readonly Replica[]): boolean {
-  return sets.length === 1 && replicas.filter((replica) => !isWitness(replica)).length === 1;
+  return sets.length === 1 && replicas.length > 2 && replicas.filter((replica) => !isWitness(replica)).length === 1;
 }
 
 /**

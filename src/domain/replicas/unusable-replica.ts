@@ -1,4 +1,5 @@
 import type { Members } from '../members/members.ts';
+import { USUAL_MEMBER_COUNT } from '../membership.ts';
 import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, probationMs } from '../recovery/recovery-rules.ts';
@@ -8,6 +9,8 @@ import type { Replica, ReplicaStateKind } from './replica-state.ts';
 /** Replicas that exist but are unusable, when nothing else is lost. Those that endanger commits come first. */
 export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
   const first = (state: ReplicaStateKind) => replicas.find((replica) => replica.state === state);
+  const areObvious = members.membership.generation > 0 || input.sources.cluster?.length === USUAL_MEMBER_COUNT;
+  const flags = areObvious ? '' : ` with --members ${members.all.join()}`;
   const hollow = first('Hollow');
   if (hollow !== undefined) {
     const refill = planRefill(input, members, replicas, hollow);
@@ -22,20 +25,20 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
       : 'It votes with incomplete WAL, so commits can be lost';
     return {
       ...blocked('ReplicaHollow', `Safekeeper ${hollow.id}: ${hollow.message}. ${danger}.`, 'ReplaceReplica'),
-      ...repairOf(hollow, describePrevention(hollow, members)),
+      ...repairOf(hollow, flags, describePrevention(hollow, members)),
     };
   }
   const corrupt = first('Corrupt');
   if (corrupt !== undefined) {
     return {
       ...blocked('ReplicaCorrupt', `Safekeeper ${corrupt.id}: ${corrupt.message}. Nothing overwrites it.`),
-      ...repairOf(corrupt, 'If only a copy was interrupted, the safekeeper loads it at any start.'),
+      ...repairOf(corrupt, flags, 'If only a copy was interrupted, the safekeeper loads it at any start.'),
     };
   }
   const damaged = first('Damaged');
   if (damaged !== undefined) {
     const message = `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum.`;
-    return { ...blocked('ReplicaDamaged', message), ...repairOf(damaged) };
+    return { ...blocked('ReplicaDamaged', message), ...repairOf(damaged, flags) };
   }
   return undefined;
 }
@@ -60,8 +63,8 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
   };
 }
 
-function repairOf({ id }: Replica, note?: string) {
-  const text = `Stop safekeeper ${id}, run restore --repair for this timeline on its disk, and start it again`;
+function repairOf({ id }: Replica, flags: string, note?: string) {
+  const text = `Stop safekeeper ${id}, run restore --repair for this timeline${flags} on its disk, and start it again`;
   return { advice: { text, note }, restart: { id, needsRestore: true } };
 }
 

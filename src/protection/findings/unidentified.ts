@@ -20,9 +20,7 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
   if (pod === undefined || status.conditions === undefined || isNewCluster(evidence)) return [];
   const [{ name }, id] = [pod.metadata, declaredId(pod)];
   const how = id === undefined ? ', with its --id in place of ID' : '';
-  const why = isInRestore(pod)
-    ? 'Its restore container needs the id, so'
-    : `Bring pod ${name} back. If its node is gone for good,`;
+  const why = isInRestore(pod) ? 'Its restore container needs the id, so' : 'To get advice on its node and its volume,';
   const fix = advise(evidence, {
     text: `${why} say which safekeeper pod ${name} is${how}`,
     action: { kind: 'AnnotatePod', pod: name, key: podMarks.id, value: `${id ?? 'ID'}` },

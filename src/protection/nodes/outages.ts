@@ -4,17 +4,18 @@ import { formatTimestamp } from '../../base/clock.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type ClusterView, isReplaced, isServing } from '../pods/cluster-view.ts';
-import { NODES, stateOf } from '../pods/nodes.ts';
+import { nodeOfVolume, NODES, stateOf } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { Recent } from '../recent.ts';
 import type { ScannedCluster } from '../scanned-cluster.ts';
 import type { WakeUps } from '../wake-ups.ts';
-import { podsOf } from './facts.ts';
+import { claimNameOf, podsOf, readDisk } from './facts.ts';
 import { type Heard, listenFor } from './signs-of-life.ts';
 import { hasMounted, MOUNT_TIMEOUT_MS, unmountedSinceMs } from './unmounted.ts';
+import { unlessForbidden } from '../api-calls.ts';
 
 export interface OutagesOptions extends WakeUps {
-  readonly client: Pick<KubeClient, 'get'>;
+  readonly client: Pick<KubeClient, 'get' | 'list'>;
   /** Ends the probes. */
   readonly stop: AbortSignal;
 }
@@ -55,7 +56,7 @@ export class Outages {
       const stored = view.status.internal?.places?.find(({ safekeeper }) => safekeeper === id);
       const last = stored ?? { safekeeper: id, podUid, node, url: url === '' ? undefined : url };
       const same = serving ?? pods.find(({ metadata }) => metadata.uid === last.podUid);
-      const place = hasAddress(same) ? placeOf(view, id, same) : last;
+      const place = hasAddress(same) ? placeOf(view, id, same) : await this.withNode(last, view, signal);
       const outage = serving === undefined ? await this.outageAt(place, view, cluster, signal) : undefined;
       const next = pods.find(({ metadata, spec }) => metadata.uid !== place.podUid && spec.nodeName !== undefined);
       const hasMoved = next !== undefined && same === undefined && (outage === undefined || this.isSilent(id));
@@ -72,6 +73,16 @@ export class Outages {
   async confirmSilence(id: number, view: ClusterView, cluster: ScannedCluster, signal: AbortSignal): Promise<boolean> {
     const watch = this.watches.get(id);
     return watch !== undefined && (await this.probe(watch, view, cluster, signal)).kind === 'Silent';
+  }
+
+  /** Of a pod that has never been seen on a node, only its local volume names one. */
+  private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
+    const [pod] = podsOf(view, place.safekeeper);
+    if (place.node !== undefined || pod === undefined || !isUnschedulable(pod)) return place;
+    const disk = await unlessForbidden(readDisk(this.options.client, view.namespace, claimNameOf(view, pod), signal));
+    if (nodeOfVolume(disk?.volume, []) === undefined) return place;
+    const nodes = await unlessForbidden(this.options.client.list(NODES, {}, undefined, signal));
+    return { ...place, node: nodes === undefined ? undefined : nodeOfVolume(disk?.volume, nodes.items) };
   }
 
   private isSilent(id: number): boolean {
@@ -99,7 +110,13 @@ export class Outages {
 
   private watchAt(place: Place): Watch {
     const known = this.watches.get(place.safekeeper);
-    if (known !== undefined && known.place.podUid === place.podUid && known.place.url === place.url) return known;
+    if (
+      known !== undefined &&
+      known.place.podUid === place.podUid &&
+      known.place.url === place.url &&
+      known.place.node === place.node
+    )
+      return known;
     const watch = { place, node: new Recent<NodeReading>(this.options), turn: 0, dueMs: 0 };
     this.watches.set(place.safekeeper, watch);
     return watch;

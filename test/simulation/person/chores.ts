@@ -43,9 +43,12 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     ...forEach((world, each) => (world.setListed(each, true), world.retired.has(each.id) || bringBack(world, each))),
   },
   'restarts with restore': {
-    words: /run restore --repair|Restart safekeeper \d+ with restore/,
+    words: /run restore --repair( for this timeline with --members \S+)?|Restart safekeeper \d+ with restore/,
     applies: ({ protection }) => protection === undefined,
-    ...forEach((world, each, timeline) => world.repairByHand(each, timeline)),
+    perform(world, { safekeepers, timeline, lead }) {
+      const members = /--members (\S+)$/.exec(lead)?.[1]?.split(',').map(Number);
+      for (const each of safekeepers) world.repairByHand(each, timeline, members);
+    },
   },
   restarts: {
     words: /[Rr]estart (safekeeper \d+\.|it, and run rescue)/,
@@ -54,7 +57,9 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   'moves the directory away': {
     words: /mkdir -p quarantine && mv \S+/,
     applies: hasTimeline,
-    ...forEach((world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restart(each))),
+    ...forEach(
+      (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restartWithoutRestore(each)),
+    ),
   },
   'deletes what is left': {
     words: /DELETE \/v1\/tenant\/\w+\/timeline\/\w+/,
@@ -68,8 +73,6 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   },
   'says which safekeeper a pod is': {
     words: /say which safekeeper pod safekeeper-\d+/,
-    applies: ({ nodes, neon }, { lead }) =>
-      !lead.includes('If its node') || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(ordinalIn(lead)))) === true,
     perform: ({ kubernetes }, { lead }) =>
       kubernetes.patch('pods', `safekeeper-${ordinalIn(lead)}`, {
         metadata: { annotations: { 'safekeeper.dev/id': `${ordinalIn(lead)}` } },

@@ -223,6 +223,8 @@ function describeProblem(obstacle: Obstacle | undefined, late: Obstacle | undefi
 }
 
 function describeLate(observed: Observed, step: RescueStep, doing: string): Obstacle {
+  if (step.kind === 'Wait' && step.id !== undefined && !observed.cluster.safekeepers.has(step.id))
+    return { problem: `${doing}, which is no longer in the cluster. Add it again.` };
   const [blocker] = step.kind === 'Restart' ? observed.cluster.repairOutlooks.of(step.id).obstacles : [];
   if (blocker === undefined) return { problem: `${doing}, which takes long.` };
   const { text, action } = blocker.advice ?? {};

@@ -122,8 +122,8 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
   return {
     problem:
       `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
-      'Stop the safekeeper, run the command in its data directory, and start it again' +
-      `${cluster.spec.source.kind === 'pods' ? ', or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
+      'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
+      `${cluster.spec.source.kind === 'pods' ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
     command: `mkdir -p quarantine && mv ${formatTenantTimelineId(timeline)} quarantine/${timeline.tenantId}_${timeline.timelineId}_$(date +%s)`,
   };
 }
