@@ -254,7 +254,8 @@ function describeUnreachable(
 /** They say more than a request that has timed out. */
 function describeDeadNodes(outages: readonly Outage[]): string | undefined {
   const dead = outages.filter(
-    ({ state, backSince }) => state !== 'Unknown' && state !== 'Cordoned' && backSince === undefined,
+    ({ state, backSince, signOfLife }) =>
+      state !== 'Unknown' && state !== 'Cordoned' && backSince === undefined && signOfLife === undefined,
   );
   const nodes = [...new Set(dead.flatMap(({ node }) => node ?? []))];
   return nodes.length === 0 ? undefined : `${nameAll('node', nodes)} ${nodes.length === 1 ? 'is' : 'are'} down`;
