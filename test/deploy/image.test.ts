@@ -37,7 +37,7 @@ test('the image runs as an unprivileged user on a read-only file system', () => 
   expect(run('crds')).toContain('kind: CustomResourceDefinition');
   // The agent needs native packages.
   expect(run('agent', '--help')).toContain('--data-dir');
-  const denied = spawnSync(program, [...args.slice(0, -1), '-e', 'fs.writeFileSync("/tmp/x", "")'], {
+  const denied = spawnSync(program, [...args.slice(0, -1), '-e', 'fs.mkdtempSync("/tmp/image-")'], {
     encoding: 'utf8',
   });
   if (image.lacks === undefined) expect(denied.stderr).toContain('EROFS');
