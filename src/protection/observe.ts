@@ -194,8 +194,9 @@ export class Observer {
 
   private async readSuccessors(round: Round, observed: Observed): Promise<Pick<Evidence, 'sites' | 'refusedCreation'>> {
     const { client } = this.options;
-    const { pods, owners, namespace } = observed;
-    const isInSight = isRestartInSight(observed) && owners.size > 0;
+    const { pods, rehearsals, namespace } = observed;
+    // The gate waits for the sites of all pods whose successors are tried.
+    const isInSight = isRestartInSight(observed) && rehearsals !== undefined;
     if (!isInSight && !mayAdviseRestart(observed)) return {};
     if (isInSight) {
       // No restart relies on a watch, which may lag.
