@@ -14,8 +14,9 @@ const GUIDES: Readonly<Record<string, string>> = {
   snapshot: '../guides/snapshot-files.md',
   install: '../guides/snapshot-files.md',
   approve: '../guides/status.md#decisions',
-  pause: '../guides/status.md#decisions',
-  resume: '../guides/status.md#decisions',
+  rescue: '../runbooks/lost-timelines.md',
+  pause: '../guides/operations.md#pausing-the-operator',
+  resume: '../guides/operations.md#pausing-the-operator',
   'force-donor': '../guides/status.md#decisions',
   drain: '../guides/replacing.md#draining-a-safekeeper',
   replace: '../guides/replacing.md#by-one-with-another-id',
@@ -23,6 +24,9 @@ const GUIDES: Readonly<Record<string, string>> = {
   report: '../guides/status.md#bug-reports',
   demo: '../start/demo.md',
 };
+
+/** An option that is the same in this many commands is explained once. */
+const SHARING_COMMANDS_MIN = 3;
 
 const EXIT_CODES = [
   '## Exit codes',
@@ -45,6 +49,8 @@ export async function commandsPage(): Promise<string> {
   const ofPlugin = plugin.map((command) => code(command.name()));
   // The plugin's `inspect` is another command than the program's.
   const inspectPod = plugin.filter((command) => command.name() === 'inspect');
+  const rows = commands.flatMap(optionsOf).map(optionRow);
+  const shared = new Set(rows.filter((row) => rows.filter((each) => each === row).length >= SHARING_COMMANDS_MIN));
   return [
     MADE,
     '',
@@ -60,16 +66,20 @@ export async function commandsPage(): Promise<string> {
     '|---|---|',
     ...commands.map((command) => `| [\`${command.name()}\`](#${command.name()}) | ${cell(command.description())} |`),
     '',
-    ...commands.flatMap((command) => section(command)),
-    ...inspectPod.flatMap((command) => section(command, 'kubectl safekeepers inspect')),
+    ...commands.flatMap((command) => section(command, shared)),
+    ...inspectPod.flatMap((command) => section(command, shared, 'kubectl safekeepers inspect')),
+    '## Shared options',
+    '',
+    ...optionTable([...shared]),
     ...EXIT_CODES,
     '',
   ].join('\n');
 }
 
-function section(command: Command, title = command.name()): string[] {
+function section(command: Command, shared: ReadonlySet<string>, title = command.name()): string[] {
   const guide = GUIDES[command.name()];
-  const options = command.options.filter(({ long }) => long !== '--debug');
+  const options = optionsOf(command);
+  const sharedNames = options.filter((option) => shared.has(optionRow(option))).map(({ long = '' }) => code(long));
   return [
     `## ${title}`,
     '',
@@ -80,8 +90,17 @@ function section(command: Command, title = command.name()): string[] {
     '```',
     '',
     ...argumentsOf(command),
-    ...(options.length === 0 ? [] : ['| option | default | |', '|---|---|---|', ...options.map(optionRow), '']),
+    ...optionTable(options.map(optionRow).filter((row) => !shared.has(row))),
+    ...(sharedNames.length === 0 ? [] : [`[Shared options](#shared-options): ${sharedNames.join(', ')}.`, '']),
   ];
+}
+
+function optionsOf({ options }: Command): Option[] {
+  return options.filter(({ long }) => long !== '--debug');
+}
+
+function optionTable(rows: readonly string[]): string[] {
+  return rows.length === 0 ? [] : ['| option | default | |', '|---|---|---|', ...rows, ''];
 }
 
 function argumentsOf({ registeredArguments }: Command): string[] {

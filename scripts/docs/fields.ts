@@ -1,39 +1,52 @@
 import { customResourceDefinitions } from '../../src/api/crd.ts';
 import { MADE } from './made.ts';
 
-/** All fields of the custom resources, as `kubectl explain` shows them. */
+/** What the operator writes for its successor and for `restore`, and not for people. */
+const BOOKKEEPING = new Set([
+  'status.internal',
+  'status.records.groups',
+  'status.protection.identities[].acceptedLosses',
+  'status.protection.timelines',
+]);
+
+/** For each set of fields that the page has listed, where it has. */
+type Listed = Map<string, string>;
+
+/** The fields of the custom resources, as `kubectl explain` shows them. */
 export function fieldsPage(): string {
+  const listed: Listed = new Map();
   return [
     MADE,
     '',
     '# Fields of the custom resources',
     '',
-    'Group `safekeeper.dev`, version `v1alpha1`. `kubectl explain skc.spec --recursive` prints the same. What the operator',
-    'does with them is explained in [clusters](../guides/cluster.md).',
+    'Group `safekeeper.dev`, version `v1alpha1`. [Configuring a cluster](../guides/cluster.md) has examples. `kubectl explain` prints the',
+    "same descriptions, and also those inside the operator's bookkeeping, as in `kubectl explain skc.status.records.groups`.",
     '',
     ...customResourceDefinitions().flatMap(({ spec }) => {
       const { properties = {} } = spec.versions[0].schema.openAPIV3Schema;
+      const table = (path: string) => [
+        '| field | form | default | |',
+        '|---|---|---|---|',
+        ...rows(spec.names.shortNames[0], path, properties[path], listed),
+      ];
       return [
         `## ${spec.names.kind}`,
         '',
         `Short name \`${spec.names.shortNames[0]}\`.`,
         '',
-        ...table('spec', properties.spec),
+        ...table('spec'),
         '',
         `### Status of a ${spec.names.kind}`,
         '',
-        ...table('status', properties.status),
+        ...table('status'),
         '',
       ];
     }),
   ].join('\n');
 }
 
-function table(path: string, schema): string[] {
-  return ['| field | form | default | |', '|---|---|---|---|', ...rows(path, schema)];
-}
-
-function rows(path: string, schema): string[] {
+function rows(resource: string, path: string, schema, listed: Listed): string[] {
   const required = new Set(schema.required ?? []);
   return Object.entries(schema.properties ?? {}).flatMap(([name, field]) => {
     const at = `${path}.${name}`;
@@ -44,8 +57,12 @@ function rows(path: string, schema): string[] {
           ? 'required'
           : ''
         : code(typeof field.default === 'string' ? field.default : JSON.stringify(field.default));
-    const row = `| \`${at}\` | ${form(field)} | ${fallback} | ${cell(field.description ?? '')} |`;
-    return [row, ...rows(field.type === 'array' ? `${at}[]` : at, items)];
+    const row = (note = '') => `| \`${at}\` | ${form(field)} | ${fallback} | ${cell(field.description ?? '')}${note} |`;
+    if (items.properties === undefined || BOOKKEEPING.has(at)) return row();
+    const shape = JSON.stringify([items.properties, items.required]);
+    if (listed.has(shape)) return row(` It has the fields of ${listed.get(shape)}.`);
+    listed.set(shape, code(`${resource}.${at}`));
+    return [row(), ...rows(resource, field.type === 'array' ? `${at}[]` : at, items, listed)];
   });
 }
 

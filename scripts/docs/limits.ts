@@ -119,6 +119,11 @@ function sections(constant: (name: string) => number): Record<string, readonly L
         '`protection.failurePolicy` decides whether the pod starts without `restore`',
       ],
       ['Entries of `status.protection.history`', count(constant('POD_EVENTS_MAX')), 'The oldest is dropped'],
+      [
+        'Entries of `status.protection.retainedVolumes`',
+        count(constant('RETAINED_VOLUMES_MAX')),
+        'The oldest is no longer listed, but its volume stays',
+      ],
     ],
     Rescues: [
       ['Timelines that one restart of a pod rescues', count(constant('SEEDS_MAX')), 'The others take further restarts'],
@@ -128,6 +133,11 @@ function sections(constant: (name: string) => number): Record<string, readonly L
         'The timeline reports `Stalled`, and the rescue keeps trying',
       ],
       ['Time for all phases together', time(constant('RESCUE_MS_MAX')), 'The same'],
+      [
+        "Lost branches that one timeline's record names",
+        count(constant('LOST_BRANCHES_MAX')),
+        'All its branches count as lost',
+      ],
     ],
   };
 }
