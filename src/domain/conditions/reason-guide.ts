@@ -35,7 +35,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: WATCH,
   },
   ReplicaUnreachable: {
-    todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate. Nothing is restored in its place, because its disk may be intact. If it is gone for good, give a new safekeeper its id and an empty disk.',
+    todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate. Nothing is restored in its place, because its disk may be intact. If it is gone for good, [give it a new disk](../guides/dead-nodes.md).',
     commands: DETAILS,
   },
   GracePeriod: { todo: undefined, commands: WATCH },
@@ -82,7 +82,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecoveryProposed: { todo: 'Approve it if you agree.', commands: ['kubectl safekeepers approve NAME'] },
   ApprovalNeeded: {
-    todo: 'Approve the proposal. The command first says what it does.',
+    todo: 'Approve the proposal. The timeline’s message names the donor and the recipient.',
     commands: ['kubectl safekeepers approve NAME'],
   },
   QuorumLost: {
@@ -102,7 +102,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl safekeepers rescue'],
   },
   Retired: {
-    todo: 'Start no compute on it. `status.rescue` says [why it was given up](lost-timelines.md#retired-timelines). Keep this object until the timeline is deleted in Neon: it has the only record of that.',
+    todo: 'Start no compute on it. `status.rescue` says [why it was given up](lost-timelines.md#retired-timelines). Keep this object until the timeline is deleted in Neon: except for a lost branch, it is the only record of the retirement.',
     commands: ['kubectl get skt NAME -o jsonpath={.status.rescue}'],
   },
   TimelineDeleted: {
