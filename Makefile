@@ -73,6 +73,10 @@ test-release:
 test-neon: test-tools build
 	@npx vitest run --config test/vitest.neon.config.ts $(VITEST_ARGS)
 
+## soak: random faults without rest under a whole Neon, while the operator must not grow (as test-neon; MINUTES=45, SEED=1)
+soak: test-tools build
+	@node --import=tsx test/neon/run-soak.ts
+
 ## model: explore the recovery rules' state space in depth (minutes, gigabytes; ARGS="one loss" chooses rows by name)
 model: node_modules/.installed
 	@npx tsx test/model/deep.ts $(if $(ARGS),"$(ARGS)")
@@ -133,4 +137,4 @@ docs: test-tools build
 picture: node_modules/.installed
 	@npx tsx scripts/docs/picture.ts
 
-.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-all test-release test-real test-node test-neon envtest model simulate mutants check build bench-transfer bench-control bench-restore crds
+.PHONY: picture test-tools image deploy example undeploy docs help demo release publish test test-all test-release test-real test-node test-neon soak envtest model simulate mutants check build bench-transfer bench-control bench-restore crds

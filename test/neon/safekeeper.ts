@@ -105,6 +105,7 @@ export class Safekeeper {
 
   /** Of one moment, as a volume snapshot is. */
   snapshot(): string {
+    rmSync(`${this.disk}-snapshot`, { recursive: true, force: true });
     this.process?.kill('SIGSTOP');
     cpSync(this.disk, `${this.disk}-snapshot`, { recursive: true });
     this.process?.kill('SIGCONT');

@@ -8,6 +8,6 @@ export default async function setup(): Promise<void> {
   if (kubernetes !== undefined && 'path' in kubernetes)
     return void (process.env['KUBEBUILDER_ASSETS'] = kubernetes.path);
   const lines = [...missing, ...(kubernetes === undefined ? [] : [kubernetes.missing])];
-  console.error(['make test-neon cannot run here (docs/internals/whole-neon.md):', ...lines].join('\n  '));
+  console.error(['A whole Neon cannot run here (docs/internals/whole-neon.md):', ...lines].join('\n  '));
   process.exit(2);
 }

@@ -19,7 +19,7 @@ test('a protected cluster at rest costs few API requests', async () => {
     });
     await world.pass(minutes * 60);
     const total = [...counts.values()].reduce((sum, count) => sum + count);
-    expect(total / minutes, [...counts].join('\n')).toBeLessThanOrEqual(21);
+    expect(total / minutes, [...counts].join('\n')).toBeLessThanOrEqual(10);
   });
 });
 

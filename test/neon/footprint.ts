@@ -1,0 +1,43 @@
+import type { Kubernetes } from './kubernetes.ts';
+
+const METRICS_URL = 'http://127.0.0.1:8080/metrics';
+const STORED = [
+  '/apis/safekeeper.dev/v1alpha1/safekeeperclusters',
+  '/apis/safekeeper.dev/v1alpha1/safekeepertimelines',
+  '/api/v1/namespaces/default/configmaps',
+  '/api/v1/namespaces/default/pods',
+];
+/** By how much each figure may differ from one third of a run to the next. */
+const TOLERANCES = { 'MiB resident': 16, 'MiB of heap': 4, descriptors: 8, timers: 8, series: 40, 'KiB stored': 8 };
+
+export type Footprint = Record<keyof typeof TOLERANCES, number>;
+
+/** What the operator holds now, in its process and in Kubernetes. */
+export async function readFootprint(kubernetes: Kubernetes): Promise<Footprint> {
+  const page = await (await fetch(METRICS_URL, { signal: AbortSignal.timeout(60_000) })).text();
+  const series = page.split('\n').filter((line) => /^\w/.test(line));
+  const valueOf = (name: string) => {
+    const line = series.find((each) => each.startsWith(`${name} `));
+    if (line === undefined) throw new Error(`the operator has no metric ${name}`);
+    return Number(line.slice(name.length));
+  };
+  return {
+    'MiB resident': valueOf('process_resident_memory_bytes') / 2 ** 20,
+    'MiB of heap': valueOf('nodejs_heap_size_used_bytes') / 2 ** 20,
+    descriptors: valueOf('process_open_fds'),
+    timers: valueOf('nodejs_active_resources{type="Timeout"}'),
+    series: series.length,
+    'KiB stored': JSON.stringify(await Promise.all(STORED.map((path) => kubernetes.call(path)))).length / 2 ** 10,
+  };
+}
+
+/** Compares the medians of the last two thirds. Caches and histories fill up in the first. */
+export function compareThirds(samples: readonly Footprint[]) {
+  const third = Math.floor(samples.length / 3);
+  return Object.entries(TOLERANCES).map(([what, tolerance]) => {
+    const [before, after] = [samples.slice(-2 * third, -third), samples.slice(-third)].map(
+      (part) => part.map((each) => each[what]).sort((a, b) => a - b)[Math.floor(third / 2)],
+    );
+    return { what, before, after, isLevel: after <= before + tolerance };
+  });
+}
