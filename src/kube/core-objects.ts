@@ -7,7 +7,8 @@ import type {
   V1Secret,
 } from '@kubernetes/client-node';
 import type { AsJson, With } from '../base/json.ts';
-import type { BuiltIn, ResourceType } from './object.ts';
+import type { Selection } from './kube-client.ts';
+import type { BuiltIn, KubeList, ResourceType } from './object.ts';
 
 export type Secret = BuiltIn<V1Secret>;
 export type ConfigMap = BuiltIn<V1ConfigMap>;
@@ -16,6 +17,15 @@ export type Claim = With<BuiltIn<V1PersistentVolumeClaim>, 'spec'>;
 export type Pod = With<BuiltIn<V1Pod>, 'spec'>;
 export type ContainerStatus = AsJson<V1ContainerStatus>;
 export type ContainerState = AsJson<V1ContainerState>;
+
+export interface PodLister {
+  list(
+    type: ResourceType<Pod>,
+    selection: Selection,
+    continueToken: undefined,
+    signal: AbortSignal,
+  ): Promise<KubeList<Pod>>;
+}
 
 export function isTerminating({ metadata }: Pod): boolean {
   return metadata.deletionTimestamp !== undefined;

@@ -7,7 +7,7 @@ import type { Observed, Registrations } from './observe.ts';
 import type { Plan } from './plan.ts';
 import { entryOf, isServing } from './pods/cluster-view.ts';
 import type { Pod } from './pods/pod.ts';
-import { Recent, SLOW_RECHECK_MS } from './recent.ts';
+import { FALLBACK_RECHECK_MS, Recent, SLOW_RECHECK_MS } from './recent.ts';
 import { type ReplaceOptions, replacePod } from './replace-pod.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
@@ -105,8 +105,10 @@ export class Applier {
     if (marks === undefined) return false;
     const { client } = this.options;
     for (const [pod, each] of marks) await mark(client, pod, each, signal);
-    await this.release.get(observed.generation, SLOW_RECHECK_MS, () =>
-      releasePods(client, observed, observed.pods, signal),
+    await this.release.get(
+      [observed.generation, observed.pods.map(({ metadata }) => metadata.uid)],
+      FALLBACK_RECHECK_MS,
+      () => releasePods(client, observed, observed.pods, signal),
     );
     return true;
   }

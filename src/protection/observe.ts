@@ -155,7 +155,8 @@ export class Observer {
     spec: ClusterSpec,
     cluster: ScannedCluster | undefined,
   ): Promise<ClusterView> {
-    const view = await readView(this.options.client, object, spec, signal);
+    const { client } = this.options;
+    const view = await readView(cluster?.podLister(client, object.status) ?? client, object, spec, signal);
     if (cluster === undefined) return view;
     this.surveys.startNext(view, cluster.clientOf, this.options.stop);
     const directoryOf = (id: number) => this.surveys.results.get(id)?.dataDirectory;

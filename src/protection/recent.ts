@@ -35,8 +35,11 @@ export class Recent<Value> {
 
 export const RECHECK_MS = 10_000;
 export const SLOW_RECHECK_MS = 5 * 60_000;
+/** For what is read again at each known change anyway. */
+export const FALLBACK_RECHECK_MS = 15 * 60_000;
+const GRANTED_RECHECK_MS = 60_000;
 
 /** Somebody waits for a missing permission to be noticed. One that was granted rarely goes. */
 export async function readPermission(recent: Recent<boolean>, input: unknown, ask: () => Promise<boolean>) {
-  return (await recent.get(input, RESYNC_MS, ask)) || (await recent.get(input, RECHECK_MS, ask));
+  return (await recent.get(input, GRANTED_RECHECK_MS, ask)) || (await recent.get(input, RECHECK_MS, ask));
 }

@@ -2,6 +2,7 @@ import type { SafekeeperClusterStatus } from '../api/cluster-status.ts';
 import type { Identity, ProtectionStatus, RepairBackoff, TimelineGroup } from '../api/protection.ts';
 import type { RestoreFailure } from '../domain/start/restore-failure.ts';
 import type { TenantTimelineId } from '../domain/ids.ts';
+import type { PodLister } from '../kube/core-objects.ts';
 import type { ObjectKey } from '../kube/object.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
 import type { Blocker } from './disruptions/blocker.ts';
@@ -30,6 +31,8 @@ export type ScannedClusters = (key: ObjectKey) => ScannedCluster | undefined;
 /** All that protection needs of the cluster controller, beside the status. */
 export interface ScannedCluster {
   readonly isPaused: boolean;
+  /** Shares the scan's list while all is well. No pod is removed on the strength of that. */
+  readonly podLister: (client: PodLister, status: SafekeeperClusterStatus | undefined) => PodLister;
   readonly conflicts: readonly string[];
   /** These parts of the status as they would be written now. */
   readonly maintenance: () => Pick<SafekeeperClusterStatus, 'safekeepers' | 'maintenance'>;

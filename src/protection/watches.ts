@@ -5,7 +5,7 @@ import type { KubeClient, Selection } from '../kube/kube-client.ts';
 import type { ResourceType } from '../kube/object.ts';
 import { STALL_TIMEOUT_MS } from '../kube/watching/reflector.ts';
 import { parseWatchMessage, readLines } from '../kube/watching/watch-stream.ts';
-import { type Recent, RECHECK_MS, SLOW_RECHECK_MS } from './recent.ts';
+import { FALLBACK_RECHECK_MS, type Recent, RECHECK_MS } from './recent.ts';
 import type { WakeUps } from './wake-ups.ts';
 
 export type Watched = Selection & { readonly type: ResourceType };
@@ -25,7 +25,7 @@ interface Watch {
   cancel?: () => void;
 }
 
-const WATCH_SECONDS = 900;
+const WATCH_SECONDS = 1_800;
 const REFUSED_RETRY_MS = 60_000;
 
 /** Keeps reads valid until a watch reports a change. What cannot be watched, as under an older role, is polled. */
@@ -44,7 +44,7 @@ export class Watches {
     const revisions = of.map((each) => this.watchOf(each).revision);
     if (revisions.includes(undefined)) return await recent.get([input, revisions], RECHECK_MS, call);
     try {
-      return await recent.get([input, revisions], SLOW_RECHECK_MS, call);
+      return await recent.get([input, revisions], FALLBACK_RECHECK_MS, call);
     } catch (error) {
       // No watch reports that a permission is back.
       recent.forget();

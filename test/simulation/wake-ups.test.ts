@@ -11,7 +11,7 @@ const BUDGET = ['poddisruptionbudgets', 'main-safekeepers'] as const;
 test('a protected cluster at rest costs few API requests', async () => {
   await scenario(PROTECTED, async (world) => {
     await world.pass(120);
-    const [minutes, counts] = [10, new Map<string, number>()];
+    const [minutes, counts] = [30, new Map<string, number>()];
     world.network.observers.add(({ method, url }) => {
       const request = `${method} ${url}`;
       if (url.startsWith(KUBERNETES_URL) && !url.includes('/leases'))
@@ -71,6 +71,16 @@ test('a change that a silent watch has missed is found', async () => {
     world.kubernetes.delete(...BUDGET);
     referee.noteDisturbance();
     expect(await world.within(105, () => hasBudget(world))).toBe(true);
+  });
+});
+
+test('a pod that a silent watch has missed is found', async () => {
+  await scenario(PROTECTED, async (world, referee) => {
+    await world.pass(60);
+    world.kubernetes.silenceWatches();
+    world.kubernetes.patch('pods', 'safekeeper-1', { metadata: { labels: { [podMarks.guarded]: null } } });
+    referee.noteDisturbance();
+    expect(await world.within(80, () => isGuarded(world))).toBe(true);
   });
 });
 

@@ -230,7 +230,7 @@ export class ClusterReconciler {
     }
     // A StatefulSet keeps the pod of a replaced safekeeper, which must not pass for a new one.
     const mayForget = (id: SafekeeperId) => !cluster.timelines.needs(id) && !cluster.spec.replace.has(id);
-    const found = await search.refresh(object, mayForget, signal);
+    const found = await search.refresh(object, cluster.podWatch.lister(client, object.status), mayForget, signal);
     if (found.kind === 'Problem') {
       await this.refuse(object, 'InvalidSpec', `${found.message}.`, signal);
       return false;

@@ -27,6 +27,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
   const { restarts } = cluster.podWatch;
   return {
     isPaused: cluster.paused !== undefined,
+    podLister: (client, status) => cluster.podWatch.lister(client, status),
     conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
     maintenance: () => maintenanceOf(cluster, censusOf(cluster)),
     readSince: (id, sinceMs) => readSince(cluster, toSafekeeperId(id), sinceMs),

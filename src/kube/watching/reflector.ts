@@ -96,6 +96,7 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
   private readonly metricLabels: { readonly resource: string };
   /** When the API server last confirmed that the cache is up to date. */
   private confirmedAtMs = Number.NEGATIVE_INFINITY;
+  private isOpen = false;
 
   constructor(options: ReflectorOptions<T, IndexName>) {
     this.options = options;
@@ -105,6 +106,10 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
     this.store = new Store<T, IndexName>(options.indexes ?? ({} as Record<IndexName, IndexFunction<T>>));
     this.backoff = new Backoff(BACKOFF, options.runtime.random);
     this.metricLabels = { resource: options.type.plural };
+  }
+
+  get isWatching(): boolean {
+    return this.isOpen;
   }
 
   hasSynced(): boolean {
@@ -187,6 +192,7 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
   private async watch(from: string, signal: AbortSignal): Promise<State> {
     const progress = { resourceVersion: from };
     const end = await this.watchOnce(progress, signal);
+    this.isOpen = false;
     if (signal.aborted) return { kind: 'Watching', ...progress };
     const reason = end.kind === 'Failed' || end.kind === 'Silent' ? reasonOf(end.error) : end.kind;
     this.runtime.metrics.watchRestarts.inc({ ...this.metricLabels, reason });
@@ -223,11 +229,10 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
     const timeoutSeconds = Math.round(WATCH_SECONDS_MIN * (1 + random()));
     using silence = startDeadline(stallTimeoutMs, `the silence of the watch of ${type.plural}`, signal);
     let messageCount = 0;
-    let isOpen = false;
     try {
       const from = { resourceVersion: progress.resourceVersion, timeoutSeconds };
       const body = await client.watch(type, selection ?? {}, from, silence.signal);
-      isOpen = true;
+      this.isOpen = true;
       for await (const line of readLines(
         watched(body, () => silence.extend()),
         limits.kubeObjectBytesMax,
@@ -259,7 +264,7 @@ export class Reflector<T extends KubeObject, IndexName extends string = string> 
       }
     } catch (error) {
       if (silence.signal.aborted && !signal.aborted) return { kind: 'Silent', error };
-      const hasLived = isOpen && clock.monotonicMs() - startedMs >= LIVED_MS;
+      const hasLived = this.isOpen && clock.monotonicMs() - startedMs >= LIVED_MS;
       return hasLived && !(error instanceof KubeApiError) ? { kind: 'Closed' } : watchEndOf(error);
     }
     const early = clock.monotonicMs() - startedMs < EARLY_CLOSE_MS;

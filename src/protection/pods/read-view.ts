@@ -4,14 +4,14 @@ import { annotations } from '../../api/names.ts';
 import { parseNewDisk } from '../../api/outages.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { Failure } from '../../base/failure.ts';
-import type { KubeClient } from '../../kube/kube-client.ts';
+import type { PodLister } from '../../kube/core-objects.ts';
 import { formatSelector } from '../../api/pod-selection.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { hasEnded, type Pod, PODS } from './pod.ts';
 
-/** The cluster with its current pods, which one that lists its safekeepers does not have. Never from a cache. */
+/** The cluster with its current pods, which one that lists its safekeepers does not have. */
 export async function readView(
-  client: Pick<KubeClient, 'list'>,
+  client: PodLister,
   { metadata: { name, namespace, uid, annotations: marks }, status = {} }: SafekeeperCluster,
   spec: ClusterSpec,
   signal: AbortSignal,

@@ -9,7 +9,7 @@ import type { Logger } from '../../../base/log.ts';
 import { parseSafekeeperId, type SafekeeperId } from '../../../domain/ids.ts';
 import type { HttpSender } from '../../../http/client.ts';
 import { isApiError } from '../../../kube/api-error.ts';
-import { type Pod, PODS } from '../../../kube/core-objects.ts';
+import { type Pod, type PodLister, PODS } from '../../../kube/core-objects.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import { SafekeeperClient } from '../../../safekeeper/http-api/client.ts';
 import type { PodAddresses } from '../connection/pod-addresses.ts';
@@ -63,13 +63,14 @@ export class PodSearch {
    */
   async refresh(
     { metadata }: SafekeeperCluster,
+    lister: PodLister,
     mayForget: (id: SafekeeperId) => boolean,
     signal: AbortSignal,
   ): Promise<Found> {
-    const { client, clock, log } = this.options;
+    const { clock, log } = this.options;
     const cluster = `${metadata.namespace}/${metadata.name}`;
     try {
-      const list = await listPods(client, metadata.namespace, this.settings, signal);
+      const list = await listPods(lister, metadata.namespace, this.settings, signal);
       if (list.kind === 'TooMany') return { kind: 'Problem', message: list.message };
       this.pods = list.pods;
       this.options.addresses.update(list.pods);

@@ -1,9 +1,11 @@
+import type { SafekeeperClusterStatus } from '../../../api/cluster-status.ts';
 import { formatSelector, type PodSelector } from '../../../api/pod-selection.ts';
 import { podMarks } from '../../../api/protection.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
-import { isReady, isTerminating, type Pod, PODS, restartsOf } from '../../../kube/core-objects.ts';
+import { isReady, isTerminating, type Pod, type PodLister, PODS, restartsOf } from '../../../kube/core-objects.ts';
 import type { KubeClient } from '../../../kube/kube-client.ts';
 import type { Runtime } from '../../../kube/runtime.ts';
+import { KeptList } from '../../../kube/watching/kept-list.ts';
 import { Reflector } from '../../../kube/watching/reflector.ts';
 import type { Change } from '../../../kube/watching/store.ts';
 import { turnOn } from '../../../protection/disruptions/turn.ts';
@@ -40,7 +42,9 @@ export class PodWatch {
   private readonly ended = new Map<string, number>();
   /** The pod on which the last turn was recorded. */
   private turnKeeper: Pod | undefined;
-  private watching: { readonly selector: string; readonly stop: AbortController } | undefined;
+  private watching:
+    | { readonly selector: string; readonly stop: AbortController; readonly kept: KeptList<Pod> }
+    | undefined;
 
   runOf(id: SafekeeperId): PodRun | undefined {
     return this.scanned.get(id);
@@ -75,17 +79,31 @@ export class PodWatch {
     const selector = of === undefined ? undefined : formatSelector(of);
     if (selector === this.watching?.selector) return;
     this.watching?.stop.abort();
-    this.watching = selector === undefined ? undefined : { selector, stop: new AbortController() };
-    if (this.watching === undefined) return;
+    this.watching = undefined;
+    if (selector === undefined) return;
     const { client, runtime, onChange } = options;
-    const selection = { namespace, labelSelector: this.watching.selector };
+    const selection = { namespace, labelSelector: selector };
     const reflector = new Reflector<Pod>({ client, runtime, type: PODS, selection, transform: withoutSpec });
+    this.watching = { selector, stop: new AbortController(), kept: new KeptList(reflector, runtime.clock) };
     reflector.store.subscribe((change) => {
       this.followRestart(change, runtime.clock);
       const kind = this.take(change);
       if (kind !== undefined) onChange(kind);
     });
     void reflector.run(AbortSignal.any([closed, this.watching.stop.signal]));
+  }
+
+  /** Lists the cluster's pods. While all is well, a list serves until the watch reports a change, for a minute at most. */
+  lister(client: PodLister, status: SafekeeperClusterStatus | undefined): PodLister {
+    const isAtRest = status?.state === 'AllReplicasPresent' && status.maintenance?.allowed === true;
+    return {
+      list: async (type, selection, continueToken, signal) => {
+        const list = () => client.list(type, selection, continueToken, signal);
+        const { selector, kept } = this.watching ?? {};
+        if (kept === undefined || selector !== selection.labelSelector) return await list();
+        return (isAtRest ? kept.current : undefined) ?? (await kept.renew(list));
+      },
+    };
   }
 
   /** A drain is planned, too. The kubelet and the node controller give other reasons. */

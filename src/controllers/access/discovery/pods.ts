@@ -1,7 +1,6 @@
 import { bounds } from '../../../api/bounds.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
-import type { KubeClient } from '../../../kube/kube-client.ts';
-import { isTerminating, isUnready, type Pod, PODS, restartsOf } from '../../../kube/core-objects.ts';
+import { isTerminating, isUnready, type Pod, type PodLister, PODS, restartsOf } from '../../../kube/core-objects.ts';
 import { podTrouble } from '../../../kube/pod-trouble.ts';
 import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
 import { podMarks } from '../../../api/protection.ts';
@@ -42,7 +41,7 @@ export type PodList =
 
 /** The running pods that the selector matches, sorted by name. */
 export async function listPods(
-  client: Pick<KubeClient, 'list'>,
+  client: PodLister,
   namespace: string,
   settings: PodDiscovery,
   signal: AbortSignal,
