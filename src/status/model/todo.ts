@@ -18,7 +18,7 @@ import { RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
 
-/** What should I do? The most urgent step is first, and none of the commands gives up data. */
+/** What should I do? The most urgent step is first. */
 export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const { cluster, groups } = facts;
   const outages = describeOutages(cluster.status?.protection);
