@@ -15,7 +15,7 @@ export function troubleshootingPage(): string {
     'conditions, events, logs, metrics and alerts. This page says what each reason means, and what is safe to do about it. The',
     'reasons of the condition `Protected` are in [protection](../guides/protection.md#findings).',
     '',
-    'Begin with the status. It shows the worst first, and its messages say what is wrong in your case:',
+    'If you are [on call](alerts.md), begin with the status, whose advice fits your case:',
     '',
     '```sh',
     'kubectl safekeepers -A',

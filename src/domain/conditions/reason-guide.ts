@@ -134,7 +134,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl get skc CLUSTER -o jsonpath="{.spec.replace}"'],
   },
   RecipientDiskFull: {
-    todo: 'Free space on the recipient’s disk or enlarge its volume. A reserve of 10 % stays free, because a full disk stops the healthy timelines too. A safekeeper that was killed during a copy leaves what it had received in `tmp` of its data directory, and never removes it: delete it there while nothing is being copied to that safekeeper.',
+    todo: 'Free space on the recipient’s disk or enlarge its volume. A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for [leftovers](../guides/operations.md#what-grows-over-time) in `quarantine/` and `tmp/` of its data directory.',
   },
   DonorAtSegmentBoundary: {
     todo: 'Have the compute write one more WAL record; the next attempt succeeds.',
@@ -238,6 +238,6 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator'],
   },
   SafekeeperIdZero: {
-    todo: 'Nothing now: the timelines are healed like any others. Computes that use membership generations do not count a safekeeper 0, so [replace it](../guides/replacing.md) by one with another id before you turn them on. Never change the id of a safekeeper.',
+    todo: 'Nothing now: the timelines are healed like any others. [Replace it](../guides/replacing.md) by one with another id before you turn membership generations on. Never change the id of a safekeeper.',
   },
 };
