@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { eventually, PATIENCE_MS } from '../eventually.ts';
 import { freePort } from '../free-port.ts';
 
 export interface LogLine {
@@ -52,7 +53,16 @@ export async function startOperatorProcess(options: OperatorProcessOptions): Pro
   let text = '';
   child.stderr?.on('data', (chunk: Buffer) => (text += chunk.toString('utf8')));
   const ended = once(child, 'exit').then(([code, signal]) => (code ?? signal) as number | string);
-  await untilHealthy(child, url, () => text);
+  const stop = async () => {
+    // A frozen process reacts only to this signal.
+    child.kill('SIGKILL');
+    await ended;
+    rmSync(directory, { recursive: true, force: true });
+  };
+  await eventually('the operator is healthy', () => isHealthy(child, url)).catch(async (cause: unknown) => {
+    await stop();
+    throw new Error(`the operator does not start (${await ended}):\n${text}`, { cause });
+  });
   return {
     pid: child.pid ?? 0,
     url,
@@ -64,12 +74,7 @@ export async function startOperatorProcess(options: OperatorProcessOptions): Pro
       return line === undefined ? undefined : Number(line.slice(name.length + 1));
     },
     signal: (signal) => void child.kill(signal),
-    [Symbol.asyncDispose]: async () => {
-      // A frozen process reacts only to this signal.
-      child.kill('SIGKILL');
-      await ended;
-      rmSync(directory, { recursive: true, force: true });
-    },
+    [Symbol.asyncDispose]: stop,
   };
 }
 
@@ -87,13 +92,8 @@ function parseLine(line: string): LogLine {
   }
 }
 
-async function untilHealthy(child: ChildProcess, url: string, output: () => string): Promise<void> {
-  const deadlineMs = performance.now() + 20_000;
-  for (;;) {
-    if (child.exitCode !== null) throw new Error(`the operator ended with ${child.exitCode}:\n${output()}`);
-    const answer = await fetch(`${url}/healthz`).catch(() => undefined);
-    if (answer?.ok === true) return;
-    if (performance.now() > deadlineMs) throw new Error(`the operator does not start:\n${output()}`);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+async function isHealthy({ exitCode, signalCode }: ChildProcess, url: string): Promise<boolean> {
+  if ((exitCode ?? signalCode) !== null) throw new Error('the operator has ended');
+  const answer = await fetch(`${url}/healthz`, { signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => undefined);
+  return answer?.ok === true;
 }
