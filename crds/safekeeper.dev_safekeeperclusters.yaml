@@ -488,8 +488,8 @@ spec:
                       description: Whether new pods get an init container that refills an empty disk before the safekeeper starts.
                       type: boolean
                     replaceVolumesAfter:
-                      description: How long a safekeeper on a node that is down must be silent before the operator replaces its local volume.
-                        When absent, it never does.
+                      description: How long a safekeeper on a node that is down, or drained in an upgrade, must be silent before the operator
+                        replaces its local volume. When absent, it never does.
                       maxLength: 128
                       pattern: ^([0-9]{1,3}d|[0-9]+([.][0-9]+)?(ms|s|min|m|h))([0-9]+([.][0-9]+)?(ms|s|min|m|h))*$
                       type: string

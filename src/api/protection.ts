@@ -114,7 +114,7 @@ export const protectionSchema = z
       .prefault(false),
     replaceVolumesAfter: duration('10s', '168h')
       .describe(
-        'How long a safekeeper on a node that is down must be silent before the operator replaces its local volume. When absent, it never does.',
+        'How long a safekeeper on a node that is down, or drained in an upgrade, must be silent before the operator replaces its local volume. When absent, it never does.',
       )
       .optional(),
     acceptedFindings: listSet(choice(ACCEPTABLE_FINDINGS), ACCEPTABLE_FINDINGS.length)

@@ -183,6 +183,18 @@ test('two nodes never return: what the status names leads to three replicas', as
   expect((await nodes()).split(' ').sort()).toEqual(['node1', 'node4', ADDED]);
 });
 
+test('an upgrade that only cordons and drains gets past its first node', async () => {
+  await setDelay(`${DELAY_S}s`);
+  await onNode('node3', 'on');
+  await compute.expectNoPause('an upgrade', async () => {
+    await run(`kubectl cordon node4 ${ADDED}; kubectl drain node4 --delete-emptydir-data --timeout=5m`);
+    await expect.poll(nodes, SLOW).toContain('node3');
+    await untilSafe();
+  });
+  expect((await nodes()).split(' ').sort()).toEqual(['node1', 'node3', ADDED]);
+  expect(await status('protection.retainedVolumes[*].volume')).toContain('spare-node4');
+});
+
 test.runIf(isReal)('no acknowledged row is lost', async () => {
   expect(await compute.countLostRows()).toBe(0);
 });

@@ -283,6 +283,47 @@ test.each(['another name', 'the same name'])('an upgrade replaces each machine b
   await onNodes(ON, script, 0);
 });
 
+async function drain(world: World, id: number): Promise<void> {
+  await world.within(120, () => world.resources.allowsStop);
+  expect(await world.protection!.drain(world.neon.safekeeper(id))).toBe(true);
+}
+
+test.each(['Parallel', 'OrderedReady'] as const)(
+  '%s: an upgrade drains all nodes before it deletes any',
+  async (policy) => {
+    const script = async (world: World, nodes: Nodes) => {
+      for (const id of [1, 2, 3]) nodes.add(`new-${id}`);
+      for (const id of [1, 2, 3]) nodes.cordon(`node-${id}`);
+      for (const id of [1, 2]) {
+        await drain(world, id);
+        await world.pass(DELAY_S - 10);
+        expect(outageOf(world)).toMatchObject({ safekeeper: id, state: 'Cordoned', remedy: 'Wait' });
+        expect(nodes.writes.filter((write) => write === DELETE_CLAIM)).toHaveLength(id - 1);
+        await expectHealed(world, 90);
+      }
+      await drain(world, 3);
+      await world.pass(10);
+      for (const id of [1, 2, 3]) nodes.scrap(`node-${id}`);
+      for (const id of [1, 2, 3]) nodes.deleteObject(`node-${id}`);
+      await expectHealed(world, DELAY_S + 60);
+    };
+    await onNodes(ON, script, 0, { nodes: policy });
+  },
+);
+
+test('a node that is drained for maintenance keeps its volume', async () => {
+  const script = async (world: World, nodes: Nodes) => {
+    for (const node of ['node-3', 'spare-1']) nodes.cordon(node);
+    await drain(world, 3);
+    await world.pass(2 * DELAY_S);
+    expect(outageOf(world)).toMatchObject({ state: 'Cordoned', remedy: 'NewDisk' });
+    nodes.cordon('node-3', false);
+    await expectHealed(world, 60);
+    expect(nodes.writes).not.toContain(DELETE_CLAIM);
+  };
+  await onNodes(ON, script, 2, { nodes: 'Parallel' });
+});
+
 test('without the setting, the status names the command for a node that is back without its disk', async () => {
   await onNodes({}, async (world, nodes) => {
     nodes.fail('node-3', 'Off');

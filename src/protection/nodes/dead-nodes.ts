@@ -101,12 +101,7 @@ export class DeadNodes {
     this.reportOutages(round, before, seen.outages);
     const stored = before.internal.newDisk;
     const decided = disksUnderWay(evidence, evidence.nowMs).find((each) => each === stored);
-    const [outage] = seen.outages.filter(
-      ({ safekeeper, state }) =>
-        (decided?.safekeeper ?? safekeeper) === safekeeper &&
-        state !== 'Cordoned' &&
-        neededIds(evidence).includes(safekeeper),
-    );
+    const outage = nextOutage(evidence, seen.outages, decided);
     const id = decided?.safekeeper ?? outage?.safekeeper;
     const turn = id === undefined ? undefined : { round, evidence, cluster, id, outage, decided };
     const isOn = turn !== undefined && (mayReplace || decided !== undefined);
@@ -282,6 +277,14 @@ interface Advance {
   readonly facts: DiskFacts;
   readonly step: DiskStep;
   readonly removal?: PodEvent;
+}
+
+/** A node that is down comes before a cordoned one. */
+function nextOutage(view: ClusterView, outages: readonly Outage[], decided: NewDisk | undefined): Outage | undefined {
+  const open = outages.filter(
+    ({ safekeeper }) => (decided?.safekeeper ?? safekeeper) === safekeeper && neededIds(view).includes(safekeeper),
+  );
+  return open.find(({ state }) => state !== 'Cordoned') ?? open[0];
 }
 
 /** As the status has it. */

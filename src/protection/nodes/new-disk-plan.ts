@@ -84,7 +84,9 @@ function decide(facts: DiskFacts): DiskStep {
 /** When the operator's delay ends; NaN while the safekeeper is not silent. A node that is back gets the time to start the pod. */
 export function dueAtMs({ view, outage, operator }: DiskFacts): number {
   const delayMs = operator?.delayMs ?? 0;
-  const dueMs = Date.parse(outage?.silentSince ?? '') + delayMs;
+  // On a cordoned node the kubelet has confirmed the end of the process.
+  const endedAt = outage?.state === 'Cordoned' ? outage.since : outage?.silentSince;
+  const dueMs = Date.parse(endedAt ?? '') + delayMs;
   return outage?.backSince === undefined
     ? dueMs
     : Math.max(dueMs, startableSinceMs(view, outage) + Math.max(delayMs, MOUNT_TIMEOUT_MS));
@@ -165,18 +167,35 @@ function whyNotNow(facts: DiskFacts, claim: Claim): string | undefined {
 
 /** What the operator leaves to a person. */
 function whyNotAlone(facts: DiskFacts): string | undefined {
-  const { view, id, operator, volume, nodes, outage } = facts;
+  const { view, id, operator, volume, nodes } = facts;
   if (operator === undefined) return undefined;
   const home = nodeOfVolume(volume, nodes);
   if (home === undefined) return 'it is not bound to a node, so it can move with its pod';
-  if (isHomeUp(facts) && !isBackWithoutDisk(facts)) return `its node ${home} is up`;
   if (!podsOf(view, id).every(hasTemplate)) return 'its pod has no StatefulSet or Deployment';
   if (view.spec.recovery.mode !== 'Automatic') return 'spec.recovery.mode is not Automatic';
   if (isUnderWay(view.status.protection?.repair) && view.status.protection?.repair?.safekeeper !== id)
     return 'the repair of another safekeeper is under way';
   if (view.status.replacements?.some(({ copied, timelines }) => copied < timelines) === true)
     return 'timelines are moving to another safekeeper';
-  return operator.heldBy ?? whyTooSoon(facts) ?? whyWidespread(facts, home, Date.parse(outage?.since ?? ''));
+  return operator.heldBy ?? whyAwaitHome(facts, home);
+}
+
+/** Why the disk may yet be of use. */
+function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
+  if (holdsUpDrain(facts, home)) return undefined;
+  if (isHomeUp(facts) && !isBackWithoutDisk(facts)) return `its node ${home} is up`;
+  return whyTooSoon(facts) ?? whyWidespread(facts, home, Date.parse(facts.outage?.since ?? ''));
+}
+
+/**
+ * One drained node may be in maintenance, and take its pod back. An upgrade that has gone on to the node of another safekeeper
+ * waits for this one, and after a timeout it may remove that pod in spite of the budget.
+ */
+function holdsUpDrain({ view, id, nodes }: DiskFacts, home: string): boolean {
+  const isCordoned = (name: string | undefined) =>
+    stateOf(nodes.find(({ metadata }) => metadata.name === name)).state === 'Cordoned';
+  const isDrained = isCordoned(home) && !podsOf(view, id).some(isScheduled);
+  return isDrained && view.pods.some(({ spec }) => spec.nodeName !== home && isCordoned(spec.nodeName));
 }
 
 /** A machine that was replaced or wiped registers under its old name. A return after the decision voids the decision. */
