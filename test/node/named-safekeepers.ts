@@ -8,7 +8,7 @@ import { namedSafekeepers, type Placement } from './layouts.ts';
 export const ORDINALS = [0, 1, 2];
 /** The value of `neon.safekeepers`. */
 export const NAMES = ORDINALS.map((ordinal) => `sk-${ordinal}.sk.neon.svc.cluster.local:5454`).join();
-export const SLOW = { timeout: 480_000 };
+export const SLOW = { timeout: 480_000, interval: 1_500 };
 
 export const kubectl = (line: string) => run(`kubectl -n neon ${line}`);
 export const status = (path: string) => kubectl(`get skc neon -o jsonpath='{.status.${path}}'`);
