@@ -42,5 +42,5 @@ function reasonSection(reason: Reason): string[] {
 
 function withNamespace(command: string): string {
   const needsNone = !command.startsWith('kubectl ') || / (-n|-A|--all-namespaces|explain|apply)( |$)/.test(command);
-  return needsNone ? command : `${command} -n neon`;
+  return needsNone ? command : command.replace(/(?= -- |$)/, ' -n neon');
 }

@@ -192,7 +192,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message. The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead. The operator learns of seals only when a pod starts, so the condition stays until the timeline exists again or the pods are restarted.',
-    commands: ["kubectl exec POD -- sh -c 'cat /data/*/*/safekeeper-operator.sealed'"],
+    commands: ["kubectl exec POD -- find /data -name lost+found -prune -o -name '*.sealed' -exec cat {} +"],
   },
   ReplicaRecreated: {
     todo: 'Give the pods `restore` with `kubectl safekeepers check`, so that the next lost disk is refilled before its safekeeper starts. If no compute was started meanwhile, no commit is lost.',
