@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { notesOnVolumes } from '../../src/protection/check/local-volumes.ts';
 import { describePassed } from '../../src/protection/check/passed.ts';
 import { finding } from '../../src/protection/findings/finding.ts';
 import { viewOf } from '../support/protection/views.ts';
@@ -16,4 +17,11 @@ test.each([
 
 test('nothing has passed without pods', () => {
   expect(describePassed({ ...viewOf(), pods: [] }, [])).toEqual([]);
+});
+
+test('check names the pods that keep replicas in quarantine', async () => {
+  const view = viewOf([]);
+  const protection = { quarantines: [{ pod: 'sk-1', entries: 2, bytes: 1 }] };
+  const notes = await notesOnVolumes({}, { ...view, status: { protection } }, new AbortController().signal);
+  expect(notes).toEqual([expect.stringContaining('Pod sk-1 started with 2 replicas in quarantine/')]);
 });

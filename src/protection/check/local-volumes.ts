@@ -1,3 +1,4 @@
+import { countOf } from '../../base/text.ts';
 import { isApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { getIfPossible } from '../api-calls.ts';
@@ -42,6 +43,10 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
     ...(view.status.protection?.retainedVolumes ?? []).map(
       ({ volume, safekeeper }) =>
         `Volume ${volume} has outdated WAL of safekeeper ${safekeeper}. When you no longer need it, run ${command(view, { kind: 'DeleteVolume', volume })}, and wipe its disk.`,
+    ),
+    ...(view.status.protection?.quarantines ?? []).map(
+      ({ pod, entries }) =>
+        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each once its timeline is "Safe".`,
     ),
   ];
 }
