@@ -1,12 +1,14 @@
 import type { NewDisk } from '../../api/outages.ts';
 import { matchesSelector } from '../../api/pod-selection.ts';
 import { err, ok, type Result } from '../../base/result.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import type { Claim } from '../../kube/core-objects.ts';
 import { isAccepted } from '../findings/finding.ts';
 import { type ClusterView, idOf, memberSetsOf, neededIds } from '../pods/cluster-view.ts';
 import { HOSTNAME, isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { amountOf, matchesNode, whyNotOn } from '../pods/scheduling.ts';
+import { usesClaim } from '../pods/steering.ts';
 import { type DiskFacts, podsOf } from './facts.ts';
 
 export type Placement = Pick<NewDisk, 'avoidNodes' | 'avoidZones' | 'isSpread'>;
@@ -35,7 +37,7 @@ function lastNodeOf(view: ClusterView, id: number): string | undefined {
 export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement, NoPlace> {
   const { view, operator } = facts;
   const fitting = fittingNodes(facts, claim);
-  const placement = crowdedPlaces(facts);
+  const placement = crowdedPlaces(facts, claim);
   const isFree = (node: Node) =>
     !placement.avoidNodes.includes(node.metadata.name) && !placement.avoidZones.includes(zoneOf(node) ?? '');
   const isFirstToBind = bindsAtOnce(facts, claim);
@@ -107,7 +109,7 @@ function fittingNodes(facts: DiskFacts, claim: Claim): Node[] {
 }
 
 /** Its own node and zone are left out: there nothing gets worse, and a pod that keeps the old claim has to get there. */
-function crowdedPlaces(facts: DiskFacts): Placement {
+function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const { view, id, nodes } = facts;
   const home = homeOf(facts);
   const zoneOfNode = (name: string | undefined) => zoneOf(nodes.find(({ metadata }) => metadata.name === name));
@@ -124,11 +126,24 @@ function crowdedPlaces(facts: DiskFacts): Placement {
       ? there.length === 1
       : sets.some((members) => countIn(members) === Math.floor(members.length / 2));
   };
+  const unseen = others.length + 1 < USUAL_MEMBER_COUNT ? nodesOfIdleSiblings(facts, claim) : [];
   const zones = isAccepted(view.spec, { reason: 'MajorityInOneZone' }) ? [] : others.flatMap(({ zone }) => zone ?? []);
   return {
-    avoidNodes: [...new Set(others.map(({ node }) => node))].filter((node) => node !== home).sort(),
+    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen])].filter((node) => node !== home).sort(),
     avoidZones: [...new Set(zones)].filter((zone) => zone !== zoneOfNode(home) && tipsOver(zone)).sort(),
   };
+}
+
+/** Under `OrderedReady` a safekeeper may have had no pod since the operator's installation. Its volume still shows its node. */
+function nodesOfIdleSiblings({ view, volumes, nodes }: DiskFacts, { metadata }: Claim): string[] {
+  const stemOf = (name: string) => name.replace(/-\d+$/, '');
+  return volumes.flatMap((volume) => {
+    const { name = '', namespace, uid } = volume.spec?.claimRef ?? {};
+    const isSibling =
+      namespace === metadata.namespace && name !== metadata.name && stemOf(name) === stemOf(metadata.name);
+    const isIdle = isSibling && uid !== undefined && !view.pods.some((pod) => usesClaim(pod, name));
+    return isIdle ? (nodeOfVolume(volume, nodes) ?? []) : [];
+  });
 }
 
 function classOf({ classes }: DiskFacts, { spec }: Claim) {

@@ -352,7 +352,10 @@ export class Nodes {
     const { kubernetes } = this.world;
     const volume = volumeOn(`volume-${this.disks.size + 1}`, node);
     const { metadata } = kubernetes.patch(CLAIMS, nameOf(safekeeper), { spec: { volumeName: volume.metadata.name } });
-    kubernetes.put(VOLUMES, { ...volume, spec: { ...volume.spec, claimRef: { uid: metadata.uid } } });
+    kubernetes.put(VOLUMES, {
+      ...volume,
+      spec: { ...volume.spec, claimRef: { uid: metadata.uid, name: metadata.name, namespace: metadata.namespace } },
+    });
     this.disks.set(volume.metadata.name, disk);
   }
 
