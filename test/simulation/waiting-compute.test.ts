@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Hour, hour, TYPICAL } from './hour.ts';
+import { Postgres } from './neon/postgres.ts';
 import { snapshotOf } from './neon/safekeeper.ts';
 
 // A new compute waits during a rescue, and is elected as soon as a majority has any replicas.
@@ -58,3 +59,25 @@ test('the first seed makes no majority with a replica that lags', () =>
     it.strike([1, 2]);
     await expectRescue(it, it.pageserver.of(timeline).memory);
   }));
+
+test.each([true, false])('a snapshot beside a lagging replica is kept; of the last term: %s', (isOfLastTerm) =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    const [first, second] = world.inService;
+    pageserver.hasRemoteStorage = false;
+    timeline.remoteEnd = 0;
+    timeline.compute!.cutOffFrom = [3];
+    await world.pass(2);
+    pageserver.upload();
+    await world.pass(5);
+    world.backups.set(first!, new Map()).set(second!, snapshotOf(second!.disk));
+    const kept = second!.replica(timeline)!.commit;
+    await world.pass(2);
+    if (!isOfLastTerm) (timeline.compute = new Postgres(world.neon, timeline)).cutOffFrom = [3];
+    await world.pass(60);
+    await it.stopComputes();
+    it.strike([1, 2], 'Snapshot', () => pageserver.crash());
+    await expectRescue(it, kept);
+  }),
+);

@@ -108,7 +108,7 @@ function mayPause(
 ): boolean {
   if (isStale || verdict?.sets.length !== 1) return false;
   const isHarmless = (id: SafekeeperId) =>
-    gone.includes(id) ||
+    (gone.includes(id) && !isUp(id)) ||
     verdict.sealed?.includes(id) === true ||
     (id === verdict.repair && ['ReplicaCorrupt', 'ReplicaDamaged'].includes(causeOf(verdict) ?? ''));
   return verdict.sets.flat().every((id) => (soundMembers(verdict).includes(id) && isUp(id)) || isHarmless(id));

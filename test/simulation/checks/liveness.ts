@@ -126,9 +126,12 @@ function mayBeRestarted(world: World, id: number): boolean {
     witnessesOf(world, each).includes(id) &&
     !hasEnoughWitnesses(world, each) &&
     each.members.some((other) => mayVote(each, other));
+  const seemsNeeded = (each: Timeline) => {
+    const others = each.members.filter((other) => other !== id);
+    return world.neon.holdersOf(each).includes(id) && seemsDetached(world, each, others);
+  };
   return (
-    world.protection !== undefined &&
-    world.neon.liveTimelines.every((each) => !isNeeded(each) && !seemsDetached(world, each))
+    world.protection !== undefined && world.neon.liveTimelines.every((each) => !isNeeded(each) && !seemsNeeded(each))
   );
 }
 

@@ -101,16 +101,10 @@ export class Reports {
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
-      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas,
-      // or members that a person has given up for a rescue.
-      const gone = world.neon.liveTimelines
-        .map((each) => rescueOf(world, each))
-        .flatMap((each) => (isUnderWay(each) ? each!.absent : []));
-      if (
-        isRepair &&
-        lacking.every((other) => gone.includes(other) || votesHonestlyOrNever(world.neon.safekeeper(other), timeline))
-      )
-        continue;
+      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
+      const isHarmless = (other: number) =>
+        this.isGoneForRescue(other) || votesHonestlyOrNever(world.neon.safekeeper(other), timeline);
+      if (isRepair && lacking.every(isHarmless)) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
       yield {
@@ -119,6 +113,17 @@ export class Reports {
         assuming: this.premisesOf(timeline, lacking),
       };
     }
+  }
+
+  /** A person has given it up for a rescue, the restart is a rescue's, and it has not been seen to return. */
+  private isGoneForRescue(id: number): boolean {
+    const { world, knowledge } = this;
+    const rescues = world.neon.liveTimelines.map((each) => rescueOf(world, each)).filter(isUnderWay);
+    return (
+      world.resources.status.protection?.repair?.cause === 'Rescuing' &&
+      rescues.some((each) => each!.absent.includes(id)) &&
+      knowledge.seconds(`${id} responds`) <= SCAN_S
+    );
   }
 
   /** Whether the operator has to know that it lacks WAL. */

@@ -95,7 +95,10 @@ export class RescueChecks {
 
   /** A person has given it up, and the pageserver can really not go on from its replicas. */
   private isCutOffByGap(timeline: Timeline): boolean {
-    return rescueOf(this.world, timeline)?.refusal === 'WalBehindGap' && !this.hasQuorum(timeline);
+    const { world, pageserver } = this;
+    const starts = timeline.members.map((id) => world.neon.safekeeper(id).replica(timeline)?.start ?? 0);
+    const hasGap = Math.max(...starts) > pageserver.of(timeline).memory;
+    return rescueOf(world, timeline)?.refusal === 'WalBehindGap' && hasGap && !this.hasQuorum(timeline);
   }
 
   private areAllDeadRetired(): boolean {

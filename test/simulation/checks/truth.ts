@@ -41,10 +41,9 @@ export function hasAllData(world: World, timeline: Timeline): boolean {
 }
 
 /** A dead compute looks like an idle one that does not reach a member which has started since. */
-export function seemsDetached({ neon }: World, timeline: Timeline): boolean {
+export function seemsDetached({ neon }: World, timeline: Timeline, members = timeline.members): boolean {
   return (
-    timeline.deadConnections.size > 0 &&
-    timeline.members.some((id) => timeline.connectionsTo(neon.safekeeper(id)).length === 0)
+    timeline.deadConnections.size > 0 && members.some((id) => timeline.connectionsTo(neon.safekeeper(id)).length === 0)
   );
 }
 

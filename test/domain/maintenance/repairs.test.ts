@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import type { SafekeeperId } from '../../../src/domain/ids.ts';
+import { findRepairs } from '../../../src/domain/maintenance/repairs.ts';
+import type { JudgedTimeline, TimelineVerdict } from '../../../src/domain/maintenance/timeline-verdict.ts';
+
+const safekeeperId = (id: number) => BigInt(id) as SafekeeperId;
+const ids = (...numbers: number[]) => numbers.map(safekeeperId);
+
+function judged(key: string, more: Partial<TimelineVerdict>): JudgedTimeline {
+  const all = ids(1, 2, 3);
+  const verdict = { conditions: [], sets: [all], memberCount: 3, serving: all, unanswered: [], ...more };
+  return { name: { key }, verdict: verdict as TimelineVerdict, isStale: false, involves: () => true };
+}
+
+test('a rescue pauses another timeline beside a member that is gone, but not once that has returned hollow', () => {
+  const rescue = { rescue: 'Running', repair: safekeeperId(1), allowsRestart: true, gone: ids(3) } as const;
+  const records = [
+    judged('rescued', { ...rescue, witnesses: ids(2), sealed: ids(1) }),
+    judged('other', { witnesses: ids(1, 2) }),
+  ];
+  expect([...findRepairs(records, (id) => id !== safekeeperId(3)).keys()]).toEqual([1]);
+  expect([...findRepairs(records, () => true).keys()]).toEqual([]);
+});
