@@ -148,7 +148,7 @@ function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: read
       return 'The timeline is deleted, or half deleted: a member has a tombstone of it, or the storage controller does not assign it to this safekeeper. Clear that if the deletion was not intended.';
     case 'MembersUnknown':
       if (plan.remedy === 'CorrectMembers') return plan.message;
-      return 'The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all others with --peer, or all its members, which are an odd number, with --members.';
+      return 'The timeline has no membership configuration, and there are not exactly three safekeepers with this one. Name all others with --peer, or all its members, which are an odd number, with --members. Timelines with different members need a run each.';
     case 'BranchInDoubt':
     case 'GenerationConflict':
     case 'ReplacedSafekeeperRuns':

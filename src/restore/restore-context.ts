@@ -3,7 +3,7 @@ import type { Semaphore } from '../base/concurrency.ts';
 import type { Logger } from '../base/log.ts';
 import type { RateLimit } from '../base/rate-limit.ts';
 import type { Fence } from '../domain/recovery/fence.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
+import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { OwnershipEvidence } from '../domain/observation.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import type { Term } from '../domain/term.ts';
@@ -25,6 +25,7 @@ export interface RestoreContext {
   readonly own: Pick<StoppedSafekeeper, 'pull' | 'copyAhead' | 'plant' | 'findSetAside'>;
   readonly told: Told;
   readonly declared: readonly SafekeeperId[] | undefined;
+  readonly repair?: readonly TenantTimelineId[] | undefined;
   readonly memberSets?: ReadonlyArray<readonly SafekeeperId[]>;
   readonly replaceHollow: boolean;
   /** Monotonic time at which the data directory was locked. */

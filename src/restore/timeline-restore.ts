@@ -56,12 +56,13 @@ export class TimelineRestore implements AsyncDisposable {
 
   constructor(context: RestoreContext, known: KnownTimeline) {
     const key = formatTenantTimelineId(known);
-    const { map, peers, declared, sinceMs, unknownTimeoutMs, fencing, readOwnership, clock } = context;
+    const { map, peers, sinceMs, unknownTimeoutMs, fencing, readOwnership, clock } = context;
     this.context = context;
     this.known = known;
     this.hadReplica = this.present() !== undefined || context.faults.has(key);
     const told = context.told.timelines.get(key);
     const toldMembers = told?.hasGeneration === false && known.hasGeneration !== true ? told.members : undefined;
+    const declared = declaredFor(known, context);
     this.recovery = new OwnRecovery({
       timeline: known,
       ownId: map.safekeeperId,
@@ -414,6 +415,13 @@ export class TimelineRestore implements AsyncDisposable {
   private later(afterMs: number, reason: string, message: string): Step {
     return { kind: 'Later', atMs: this.context.clock.monotonicMs() + afterMs, reason, message };
   }
+}
+
+/** Beside `--repair`, `--members` is about the repaired timelines. It holds for another one only if it names all its holders. */
+function declaredFor(known: KnownTimeline, { declared, repair = [] }: RestoreContext): RestoreContext['declared'] {
+  if (declared === undefined || repair.length === 0) return declared;
+  const isRepaired = repair.some((id) => formatTenantTimelineId(id) === formatTenantTimelineId(known));
+  return isRepaired || known.listedBy.every((id) => declared.includes(id)) ? declared : undefined;
 }
 
 function ended(outcome: TimelineOutcome): Step {

@@ -13,7 +13,7 @@ import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
+import { parseTypedTimeline, parseTenantId, parseTimelineId } from '../../src/domain/ids.ts';
 import { lsn } from '../../src/domain/lsn.ts';
 import { NO_MEMBERSHIP } from '../../src/domain/membership.ts';
 import { term } from '../../src/domain/term.ts';
@@ -135,6 +135,17 @@ describe('an empty directory', () => {
     await expect(declare(1, 2)).rejects.toThrow('write --members 1,2,3');
     expect(existsSync(join(data.path, UNFINISHED_FILE_NAME))).toBe(false);
     expect((await declare(1, 2, 9)).summary).toMatchObject({ restored: 0, notOurs: 1 });
+  });
+
+  test('does not take the members of a repaired timeline for those of one that another safekeeper has', async () => {
+    using data = temporaryData();
+    const plain: Change = (file) => ({ ...file, membership: NO_MEMBERSHIP });
+    await using first = await startPeer(1, TIMELINES, plain);
+    await using second = await startPeer(2, TIMELINES, plain);
+    await using fourth = await startPeer(4, [FIRST, SECOND], plain);
+    const repair = [parseTypedTimeline(TENANT, FIRST)!];
+    await run(data.path, [first, second, fourth], { declared: [1, 2, OWN_ID].map(safekeeperId), repair });
+    expect(readdirSync(join(data.path, TENANT)).sort()).toEqual(TIMELINES.filter((id) => id !== SECOND).sort());
   });
 
   test('gets timelines without a configuration when there are three safekeepers or declared members', async () => {
