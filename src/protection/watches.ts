@@ -85,8 +85,9 @@ export class Watches {
     watch.cancel = () => silence.cancel(new Error('the watch is not needed any more'));
     watchSlots.free--;
     try {
-      // Without a version it begins at the present state, so a read that follows misses nothing.
-      const from = { resourceVersion: '', timeoutSeconds: WATCH_SECONDS };
+      // It begins at the API server's cache, so a read that follows misses nothing. Without a version it would wait for
+      // that cache to reach etcd's revision, and time out where etcd sends no progress notifications.
+      const from = { resourceVersion: '0', timeoutSeconds: WATCH_SECONDS };
       const body = await client.watch(type, selection, from, silence.signal);
       announce(++this.revision);
       for await (const line of readLines(body, limits.kubeObjectBytesMax)) {

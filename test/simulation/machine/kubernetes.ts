@@ -127,7 +127,7 @@ export class Kubernetes {
 
   private watch(plural: string, query: URLSearchParams, signal: AbortSignal): Watch {
     const watch = new Watch();
-    const from = Number(query.get('resourceVersion') || this.changes.length);
+    const from = Number(query.get('resourceVersion')) || this.changes.length;
     if (from < this.compactedVersion) watch.send('ERROR', JSON.parse(refusal(410, 'Expired').text));
     for (const change of this.changes.slice(from)) if (change.plural === plural) watch.send(change.type, change.object);
     this.watches.set(watch, plural);
