@@ -248,8 +248,11 @@ export class Observer {
   }
 
   private async readOwners(round: Round, { namespace, pods }: ClusterView): Promise<Owners | undefined> {
-    // Beside an older workload, a new pod would look outdated.
-    const versions = pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]);
+    // Beside an older workload, a new pod would look outdated, and a guard that is turned off would leave outdated pods.
+    const versions = [
+      round.object.metadata.generation,
+      pods.map(({ metadata }) => [metadata.uid, metadata.resourceVersion]),
+    ];
     const read = () => readOwners(this.options.client, namespace, pods, round.signal);
     const owners = await attempt(round, 'read the workloads', () =>
       this.watches.read(this.recent.owners, selectOwners(namespace, pods), versions, read),

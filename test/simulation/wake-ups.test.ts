@@ -98,3 +98,21 @@ test('what the role of an earlier release may not watch is polled', async () => 
     expect(await world.within(11, () => hasBudget(world))).toBe(true);
   });
 });
+
+test('a guard that is turned off stays for a rollout that no watch has reported', async () => {
+  await scenario(PROTECTED, async (world, referee) => {
+    const { serve } = world.kubernetes;
+    const silenced = (request: Request) =>
+      new URLSearchParams(request.query).has('watch')
+        ? request.path.replace('statefulsets', 'daemonsets')
+        : request.path;
+    Object.assign(world.kubernetes, { serve: (request: Request) => serve({ ...request, path: silenced(request) }) });
+    world.kubernetes.cutWatches();
+    await world.pass(60);
+    referee.noteDisturbance();
+    world.protection!.changeTemplate();
+    world.resources.edit({ protection: { guardRollouts: false } });
+    expect(await world.within(3, () => !isGuarded(world))).toBe(false);
+    expect(await world.within(180, () => world.protection!.outdated.length === 0 && !isGuarded(world))).toBe(true);
+  });
+});
