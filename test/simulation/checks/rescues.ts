@@ -77,7 +77,12 @@ export class RescueChecks {
         yield {
           kind: '"Safe" though a branch is built on WAL that was given up',
           detail: resources.describe(timeline),
-          assuming: { 'A rollback shows': !pageserver.lineOf(timeline).some((each) => each.hasLostCommits) },
+          assuming: {
+            'A timeline was seen': pageserver
+              .lineOf(timeline)
+              .every((each) => knowledge.of(each).exists || neon.holdersOf(each).length > 0),
+            'A rollback shows': !pageserver.lineOf(timeline).some((each) => each.hasLostCommits),
+          },
         };
       const starvedS = knowledge.watched(`${name} is safe in vain`, isClaimed && !this.hasQuorum(timeline));
       if (starvedS > (timeline.hasLostCommits ? SWEEP_S : ROUND_S))
