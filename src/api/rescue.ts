@@ -327,3 +327,8 @@ export function toCount(bytes: bigint): number {
 function optionalLsn(value: Lsn | undefined): string | undefined {
   return value === undefined ? undefined : formatLsn(value);
 }
+
+/** Whether `rescue` would begin the plan without any flag, unless the timeline is paused. */
+export function isDecidable(entry: RescueEntry | undefined): boolean {
+  return entry?.decision !== undefined && entry.absent.length + entry.deletes.length === 0;
+}

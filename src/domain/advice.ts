@@ -1,5 +1,5 @@
 import { shellWord } from '../base/text.ts';
-import type { TenantTimelineId } from './ids.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from './ids.ts';
 
 // Every command that the product advises is written here.
 
@@ -23,7 +23,9 @@ type Verb =
   /** A new disk, although the old one may have the last copy of commits. */
   | { readonly kind: 'GiveUpDisk'; readonly safekeeper: number }
   | { readonly kind: 'Replace'; readonly safekeeper: number; readonly by: number }
-  | { readonly kind: 'Rescue'; readonly gone?: readonly number[] }
+  /** Advise `Rescue` only for a plan that can be decided as it is. `ShowRescue` says what the plans need. */
+  | { readonly kind: 'Rescue' | 'ShowRescue' }
+  | { readonly kind: 'RescueWithout'; readonly gone: readonly number[]; readonly deletesOutdated: boolean }
   | { readonly kind: 'Resume'; readonly of: 'Cluster' | 'Timeline' }
   | { readonly kind: 'ApproveAll'; readonly selector: string }
   | { readonly kind: 'RescueTimeline' | 'CancelRescue' | 'Approve' | 'ForceDonor' | 'ShowTimeline' }
@@ -46,6 +48,10 @@ type OtherAction =
   | { readonly kind: 'DeleteVolume'; readonly volume: string }
   | { readonly kind: 'Exec'; readonly pod: string; readonly container: string; readonly words: readonly string[] }
   | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
+  /** In the data directory of a stopped safekeeper. */
+  | { readonly kind: 'Quarantine'; readonly timeline: TenantTimelineId }
+  | { readonly kind: 'Get'; readonly url: string }
+  | { readonly kind: 'Send'; readonly method: string; readonly url: string; readonly body: object }
   /** To Neon's API, below the path of the timeline. The advice's text says who gets it. */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 
@@ -95,7 +101,12 @@ export function commandOf(action: Action, address: Address): string {
     case 'Replace':
       return own('replace', action.safekeeper, '--by', action.by, ...inCluster);
     case 'Rescue':
-      return own('rescue', ...inNamespace, ...(action.gone ?? []).flatMap((id) => ['--gone', id]));
+      return own('rescue', ...inNamespace);
+    case 'ShowRescue':
+      return own('rescue', ...inNamespace, '--dry-run');
+    case 'RescueWithout':
+      // Another cluster of the namespace may have the same ids.
+      return own('rescue', `skc/${cluster}`, ...inNamespace, ...consentFlags(action.gone, action.deletesOutdated));
     case 'RescueTimeline':
       return own('rescue', object, ...inNamespace);
     case 'CancelRescue':
@@ -169,9 +180,30 @@ export function commandOf(action: Action, address: Address): string {
           '--from-file=.dockerconfigjson=/dev/stdin',
         ),
       ].join(' | ');
+    case 'Quarantine': {
+      const { tenantId, timelineId } = action.timeline;
+      return `mkdir -p quarantine && mv ${formatTenantTimelineId(action.timeline)} quarantine/${tenantId}_${timelineId}_$(date +%s)`;
+    }
+    case 'Get':
+      return quote(['curl', action.url]);
+    case 'Send': {
+      const body = ['-H', 'content-type: application/json', '-d', JSON.stringify(action.body)];
+      return quote(['curl', '-X', action.method, action.url, ...body]);
+    }
     case 'Request':
       return `${action.method} /v1/tenant/${timeline?.tenantId ?? 'TENANT'}/timeline/${timeline?.timelineId ?? 'TIMELINE'}${action.rest}`;
   }
+}
+
+/** A stored command, for a reader with these arguments. All that follows `--` goes to the container. */
+export function forConnection(command: string, connectionArguments: string): string {
+  const [own = '', ...passed] = command.split(' -- ');
+  return command.startsWith('kubectl ') ? [own + connectionArguments, ...passed].join(' -- ') : command;
+}
+
+/** The flags of `rescue` by which a person gives up members and outdated replicas. */
+export function consentFlags(gone: readonly number[], deletesOutdated: boolean): string[] {
+  return [...(gone.length > 0 ? ['--gone', gone.join()] : []), ...(deletesOutdated ? ['--delete-outdated'] : [])];
 }
 
 type Words = ReadonlyArray<string | number | undefined>;

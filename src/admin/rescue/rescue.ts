@@ -18,7 +18,8 @@ import {
   type Survey,
   survey,
 } from './survey.ts';
-import { commandOf } from '../../domain/advice.ts';
+import { commandOf, consentFlags } from '../../domain/advice.ts';
+import { describeAbsent, NO_QUARANTINE } from '../../status/model/consent.ts';
 
 export interface RescueOptions extends Choice {
   /** Safekeepers that the person has given up. */
@@ -117,8 +118,7 @@ function caseOf(
   if (paused?.status === 'True') return refuse(paused.message, resumeCommand(timeline));
   if (entry.phase !== 'Planned') return { timeline, result: 'UnderWay' };
   if (entry.decision === undefined) return refuse(entry.problem ?? message, entry.command);
-  const again = (ids: readonly number[], deletes: boolean) =>
-    `${commandLine}${ids.length > 0 ? ` --gone ${ids.join(',')}` : ''}${deletes ? ' --delete-outdated' : ''}`;
+  const again = (ids: readonly number[], deletes: boolean) => [commandLine, ...consentFlags(ids, deletes)].join(' ');
   const absent = entry.absent.filter((id) => !gone.includes(id));
   const awaited = absent.filter((id) => restarting.get(timeline.spec.clusterRef.name) === id);
   if (awaited.length > 0)
@@ -127,21 +127,8 @@ function caseOf(
       again(gone, deleteOutdated),
     );
   if (absent.length > 0) return refuse(describeAbsent(timeline, absent), again([...gone, ...absent], deleteOutdated));
-  if (entry.deletes.length > 0 && !deleteOutdated)
-    return refuse(
-      'No restore container can move the outdated replicas to quarantine. Give the pods restore, or allow their deletion.',
-      again(gone, true),
-    );
+  if (entry.deletes.length > 0 && !deleteOutdated) return refuse(NO_QUARANTINE, again(gone, true));
   return { timeline, result: 'Ready' };
-}
-
-function describeAbsent({ status }: SafekeeperTimeline, ids: readonly number[]): string {
-  const isCorrupt = (id: number) =>
-    status?.replicas?.find(({ safekeeperId }) => safekeeperId === id)?.state === 'Corrupt';
-  const remedy = ids.every(isCorrupt)
-    ? 'The replica there cannot be loaded. Unless you can mend its files, say that it is gone.'
-    : 'Bring that disk back, or make sure that it never starts again, and say that it is gone.';
-  return `More may be on ${nameSafekeepers(ids)}. ${remedy}`;
 }
 
 function resumeCommand({ metadata, spec }: SafekeeperTimeline): string {

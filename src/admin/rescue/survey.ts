@@ -11,6 +11,7 @@ import { findOne, listClusters } from '../find.ts';
 import { requireOperator } from '../require-operator.ts';
 import type { Session } from '../session.ts';
 import { commandOf, MAKE_OBJECTS } from '../../domain/advice.ts';
+import { restartedIn } from '../../status/model/consent.ts';
 
 /** Which timelines a person means. Without names and labels, all of the namespace. */
 export interface Choice {
@@ -146,13 +147,6 @@ function automaticOf(clusters: readonly SafekeeperCluster[]): Set<string> {
   return new Set(
     clusters.flatMap(({ metadata, spec }) => (spec.pageservers?.autoRescue === true ? metadata.name : [])),
   );
-}
-
-function restartedIn({ status }: SafekeeperCluster): number | undefined {
-  const { repair } = status?.protection ?? {};
-  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true)
-    ? repair.safekeeper
-    : undefined;
 }
 
 export async function listTimelines(

@@ -20,6 +20,8 @@ export interface Census {
   /** Those of them that wait for a person's decision, and timelines that are being rescued. */
   readonly undecidedCount: number;
   readonly rescuingCount: number;
+  /** Whether `rescue` would begin a plan. It finds those in objects. */
+  readonly isAnyRescuable: boolean;
   /** Timelines that were given up. They are in no other count. */
   readonly retiredCount: number;
   readonly commitsWaitingCount: number;
@@ -49,7 +51,7 @@ export function takeCensus(
 ): Census {
   const assess = assessor(presence);
   const isUp = isUpIn(presence);
-  let isMoving = false;
+  let [isMoving, isAnyRescuable] = [false, false];
   const tally = new Map<Assessment, number>();
   const lostOn = new Map<SafekeeperId, number>();
   const holding: TimelineRecord[] = [];
@@ -65,6 +67,7 @@ export function takeCensus(
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
     const isMoved = record.memberFacts.replaced.length > 0 && isMigrating(record);
     isMoving ||= isMoved;
+    isAnyRescuable ||= record.verdict?.isRescuable === true && record.object !== undefined;
     if (assessment.holdsMaintenance || isMoved) holding.push(record);
     if (
       assessment.holdsMaintenance &&
@@ -100,6 +103,7 @@ export function takeCensus(
     undecidedCount: count(({ stalled }) => stalled === 'QuorumLost' || stalled === 'AllReplicasLost'),
     rescuingCount: count(({ reconciling, stalled }) => (reconciling ?? stalled) === 'Rescuing'),
     commitsWaitingCount: count(({ commitsWait }) => commitsWait),
+    isAnyRescuable,
     leftoverCount,
     retiredCount,
     lostOn,

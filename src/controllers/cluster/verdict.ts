@@ -9,7 +9,7 @@ import { type Census, isUpIn, type TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
-import { commandOf, describeAdvice, MAKE_OBJECTS } from '../../domain/advice.ts';
+import { type Action, commandOf, describeAdvice, MAKE_OBJECTS } from '../../domain/advice.ts';
 import { findForgottenSeals } from './forgotten-seals.ts';
 
 /** What the status of a scanned cluster says first. */
@@ -24,17 +24,20 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, outages: r
   const some = (count: number, one: string, many: string) =>
     `${count} of ${counts.total} timelines ${count === 1 ? one : many}`;
   const keep = 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits.';
-  const command = `\`${commandOf({ kind: 'Rescue' }, { namespace: cluster.namespace })}\``;
+  const quoted = (action: Action) =>
+    `\`${commandOf(action, { namespace: cluster.namespace, cluster: cluster.name })}\``;
   if (undecidedCount > 0) {
-    const makeObjects = commandOf(MAKE_OBJECTS, { namespace: cluster.namespace, cluster: cluster.name });
     const first =
-      cluster.spec.inventory.timelines === 'None' ? `give the timelines objects with \`${makeObjects}\` and ` : '';
-    const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum. ${keep} Bring the lost disks back, or ${first}run ${command}.`;
+      cluster.spec.inventory.timelines === 'None' ? `give the timelines objects with ${quoted(MAKE_OBJECTS)} and ` : '';
+    const next = census.isAnyRescuable
+      ? `run ${quoted({ kind: 'Rescue' })}`
+      : `see what a rescue needs: ${quoted({ kind: 'ShowRescue' })}`;
+    const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum. ${keep} Bring the lost disks back, or ${first}${next}.`;
     return { ...verdict, message };
   }
   const message = `${some(rescuingCount, 'is', 'are')} being rescued. ${keep}`;
   return counts.blocked > 0
-    ? { ...verdict, message: `Needs you: ${message} Some are blocked, and ${command} says by what.` }
+    ? { ...verdict, message: `Needs you: ${message} Some are blocked, and ${quoted({ kind: 'Status' })} says by what.` }
     : {
         ready: { status: 'False', reason: 'ReplicaLost' },
         reconciling: 'Rescuing',

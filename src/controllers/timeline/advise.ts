@@ -5,7 +5,7 @@ import type { Outcome } from '../../domain/conditions/conditions.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { areTooManyAway, RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
 import { isWitness, type Replica } from '../../domain/replicas/replica-state.ts';
-import type { ReconcileContext } from './steps.ts';
+import type { Judged, ReconcileContext } from './steps.ts';
 
 // Plans know no objects. This adds the advice that changes one, and writes all advice into the message.
 
@@ -30,6 +30,14 @@ export function withAdvice(outcome: Outcome, address: Address, replicas: readonl
       : own;
   const message = `${cut(outcome.message, bounds.messageLengthMax / 2)} ${describeAdvice(advice, address)}`;
   return { ...outcome, advice, message };
+}
+
+/** `rescue` is advised only where it would not refuse. */
+export function unlessRefused({ outcome, verdict }: Judged, hasObject: boolean): Outcome {
+  if (outcome.kind !== 'Blocked' || outcome.advice?.action?.kind !== 'Rescue') return outcome;
+  if (hasObject && verdict.isRescuable === true) return outcome;
+  const text = `${outcome.advice.text}. See what that needs`;
+  return { ...outcome, advice: { ...outcome.advice, text, action: { kind: 'ShowRescue' } } };
 }
 
 /** For an outcome that a setting holds. */

@@ -26,6 +26,7 @@ import { judgeDoubt } from './rescue/doubted-branch.ts';
 import { learnLostBranches, learnMissingBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
+import { isDecidable } from '../../api/rescue.ts';
 
 /** In a larger cluster an object for every idle timeline with unknown members would be too much. */
 const UNKNOWN_SHOWN_MAX = 1_000;
@@ -60,6 +61,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
     ...verdictOf(observed, planned, outcome, conditions),
     ...tellBranches(observed, rescuing?.entry),
     rescue: rescuing?.stage,
+    isRescuable: (isDecidable(rescuing?.entry) && paused === undefined) || undefined,
     seed: rescuing?.seed,
     gone: rescuing?.stage && observed.rescue?.absent,
   };

@@ -14,7 +14,7 @@ import type { OperatorMetrics } from '../../observability/operator-metrics.ts';
 import { FILE_INTERVALS } from '../state/schedule.ts';
 import { POSITIONS_AGE_MS_MAX } from '../state/stored-facts.ts';
 import { clusterKeyOf } from '../state/timeline-keys.ts';
-import { addressOf, addressOfObject, withAdvice, withSetting } from './advise.ts';
+import { addressOf, addressOfObject, unlessRefused, withAdvice, withSetting } from './advise.ts';
 import { type InventoryObjects, isPartOfMassLoss } from './objects.ts';
 import { isTransientProgress } from './requeue.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -63,7 +63,7 @@ export class Reporter {
     const { inventory } = this.options;
     const object = await inventory.ensure(context, signal);
     const outcome = withAdvice(
-      withSetting(context, judged.outcome),
+      withSetting(context, unlessRefused(judged, object !== undefined)),
       addressOf(context, object),
       judged.planned.replicas,
     );

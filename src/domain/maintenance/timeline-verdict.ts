@@ -45,7 +45,9 @@ export interface TimelineVerdict {
   readonly lostWith?: string | undefined;
   /** Set during a rescue. `Preparing`: it will soon need a restart. */
   readonly rescue?: 'Preparing' | 'Running' | undefined;
-  /** The members that it has given up. */
+  /** Set while `rescue` would begin one. */
+  readonly isRescuable?: boolean | undefined;
+  /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
   /** Whether the timeline's settings let the operator restart that one. */
   readonly allowsRestart?: boolean;

@@ -1,12 +1,13 @@
 import { CLUSTER_NAMES } from '../../api/names.ts';
 import { readPause } from '../../api/pause.ts';
-import type { RescueEntry } from '../../api/rescue.ts';
+import { isDecidable, type RescueEntry } from '../../api/rescue.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { describePosition, storyOf } from './rescue-story.ts';
 import type { ViewContext } from './view-context.ts';
-import { type Action, commandOf } from '../../domain/advice.ts';
+import { type Action, commandOf, forConnection } from '../../domain/advice.ts';
+import { findCondition } from '../../kube/reporting/conditions.ts';
 
 /** A sentence, a command, or a sentence and the command that follows from it. */
 export interface Advice {
@@ -34,16 +35,27 @@ export function adviceOf(object: SafekeeperTimeline | SafekeeperCluster, context
   ];
 }
 
-/** `rescue` is offered only for a plan that can be decided. Safekeepers that are away have their own advice. */
 function nextStepOfPlan(timeline: SafekeeperTimeline, context: ViewContext): Advice[] {
-  const { problem, command, refusal } = timeline.status?.rescue ?? {};
-  if (problem === undefined)
-    return [
-      { text: 'This asks, and then goes on:', command: commandFor(timeline, { kind: 'RescueTimeline' }, context) },
-    ];
-  return refusal === 'TooFewSafekeepers'
-    ? []
-    : [{ text: `A rescue cannot begin yet. ${problem}`, ...withConnection(command, context) }];
+  if (!isRescuable(timeline)) return obstacleToRescue(timeline, context);
+  return [{ text: 'This asks, and then goes on:', command: commandFor(timeline, { kind: 'RescueTimeline' }, context) }];
+}
+
+/** Whether `rescue` would begin the timeline's plan. */
+export function isRescuable(timeline: SafekeeperTimeline): boolean {
+  return isDecidable(timeline.status?.rescue) && !isPaused(timeline);
+}
+
+/** By itself, or by its cluster. */
+export function isPaused({ status }: SafekeeperTimeline): boolean {
+  return findCondition(status?.conditions, 'Paused')?.status === 'True';
+}
+
+/** Pauses, and safekeepers that are away, have their own advice. */
+export function obstacleToRescue({ status }: SafekeeperTimeline, context: ViewContext) {
+  const { phase, problem, command, refusal } = status?.rescue ?? {};
+  if (problem === undefined || refusal === 'TooFewSafekeepers') return [];
+  const text = phase === 'Planned' ? `A rescue cannot begin yet. ${problem}` : problem;
+  return [{ text, ...withConnection(command, context) }];
 }
 
 /** The plan of a rescue that waits or runs. The timeline's message says how far it is. */
@@ -77,9 +89,7 @@ export function advisedCommand({ status }: SafekeeperTimeline, context: ViewCont
 }
 
 function withConnection(command: string | undefined, { connectionArguments }: ViewContext): Advice {
-  return command === undefined
-    ? {}
-    : { command: command + (command.startsWith('kubectl ') ? connectionArguments : '') };
+  return command === undefined ? {} : { command: forConnection(command, connectionArguments) };
 }
 
 /** Whether the object itself is paused. A timeline may also be paused by its cluster. */

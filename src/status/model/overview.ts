@@ -1,7 +1,8 @@
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { type TimelineGroup, TimelineGroups } from './groups.ts';
 import { isAbsent, type OperatorNotice } from './operator-notice.ts';
-import type { SeverityCounts } from './severity.ts';
+import { keyOf } from '../../kube/object.ts';
+import { isGivenUp, type SeverityCounts } from './severity.ts';
 import { totalOf, WorstOf } from './worst.ts';
 
 /** Content of one picture. */
@@ -38,9 +39,17 @@ export function overviewOf(clusters: WorstOf<SafekeeperCluster>, timelines: Wors
   };
 }
 
-/** Whether every cluster and timeline is redundant, also those that are not shown, and an operator is running. */
-export function isAllRedundant({ clusterCounts, timelineCounts, notices = [] }: Overview): boolean {
+/**
+ * Whether every cluster and timeline is redundant, also those that are not shown, and an operator is running. A timeline that was
+ * given up is left to its cluster, if that is shown.
+ */
+export function isAllRedundant({ clusters, clusterCounts, groups, notices = [] }: Overview): boolean {
+  const keys = new Set(clusters.map(keyOf));
   return (
-    !notices.some(isAbsent) && [clusterCounts, timelineCounts].every((counts) => counts.Redundant === totalOf(counts))
+    !notices.some(isAbsent) &&
+    clusterCounts.Redundant === totalOf(clusterCounts) &&
+    groups.every(
+      ({ severity, example, cluster }) => severity === 'Redundant' || (isGivenUp(example) && keys.has(cluster)),
+    )
   );
 }

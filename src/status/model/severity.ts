@@ -59,6 +59,11 @@ export function isUnavailable(object: SafekeeperTimeline | SafekeeperCluster): b
   return replicas.some(({ state }) => state === 'Unreachable') && presentCount < quorumSize(replicas.length);
 }
 
+/** Whether the timeline was deleted or retired. Its cluster knows whether it still counts. */
+export function isGivenUp(timeline: SafekeeperTimeline): boolean {
+  return ['TimelineDeleted', 'Retired'].includes(findCondition(timeline.status?.conditions, 'Ready')?.reason ?? '');
+}
+
 /** Reason of the most relevant condition. */
 export function reasonOf({ status }: SafekeeperTimeline | SafekeeperCluster): string {
   return leadingReason(status?.conditions) ?? 'Unseen';

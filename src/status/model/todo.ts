@@ -5,8 +5,16 @@ import { countOf, nameAll } from '../../base/text.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
-import { adviceOf, advisedCommand, commandFor, isPausedItself } from './advice.ts';
-import { isUnavailable } from './severity.ts';
+import {
+  adviceOf,
+  advisedCommand,
+  commandFor,
+  isPaused,
+  isPausedItself,
+  isRescuable,
+  obstacleToRescue,
+} from './advice.ts';
+import { isGivenUp, isUnavailable, severityOf } from './severity.ts';
 import type { ViewContext } from './view-context.ts';
 import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, waitingIds } from './answer.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
@@ -14,6 +22,8 @@ import { needsNewList } from './timeline.ts';
 import { firstSentence, nameSafekeepers } from './words.ts';
 import { MAKE_OBJECTS } from '../../domain/advice.ts';
 import { RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
+import { isDecidable } from '../../api/rescue.ts';
+import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
 
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
@@ -38,6 +48,7 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
     ...bringBackSteps(cluster, away, context),
     ...unidentifiedSteps(cluster),
     ...restoreSteps(facts, context),
+    ...consentSteps(facts, context),
     ...decisions,
     ...waitingSteps(facts, context),
     ...objectSteps(facts, context),
@@ -48,7 +59,9 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
   const isStopped = isUnavailable(cluster) || groups.some(({ unavailableCount }) => unavailableCount > 0);
   // Commits go on by themselves when `restore` has refilled the disks, or its log says what it waits for.
   const isHealing = waitingIds(cluster).length > 0 && away.length + outages.length === 0;
-  if ((isStopped && !isHealing) || rescue.length + decisions.length > 0) {
+  const isTidying =
+    severityOf(cluster) === 'Redundant' && groups.filter(needsPerson).every(({ example }) => isGivenUp(example));
+  if ((isStopped && !isHealing) || (rescue.length + decisions.length > 0 && !isTidying)) {
     const check = { text: 'Find out why replicas do not respond.', command: eventsCommand(cluster, context) };
     return { style: 'red', verdict: 'Needs you', notes: notes.length === 0 ? [check] : notes };
   }
@@ -62,8 +75,42 @@ function rescueSteps({ cluster, groups }: ClusterFacts, context: ViewContext): N
   const lost = groups.filter(needsRescue);
   if (lost[0] === undefined) return [];
   const who = lost.length === 1 ? nameOfGroup(lost[0]) : countOf(sizeOf(lost), 'timeline');
-  const text = `Do not stop a compute, and do not let a pageserver crash. Bring back the lost disks of ${who}, or go on from what is left.`;
-  return [{ text, command: commandFor(cluster, { kind: 'Rescue' }, context), group: lost[0] }];
+  const keep = `Do not stop a compute, and do not let a pageserver crash. Bring back the lost disks of ${who}`;
+  const first = lost.some(({ example }) => isRescuable(example))
+    ? { text: `${keep}, or go on from what is left.`, command: commandFor(cluster, { kind: 'Rescue' }, context) }
+    : { text: `${keep}, if you can.` };
+  const obstacles = lost.flatMap((group) => obstaclesOf(group, context).map((note) => ({ ...note, group })));
+  return [{ ...first, group: lost[0] }, ...distinct(obstacles)];
+}
+
+/** Without a plan, and while a survivor is copied, the timeline's own advice says what is in the way. */
+function obstaclesOf(group: TimelineGroup, context: ViewContext): Note[] {
+  const { phase, problem } = group.example.status?.rescue ?? {};
+  return phase === 'Planned' || problem !== undefined
+    ? obstacleToRescue(group.example, context)
+    : [stepOf(group, context)];
+}
+
+/** Plans that give up a member or delete replicas. A member that is starting, or has only just gone, is worth the wait. */
+function consentSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
+  const reachable = cluster.status?.safekeepers?.flatMap((each) => (each.reachable ? each.id : [])) ?? [];
+  const starting = [...waitingIds(cluster), restartedIn(cluster)];
+  const notes = groups.filter(needsPerson).flatMap((group) => {
+    const { example, replicas } = group;
+    const entry = example.status?.rescue;
+    if (entry?.decision === undefined || isDecidable(entry) || isPaused(example)) return [];
+    const [gone, deletesOutdated] = [entry.absent, entry.deletes.length > 0];
+    const isBack = (id: number) => reachable.includes(id) && replicas.get(id)?.state === 'Unreachable';
+    if (gone.some((id) => starting.includes(id) || isBack(id))) return [];
+    const text = [gone.length > 0 ? describeAbsent(example, gone) : [], deletesOutdated ? NO_QUARANTINE : []].flat();
+    const command = commandFor(cluster, { kind: 'RescueWithout', gone, deletesOutdated }, context);
+    return { text: `A rescue needs your consent. ${text.join(' ')}`, command, group };
+  });
+  return distinct(notes);
+}
+
+function distinct(notes: readonly Note[]): Note[] {
+  return [...new Map(notes.map((note) => [note.text, note])).values()].slice(0, GROUPS_MAX);
 }
 
 function needsRescue(group: TimelineGroup): boolean {

@@ -17,7 +17,8 @@ import {
   selectionOf,
   wants,
 } from '../model/scope.ts';
-import { severityOf } from '../model/severity.ts';
+import { isGivenUp, severityOf } from '../model/severity.ts';
+import { keyOf } from '../../kube/object.ts';
 
 export interface PrintOptions {
   readonly format: ObjectFormat;
@@ -56,7 +57,7 @@ async function printFound(
   if (found.length > 0 && found.every(({ kind }) => kind === 'timeline')) {
     const named = found.map(({ object }) => object);
     await write(formatObjects(named, format, scope.targets.named.length === 1));
-    return named.every(isRedundant);
+    return named.every((object) => severityOf(object) === 'Redundant');
   }
   if (limit !== undefined) {
     const overview = await readOverview(client, scope, { limit, transform: (timeline) => timeline, commands }, signal);
@@ -64,18 +65,17 @@ async function printFound(
     return isAllRedundant(overview);
   }
   let areAllRedundant = true;
+  const [clusters, clustersOfGivenUp] = [new Set<string>(), new Set<string>()];
   async function* judged(): AsyncGenerator<AnyObject> {
     for await (const object of listed(client, scope, signal)) {
-      areAllRedundant &&= isRedundant(object);
+      if (object.kind === 'SafekeeperCluster') clusters.add(keyOf(object));
+      if (object.kind === 'SafekeeperTimeline' && isGivenUp(object)) clustersOfGivenUp.add(clusterKeyOf(object));
+      else areAllRedundant &&= severityOf(object) === 'Redundant';
       yield object;
     }
   }
   for await (const piece of streamObjects(judged(), format)) await write(piece);
-  return areAllRedundant;
-}
-
-function isRedundant(object: AnyObject): boolean {
-  return severityOf(object) === 'Redundant';
+  return areAllRedundant && [...clustersOfGivenUp].every((key) => clusters.has(key));
 }
 
 async function* listed(client: KubeClient, scope: Scope, signal: AbortSignal): AsyncGenerator<AnyObject> {

@@ -1,13 +1,15 @@
 import { prefixOf } from '../neon/log.ts';
 import { marksOf, type Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
-import { type Piece, piecesIn } from '../person/reading.ts';
-import type { Result } from '../person/terminal.ts';
+import type { Piece } from '../person/reading.ts';
 import type { World } from '../world.ts';
 import type { Findings } from './findings.ts';
 import { describeReplicas, hasAllData, isHealthy, rescueOf } from './truth.ts';
 
+/** Each further fault that strikes before the incident is over may take one more. */
 const PIECES_MAX = 5;
+/** What `check` advises against the next incident. */
+const PRECAUTION = /restartPods|replaceVolumesAfter/;
 /** From the end of a pod to the first container of its successor. */
 const SUCCESSOR_S = 120;
 const NAMES_LOSS =
@@ -17,10 +19,8 @@ const NAMES_LOSS =
 export class AdviceChecks {
   private readonly world: World;
   private readonly findings: Findings;
-  /** Since all was last well. A piece counts once for all timelines, and so do the commands that lift their seals. */
-  private incident = { faults: 0, pieces: new Set<string>() };
-  /** Commands that were refused, if nothing was done to the world since. */
-  private readonly refusals = new Set<string>();
+  /** Since all was last well. */
+  private incident = { faults: 0, pieces: [] as string[] };
   /** The last piece, until the next fault, with the timelines whose commits were all there before it. */
   private last: { readonly name: string; readonly kept: Timeline[]; readonly whole: Timeline[] } | undefined;
   private isLossNamed = false;
@@ -39,7 +39,6 @@ export class AdviceChecks {
   /** Call it before anything but advice changes the world. */
   noteChange(): void {
     this.last = undefined;
-    this.refusals.clear();
   }
 
   /** What a command has printed before its prompt. */
@@ -50,7 +49,7 @@ export class AdviceChecks {
   check(): void {
     const { world } = this;
     const isWell = () => world.neon.liveTimelines.every((each) => isHealthy(world, each));
-    if (world.resources.saysSafe && isWell()) this.incident = { faults: 0, pieces: new Set() };
+    if (world.resources.saysSafe && isWell()) this.incident = { faults: 0, pieces: [] };
     if (world.resources.saysSafe && this.isLossNamed) Object.assign(this, { last: undefined, isLossNamed: false });
     const { last } = this;
     if (last === undefined || this.isLossNamed) return;
@@ -66,36 +65,24 @@ export class AdviceChecks {
     this.add(pieces.length === 0 ? 'trouble lasts without advice' : 'advice does not help', `\n${shown}`);
   }
 
-  /** `follow` returns the result of a command, or nothing for work by hand. */
-  async during({ name }: Piece, follow: () => Promise<Result | undefined>): Promise<void> {
+  ofRefusal({ name }: Piece, shown: string): void {
+    this.add('an advised command is refused', `${name}: ${shown}`);
+  }
+
+  async during({ name }: Piece, follow: () => Promise<void>): Promise<void> {
     const { world, incident } = this;
     const { liveTimelines } = world.neon;
     const running = world.inService.filter(({ isReachable }) => isReachable);
     const kept = liveTimelines.filter((each) => !each.isGivenUp && this.isOnSomeDisk(each));
     this.last = { name, kept, whole: kept.filter((each) => hasAllData(world, each)) };
-    incident.pieces.add(name.replaceAll(/main-\S+|\bt\d\b|exec .*sealed/g, ''));
-    if (incident.pieces.size > PIECES_MAX * Math.max(1, incident.faults))
-      this.add('an incident takes too much advice', [...incident.pieces].join('; '));
-    const result = await follow();
-    if (result && this.isRefusal(name, result)) this.ofRefusal(name, result);
-    else this.refusals.clear();
+    if (!PRECAUTION.test(name)) incident.pieces.push(name);
+    if (countPieces(incident.pieces) > PIECES_MAX + Math.max(0, incident.faults - 1))
+      this.add('an incident takes too much advice', incident.pieces.join('; '));
+    await follow();
     await world.pass(2);
     const isStopped = ({ process, initContainer }: Safekeeper) => !process && !initContainer;
     if (!(await world.within(SUCCESSOR_S, () => !running.some(isStopped))))
       this.add('advice stops a safekeeper for good', `${name}: ${world.resources.describe()}`);
-  }
-
-  /** `rescue` also serves to show a plan, and what that needs first. */
-  private isRefusal(name: string, { code, text }: Result): boolean {
-    if (!name.includes('safekeepers rescue')) return code !== 0;
-    return code !== 0 && code !== 4 && piecesIn(this.world, text).every((each) => each.name === name);
-  }
-
-  /** One refusal may be a race. The second, of advice that has stood all the while, is none. */
-  private ofRefusal(name: string, { text }: Result): void {
-    if (this.refusals.has(name))
-      this.add('an advised command is refused', `${name}: ${text}${this.world.resources.describe()}`);
-    this.refusals.add(name);
   }
 
   private isOnSomeDisk(timeline: Timeline): boolean {
@@ -125,4 +112,14 @@ export class AdviceChecks {
   private add(kind: string, detail: string): void {
     this.findings.add([{ kind, detail }]);
   }
+}
+
+/** Every repetition counts. The same work for another timeline does not, nor the next pod in a list of seals. */
+function countPieces(names: readonly string[]): number {
+  const counts = new Map<string, number>();
+  for (const name of names) {
+    const work = name.replaceAll(/main-\S+|\bt\d+\b|exec .*sealed/g, '');
+    counts.set(work, Math.max(counts.get(work) ?? 0, names.filter((each) => each === name).length));
+  }
+  return [...counts.values()].reduce((sum, count) => sum + count, 0);
 }

@@ -4,7 +4,6 @@ import type { Terminal } from '../person/terminal.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import { SCAN_S } from './knowledge.ts';
-import { hasLeftovers } from './truth.ts';
 
 /** Conditions, status, page and exit codes say the same. Objects are written one by one, so a difference may last for a scan. */
 export async function checkAgreement(world: World, terminal: Terminal): Promise<Finding[]> {
@@ -31,11 +30,13 @@ async function differences(world: World, terminal: Terminal): Promise<Finding[]>
       resources.objectOf(each) &&
       findCondition(resources.objectOf(each)!.status?.conditions, 'Ready')?.status !== 'True',
   );
+  // Its ids may be mistyped, which the cluster cannot know.
+  const hasStrayObject = unready.some((each) => resources.describe(each).startsWith('TimelineNotFound'));
   const agreements = {
     'Ready and the message': saysSafe === text.includes('\n  Safe: '),
-    'Ready and the exit code': (saysSafe && unready.length === 0) === (code === 0),
+    'Ready and the exit code': (saysSafe && !hasStrayObject) === (code === 0),
     'the cluster and its timelines': !saysSafe || unready.every((each) => each.isDeleted || each.isGivenUp),
-    'Ready and "To do"': !saysSafe || verdictOf('To do') !== 'Needs you' || hasLeftovers(world),
+    'Ready and "To do"': !saysSafe || verdictOf('To do') !== 'Needs you' || hasStrayObject,
     'the message and "To do"': !status.message?.startsWith('Needs you') || verdictOf('To do') === 'Needs you',
     'Available and "Can commit"': verdictOf('Can commit') !== 'Yes' || resources.condition('Available') === 'True',
     'the budget and "May stop one"': verdictOf('May stop one') !== 'Yes' || resources.allowsStop,

@@ -62,7 +62,7 @@ const VERBS: Readonly<Record<string, (call: Call) => unknown>> = {
 };
 
 export function onlyReads(line: string): boolean {
-  return /^kubectl (get|describe|logs|safekeepers (status|check|-n)) [^|]*$/.test(`${line} `);
+  return /^kubectl (get|describe|logs|safekeepers (status|check|-n|.* --dry-run)) [^|]*$/.test(`${line} `);
 }
 
 /** Why the line cannot be pasted as it is. */
@@ -82,7 +82,8 @@ export async function runCommand(
 ): Promise<Result> {
   const [, verb = '', ...args] = shellWordsOf(line).map((word) => word.replaceAll("'", ''));
   // These add no advice to that of the status.
-  if (verb === 'get' || verb === 'describe' || args.includes('--watch')) return { code: 0, text: '' };
+  if (verb === 'get' || verb === 'describe' || args.includes('--watch') || args.includes('--dry-run'))
+    return { code: 0, text: '' };
   if (verb === 'safekeepers') return await terminal.runPlugin(args, onConfirm);
   const { positionals: words, values: flags } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
   try {

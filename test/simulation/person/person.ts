@@ -4,6 +4,7 @@ import type { World } from '../world.ts';
 import { flawOf, onlyReads, runCommand } from './commands.ts';
 import { type Piece, piecesIn } from './reading.ts';
 import { type Result, Terminal } from './terminal.ts';
+import { SCAN_S } from '../checks/knowledge.ts';
 
 const STATUS = `kubectl safekeepers status -n ${NAMESPACE}`;
 const LOOK_S = 10;
@@ -104,7 +105,7 @@ export class Person {
     if (name.startsWith('kubectl safekeepers rescue') && neon.timelines.some((each) => each.isWantedAgain))
       return false;
     if (/^kubectl delete .*skt/.test(name)) return timeline?.isDeleted === true || !/on purpose|instead/.test(lead);
-    if (name.includes('--gone') && this.last.text.includes('Unless you can mend its files')) return true;
+    if (name.includes('--gone') && lead.includes('Unless you can mend its files')) return true;
     const isGone = (id: number) => retired.has(id) || nodes?.scrapped.has(nodes.hostOf(neon.safekeeper(id)));
     const givenUp = [...name.matchAll(/--gone (\S+)|repair (\d+) .*--accept-loss/g)];
     return givenUp.flatMap((match) => match.findLast(Boolean)!.split(',').map(Number)).every(isGone);
@@ -129,9 +130,6 @@ export class Person {
     const { world, checks } = this;
     const { name, chore } = piece;
     this.tell(`a person ${chore ? '' : 'runs '}${name}`);
-    // The last command may have asked for this piece, and is worth another attempt then.
-    if (!this.followed.has(name) && !name.includes('rescue') && this.last.name.includes('rescue'))
-      this.followed.delete(this.last.name);
     this.last = { name, text: '' };
     this.followed.set(name, [...(this.followed.get(name) ?? []), this.nowS]);
     await checks.during(piece, async () => {
@@ -139,8 +137,16 @@ export class Person {
       const result = await this.run(name.includes('safekeepers rescue') ? name + limit : name);
       world.trace?.(`${result.text}exit code ${result.code}`);
       this.last = { name, text: result.text };
-      return result;
+      if (isRefusal(name, result) && (await this.staysAdvised(piece)))
+        checks.ofRefusal(piece, result.text + (await this.run(STATUS)).text);
     });
+  }
+
+  /** Otherwise something has changed since the advice was given, which the operator takes up to a scan to notice. */
+  private async staysAdvised({ name }: Piece): Promise<boolean> {
+    for (const endS = this.nowS + SCAN_S; this.nowS < endS; await this.world.pass(2))
+      if (!(await this.look()).pieces.some((each) => each.name === name)) return false;
+    return true;
   }
 
   private run(line: string): Promise<Result> {
@@ -150,4 +156,9 @@ export class Person {
   private get nowS(): number {
     return this.world.time.nowMs / 1_000;
   }
+}
+
+/** A rescue that has begun may outlast the command, or need another step. */
+function isRefusal(name: string, { code, text }: Result): boolean {
+  return code !== 0 && !(name.includes('safekeepers rescue') && text.includes('to go on: rescue'));
 }

@@ -1,7 +1,7 @@
 import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { nameAll } from '../../../base/text.ts';
-import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.ts';
+import type { SafekeeperId } from '../../../domain/ids.ts';
 import { formatLsn } from '../../../domain/lsn.ts';
 import { summary } from '../../../domain/recovery/quorum-lost.ts';
 import { successorOf } from '../../../domain/rescue/branches.ts';
@@ -23,6 +23,8 @@ export function describeDisabled(observed: Observed): Obstacle {
   };
 }
 
+const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
+const NOT_NAMED = 'No replica is known to be usable, and spec.pageservers does not say where the pageserver is.';
 const BRANCH_POINT_LOST =
   'It branches off WAL that its ancestor has lost, so a compute on it would read rows of another history. Delete it in Neon, and create it again.';
 
@@ -40,22 +42,24 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
 export function describeRefusal(observed: Observed, input: RescueInput, refusal: RescueRefusal): Obstacle {
   const { cluster, timeline } = observed;
   const { pageserver } = input;
-  const refuse = (problem: string, how: Action | string) => ({
+  const refuse = (problem: string, action: Action) => ({
     refusal,
     problem,
-    command: typeof how === 'string' ? how : commandOf(how, addressOf(observed)),
+    command: commandOf(action, addressOf(observed)),
   });
   const branch = (why: string) =>
     refuse(
       `${why} Dump the data of a running compute, and go on in a branch, which retires this timeline.`,
-      branchCommand(observed, input),
+      createBranch(observed, input),
     );
   switch (refusal) {
     case 'PageserverNotNamed':
-      return refuse('No replica is known to be usable, and spec.pageservers does not say where the pageserver is.', {
-        kind: 'SetCluster',
-        spec: { pageservers: cluster.spec.storageController === undefined ? { urls: ['http://PAGESERVER:9898'] } : {} },
-      });
+      return cluster.spec.storageController === undefined
+        ? refuse(`${NOT_NAMED} Put its host in place of PAGESERVER.`, {
+            kind: 'SetCluster',
+            spec: { pageservers: { urls: [UNKNOWN_PAGESERVER] } },
+          })
+        : refuse(NOT_NAMED, { kind: 'SetCluster', spec: { pageservers: {} } });
     case 'PageserverUnreachable':
       return refuse(
         `The pageserver's position is unknown: ${pageserver.kind === 'Unknown' ? pageserver.problem : 'it does not respond'}. Do not restart a pageserver that runs.`,
@@ -64,7 +68,7 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
     case 'NotOnPageserver':
       return refuse(
         'The pageserver does not list this timeline. If it was not deleted, it is archived.',
-        curl(observed, 'PUT', `timeline/${timeline.timelineId}/archival_config`, { state: 'Unarchived' }),
+        toPageserver(observed, 'PUT', `timeline/${timeline.timelineId}/archival_config`, { state: 'Unarchived' }),
       );
     case 'TooFewSafekeepers':
       return refuse('No majority of its safekeepers runs. Start them, if need be on empty disks.', {
@@ -73,7 +77,10 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
     case 'ConfigurationUnknown':
       return refuse(
         'Its membership configuration is unknown, or is being changed. The storage controller has to name the members that it had.',
-        `curl ${cluster.spec.storageController?.url ?? 'http://STORAGE-CONTROLLER:1234'}/debug/v1/tenant/${timeline.tenantId}/timeline/${timeline.timelineId}/locate`,
+        {
+          kind: 'Get',
+          url: `${cluster.spec.storageController?.url ?? 'http://STORAGE-CONTROLLER:1234'}/debug/v1/tenant/${timeline.tenantId}/timeline/${timeline.timelineId}/locate`,
+        },
       );
     case 'WalBehindGap':
       return branch(
@@ -124,7 +131,7 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
       `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
       'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
       `${cluster.spec.source.kind === 'pods' ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
-    command: `mkdir -p quarantine && mv ${formatTenantTimelineId(timeline)} quarantine/${timeline.tenantId}_${timeline.timelineId}_$(date +%s)`,
+    command: commandOf({ kind: 'Quarantine', timeline }, addressOf(observed)),
   };
 }
 
@@ -221,21 +228,21 @@ function describePhase(rescue: Rescue): string {
   }
 }
 
-function branchCommand(observed: Observed, { pageserver }: RescueInput): string {
+function createBranch(observed: Observed, { pageserver }: RescueInput): Action {
   const { timelineId } = observed.timeline;
   const at = pageserver.kind === 'Position' ? formatLsn(pageserver.lowestLsn) : 'LSN';
   const id = pageserver.kind === 'Position' ? successorOf(observed.timeline, pageserver.lowestLsn) : 'NEW';
-  return curl(observed, 'POST', 'timeline', {
+  return toPageserver(observed, 'POST', 'timeline', {
     new_timeline_id: id,
     ancestor_timeline_id: timelineId,
     ancestor_start_lsn: at,
   });
 }
 
-function curl({ cluster, timeline }: Observed, method: string, path: string, body: object): string {
+function toPageserver({ cluster, timeline }: Observed, method: string, path: string, body: object): Action {
   const url =
     cluster.spec.storageController?.url ??
     cluster.pageservers?.directory.urlOf(timeline.tenantId) ??
-    'http://PAGESERVER:9898';
-  return `curl -X ${method} ${url.replace(/\/+$/, '')}/v1/tenant/${timeline.tenantId}/${path} -H 'content-type: application/json' -d '${JSON.stringify(body)}'`;
+    UNKNOWN_PAGESERVER;
+  return { kind: 'Send', method, body, url: `${url.replace(/\/+$/, '')}/v1/tenant/${timeline.tenantId}/${path}` };
 }

@@ -1,0 +1,24 @@
+import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
+import { nameSafekeepers } from './words.ts';
+
+// What a person has to allow before a rescue, in the same words for the status and for `rescue`.
+
+export const NO_QUARANTINE =
+  'No restore container can move the outdated replicas to quarantine. Give the pods restore, or allow their deletion.';
+
+export function describeAbsent({ status }: SafekeeperTimeline, ids: readonly number[]): string {
+  const isCorrupt = (id: number) =>
+    status?.replicas?.find(({ safekeeperId }) => safekeeperId === id)?.state === 'Corrupt';
+  const remedy = ids.every(isCorrupt)
+    ? 'The replica there cannot be loaded. Unless you can mend its files, say that it is gone.'
+    : 'Bring that disk back, or make sure that it never starts again, and say that it is gone.';
+  return `More may be on ${nameSafekeepers(ids)}. ${remedy}`;
+}
+
+/** The safekeeper whose pod the operator is restarting. Nobody is asked to give that one up. */
+export function restartedIn({ status }: SafekeeperCluster): number | undefined {
+  const { repair } = status?.protection ?? {};
+  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true)
+    ? repair.safekeeper
+    : undefined;
+}
