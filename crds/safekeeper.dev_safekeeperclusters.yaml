@@ -1584,6 +1584,10 @@ spec:
                             description: Why the operator does not replace it, other than that time.
                             maxLength: 2048
                             type: string
+                          isPlaceUnchecked:
+                            description: Set when the operator may not list nodes and volumes, so that only the command can tell whether a new disk
+                              has a place.
+                            type: boolean
                           newDiskAt:
                             description: When the operator replaces its volume, or has begun to. Absent without replaceVolumesAfter.
                             format: date-time

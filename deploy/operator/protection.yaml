@@ -68,6 +68,9 @@ rules:
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
+  - apiGroups: [""]
+    resources: [resourcequotas, limitranges]
+    verbs: [list]
 ---
 # Dry runs show whether the next pod would be admitted. A role of its own, so that it is never bound without the policy that
 # refuses real pods. That policy knows the role's holders by the second rule, which allows nothing: no object can have that name.

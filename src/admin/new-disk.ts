@@ -1,5 +1,5 @@
 import { annotations, CLUSTER_RESOURCE } from '../api/names.ts';
-import type { NewDisk } from '../api/outages.ts';
+import type { NewDisk, OrderedDisk } from '../api/outages.ts';
 import { parseClusterSpec } from '../api/parse.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { formatTimestamp } from '../base/clock.ts';
@@ -22,6 +22,7 @@ import { readView } from '../protection/pods/read-view.ts';
 import { findCluster } from './find.ts';
 import { requireOperator } from './require-operator.ts';
 import { confirm, type Session } from './session.ts';
+import { ordersUnderWay } from '../protection/pods/steering.ts';
 
 export interface NewDiskOptions {
   readonly cluster?: string;
@@ -50,23 +51,28 @@ export async function giveNewDisk(session: Session, id: number, flags: NewDiskOp
   if (disk.acceptsLoss === true && first.disk.acceptsLoss !== true)
     throw refused(`timelines need claim ${disk.claim} now, nothing was deleted`);
   if (flags.yes !== true) await requireOperator(session);
-  const store = (value: string | null) =>
+  const store = (order: OrderedDisk | undefined) =>
     client.mergePatch(
       CLUSTER_RESOURCE,
       facts.view,
-      { metadata: { annotations: { [annotations.newDisk]: value } } },
+      { metadata: { annotations: { [annotations.newDisk]: order === undefined ? null : JSON.stringify(order) } } },
       signal,
     );
-  await store(JSON.stringify(disk));
+  const others = ordersUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== id);
+  await store(orderOf([disk, ...others]));
   const last = await carryOut(session, disk, { cluster: facts.view.name });
   if (last.kind === 'Refuse') {
-    await store(null);
+    await store(orderOf(others));
     throw refused(`${last.why}. Claim ${disk.claim} was not deleted`);
   }
   if (last.kind === 'Done' || (last.kind === 'Await' && last.what === 'Successor')) return;
   const problem =
     last.kind === 'Hold' ? last.why : `claim ${disk.claim} is not replaced after ${STEPS_TIMEOUT_MS / 1_000} s`;
   throw new Failure('DeadlineExceeded', `${problem}: run the command again to go on`);
+}
+
+function orderOf([last, ...earlier]: readonly NewDisk[]): OrderedDisk | undefined {
+  return last === undefined || earlier.length === 0 ? last : { ...last, earlier };
 }
 
 async function decide(

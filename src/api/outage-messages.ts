@@ -17,6 +17,8 @@ const BACK = [
   'are ready, but the safekeepers have not started on their volumes since',
 ] as const;
 
+const FIND_PLACE = 'make sure that a node without a safekeeper can take the pod and a new volume';
+
 export interface OutageMessage extends Advice {
   readonly safekeepers: readonly number[];
 }
@@ -89,6 +91,7 @@ function adviceFor(group: Group): Advice {
   const held = heldBy === undefined ? '' : `${isOne ? 'Its volume is' : 'Their volumes are'} not replaced: ${heldBy}. `;
   const mend = state === 'Cordoned' ? `Uncordon ${theNodes}` : `Bring ${theNodes} back`;
   const back = held + (backSince === undefined ? mend : "Correct what the pod's events name");
+  const place = outage.isPlaceUnchecked === true ? `${FIND_PLACE}, and ` : '';
   switch (remedy) {
     case 'Wait':
       return {
@@ -108,12 +111,12 @@ function adviceFor(group: Group): Advice {
       };
     case 'NewDisk':
       return {
-        text: `${back}, or give the safekeeper a new disk`,
+        text: `${back}, or ${place}give the safekeeper a new disk`,
         action: { kind: 'Repair', safekeeper, newDisk: true },
       };
     case 'GiveUpDisk':
       return {
-        text: `${back}, which loses nothing. If you cannot, the newest commits may be lost: keep computes and pageservers running, and give up the disk of safekeeper ${safekeeper}`,
+        text: `${back}, which loses nothing. If you cannot, the newest commits may be lost: keep computes and pageservers running, ${place || 'and '}give up the disk of safekeeper ${safekeeper}`,
         action: { kind: 'GiveUpDisk', safekeeper },
       };
     case 'BringBack':

@@ -12,6 +12,9 @@ export type Place = z.output<typeof placeSchema>;
 /** The decision to replace a safekeeper's claim, with all that is needed to finish that. */
 export type NewDisk = z.output<typeof newDiskSchema>;
 
+/** What `repair --new-disk` has decided last, and before that for other safekeepers whose successors may still come. */
+export type OrderedDisk = z.output<typeof orderedDiskSchema>;
+
 export const RETAINED_VOLUMES_MAX = 20;
 export const EMPTY_CLAIM_LENGTH_MAX = 16_384;
 
@@ -35,6 +38,11 @@ export const outageSchema = z.object({
     .describe('When the operator replaces its volume, or has begun to. Absent without replaceVolumesAfter.')
     .optional(),
   heldBy: message().describe('Why the operator does not replace it, other than that time.').optional(),
+  isPlaceUnchecked: flag()
+    .describe(
+      'Set when the operator may not list nodes and volumes, so that only the command can tell whether a new disk has a place.',
+    )
+    .optional(),
   remedy: choice(['Wait', 'NewDisk', 'GiveUpDisk', 'TaintOutOfService', 'AddNode', 'RemoveFinalizer', 'BringBack'])
     .describe("What ends the outage. The cluster's message has the command.")
     .optional(),
@@ -68,10 +76,21 @@ export const newDiskSchema = z.object({
   isOver: flag().describe('Set when no step is left.').optional(),
 });
 
+const orderedDiskSchema = newDiskSchema.extend({
+  earlier: z.array(newDiskSchema).max(bounds.safekeeperCountMax).optional(),
+});
+
+/** The last one first. */
+export function ordersIn(ordered: OrderedDisk | undefined): NewDisk[] {
+  if (ordered === undefined) return [];
+  const { earlier = [], ...last } = ordered;
+  return [last, ...earlier];
+}
+
 /** Of the annotation. Undefined for anything that `repair` has not written. */
-export function parseNewDisk(text: string | undefined): NewDisk | undefined {
+export function parseNewDisk(text: string | undefined): OrderedDisk | undefined {
   try {
-    return text === undefined ? undefined : newDiskSchema.safeParse(parseJson(text)).data;
+    return text === undefined ? undefined : orderedDiskSchema.safeParse(parseJson(text)).data;
   } catch {
     return undefined;
   }

@@ -88,7 +88,13 @@ const reportSchema = z.object({
     .optional(),
   /** Why it has left `count` timelines incomplete, or has ended with an error. `timelines` has the ids of the first ones. */
   failure: z
-    .object({ reason: z.string(), message: message(), count: count(), timelines: z.array(z.string()) })
+    .object({
+      reason: z.string(),
+      message: message(),
+      wasSealed: z.boolean().optional(),
+      count: count(),
+      timelines: z.array(z.string()),
+    })
     .optional(),
   /** What it has tried beside its work. Absent when it knew no peer. */
   proof: z

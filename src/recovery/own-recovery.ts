@@ -223,11 +223,15 @@ export class OwnRecovery {
 
   /** Returns why it has failed, if so. */
   private async probe(probes: readonly Probe[], signal: AbortSignal): Promise<string | undefined> {
-    const { peers, timeline, clock } = this.options;
+    const { peers, timeline, clock, acceptedLoss } = this.options;
     const place = async ({ id, ...probe }: Probe) => {
       const peer = peers.get(id);
       assert(peer !== undefined, 'a witness is a peer');
-      const isHeard = await probeCompute(peer.client, timeline, probe, clock, signal);
+      const isHeard = await probeCompute(peer.client, timeline, probe, clock, signal).catch((error: unknown) => {
+        // A person has accepted that the compute may be dead.
+        if (acceptedLoss !== undefined) return false;
+        throw error;
+      });
       this.memory = rememberProbe(this.memory, id, isHeard, clock.monotonicMs());
     };
     const results = await Promise.allSettled(probes.map(place));

@@ -72,7 +72,8 @@ export class Debts {
       stopped ?? causes.find(({ reason }) => reason === REMOTE_WAL_UNREADABLE) ?? causes.find(isLasting) ?? causes[0];
     if (cause === undefined) return undefined;
     const affected = all.filter(({ refusal }) => stopped !== undefined || refusal === cause.reason);
-    return { ...cause, count: affected.length, timelines: affected.map(({ id }) => id.timelineId) };
+    const wasSealed = affected.some(({ own }) => own === 'Sealed') || undefined;
+    return { ...cause, wasSealed, count: affected.length, timelines: affected.map(({ id }) => id.timelineId) };
   }
 
   /** The last step before every start. Returns the timelines that are sealed now. */

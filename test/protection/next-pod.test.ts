@@ -5,7 +5,7 @@ import { plan } from '../../src/protection/plan.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
 import { discountAsker } from '../../src/protection/proofs/asker.ts';
 import { followRefusal, overruleByRealPods } from '../../src/protection/proofs/real-pods.ts';
-import { dryRunInjection } from '../../src/protection/proofs/dry-run.ts';
+import { dryRun, dryRunInjection } from '../../src/protection/proofs/dry-run.ts';
 import { findMissingReference } from '../../src/protection/proofs/references.ts';
 import { admit, ECHO } from '../../src/protection/webhook/admit.ts';
 import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
@@ -30,7 +30,14 @@ describe('a dry run', () => {
       return pod(1, restoring({}));
     };
     const running = pod(1, { container: { resources: { limits: { cpu: '700m', memory: '300Mi' } } } });
-    return (await dryRunInjection({ create } as never, pod(1), new AbortController().signal, [running])).kind;
+    return (
+      await dryRunInjection(
+        { create, list: async () => ({ items: [], metadata: {} }) } as never,
+        pod(1),
+        new AbortController().signal,
+        [running],
+      )
+    ).kind;
   }
   const refusal = (message: string) => new KubeApiError(403, 'Forbidden', message);
 
@@ -66,6 +73,29 @@ describe('a dry run', () => {
   ])('of %s, with %s used of a quota of %s, is %s', async (requested, used, limited, kind) => {
     const message = `exceeded quota: team, requested: ${requested}, used: ${used}, limited: ${limited}`;
     expect(await admission(message, kind === 'Admitted' ? ECHO : message)).toBe(kind);
+  });
+
+  const OTHER_CLASS = { matchExpressions: [{ scopeName: 'PriorityClass', operator: 'In', values: ['high'] }] };
+  test.each([
+    ['has room in place of the pod', 'count/pods', '3', '3', {}, 'Admitted'],
+    ['was lowered', 'count/pods', '3', '2', {}, 'PodRefused'],
+    ['counts other pods', 'count/pods', '3', '2', { scopeSelector: OTHER_CLASS }, 'Admitted'],
+    ['counts no pods', 'requests.storage', '3Gi', '2Gi', {}, 'Admitted'],
+    ['has room for a new default', 'requests.memory', '3Gi', '4Gi', {}, 'Admitted'],
+    ['has no room for it', 'requests.memory', '3584Mi', '4Gi', { scopes: ['NotBestEffort'] }, 'PodRefused'],
+  ])('beside a second quota that %s', async (_, resource, used, hard, spec, kind) => {
+    const objects: Record<string, object[]> = {
+      limitranges: [{ spec: { limits: [{ defaultRequest: { memory: '1Gi' } }] } }],
+      resourcequotas: [
+        { metadata: { name: 'first' }, status: { hard: { pods: '3' }, used: { pods: '3' } } },
+        { metadata: { name: 'second' }, spec, status: { hard: { [resource]: hard }, used: { [resource]: used } } },
+      ],
+    };
+    const client = {
+      create: () => Promise.reject(refusal('exceeded quota: first, requested: pods=1, used: pods=3, limited: pods=3')),
+      list: async ({ plural }: { plural: string }) => ({ items: objects[plural], metadata: {} }),
+    };
+    expect((await dryRun(client as never, pod(1), new AbortController().signal, [pod(1)])).kind).toBe(kind);
   });
 });
 

@@ -209,7 +209,8 @@ export class ClusterRuntime {
     const sealed = this.podOf(id)?.sealed;
     if (sealed === undefined || (sealed.count === sealed.timelines.length && !sealed.timelines.includes(timelineId)))
       return undefined;
-    return sealed.isManaged && this.spec.protection?.injectRestore === true ? 'Managed' : 'Unmanaged';
+    const restartsPod = this.spec.protection?.injectRestore === true && this.repairOutlooks.isManaged(id);
+    return sealed.isManaged && restartsPod ? 'Managed' : 'Unmanaged';
   }
 
   /** Whether its container has restarted, which runs no init container. */

@@ -21,6 +21,14 @@ export const NO_LOSSES: Losses = new Map();
 
 /** A refused pull has downloaded everything in vain, and only a person can change that disk. */
 export const UNLOADABLE_RETRY_MS = 60 * 60_000;
+/** A person lifts a seal without a restart, and only a pull shows that. */
+const SEAL_RETRY_MS = 45_000;
+
+/** Until when the directory counts as being in the way of a pull; undefined once that time has come. */
+export function nextPullAtMs({ unloadableUntilMs }: Loss, isSealed: boolean, nowMs: number): number | undefined {
+  if (unloadableUntilMs === undefined || unloadableUntilMs <= nowMs) return undefined;
+  return isSealed ? Math.min(unloadableUntilMs, nowMs + SEAL_RETRY_MS) : unloadableUntilMs;
+}
 
 const CLOCK_STEP_MS = 5_000;
 

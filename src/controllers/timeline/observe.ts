@@ -13,7 +13,7 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { readProcess } from '../access/connection/safekeeper-handle.ts';
 import { isNamedNowhere } from '../../recovery/access/ownership.ts';
 import { movesOf } from '../state/replacements.ts';
-import { type Loss, withCorrectedDate, reportedLoss } from '../state/losses.ts';
+import { type Loss, nextPullAtMs, withCorrectedDate, reportedLoss } from '../state/losses.ts';
 import type { Check } from '../state/schedule.ts';
 import { isReconcileRequested } from './decisions.ts';
 import { checkDisks } from './disk-checks.ts';
@@ -168,9 +168,10 @@ async function followLosses(
         ? await readProcess(cluster.safekeepers.get(id), signal)
         : cluster.inventory.views.get(id)?.process;
     const loss = withCorrectedDate(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
-    const isUnloadable = clock.monotonicMs() < (loss.unloadableUntilMs ?? Number.NEGATIVE_INFINITY);
-    losses.set(id, isUnloadable ? loss : { ...loss, unloadableUntilMs: undefined });
     const seal = cluster.sealOf(id, timeline);
+    const unloadableUntilMs = nextPullAtMs(loss, seal !== undefined, clock.monotonicMs());
+    const isUnloadable = unloadableUntilMs !== undefined;
+    losses.set(id, { ...loss, unloadableUntilMs });
     if (isUnloadable && seal !== 'Managed') observation.set(id, { ...reading, answer: { kind: 'NotLoaded' } });
     else if (seal !== undefined) observation.set(id, { ...reading, answer: { ...answer, seal } });
     else if (cluster.hasSkippedRestore(id) && record.memberFacts.holders.includes(id))

@@ -10,6 +10,8 @@ import { pendingDecisions } from './decisions.ts';
 import { mayBeUnreachable } from './migration.ts';
 import { begunMoves } from './replacement.ts';
 import { brakeOf, type Decision, type Observed, type ReconcileContext } from './steps.ts';
+import { isRestartInVain } from './repair-outcome.ts';
+import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 
 /** The second step of a reconcile. It reads and changes nothing. */
 export function plan(observed: Observed): Decision {
@@ -29,6 +31,7 @@ export function plan(observed: Observed): Decision {
     ingested: observed.ingested,
     decisions: pendingDecisions(observed),
     failed: tracking.failed,
+    futileRestarts: [...sealsOf(observed).keys()].filter((id) => isRestartInVain(observed, id)),
     fence: tracking.fence,
     donorTurn: donorTurn(timeline, tracking.failed?.count ?? 0),
     brake: brakeOf(observed),

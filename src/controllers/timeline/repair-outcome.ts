@@ -23,6 +23,19 @@ export function isRepairForbidden({ settings, cluster }: ReconcileContext, plann
   return [settings.fencing, cluster.spec.recovery.fencing].includes('Never') && interruptsCompute(planned);
 }
 
+/** Whether nobody may restart the pod, or a restart has left the seal in place and the operator's next one is not due. */
+export function isRestartInVain(context: ReconcileContext, id: SafekeeperId): boolean {
+  const { cluster, record, timeline, settings, clock } = context;
+  const { failure, obstacles, refusals } = cluster.repairOutlooks.of(id);
+  const restartsPod =
+    cluster.sealOf(id, timeline) === 'Managed' && settings.mode === 'Automatic' && obstacles.length === 0;
+  if (!cluster.repairOutlooks.isManaged(id) && refusals.length > 0) return true;
+  if (failure?.wasSealed !== true || isLasting(failure) || !covers(failure, [record.name.key])) return false;
+  return (
+    !restartsPod || Date.parse(lastRepair(context, id, { reason: 'ReplicaSealed' })?.until ?? '') > clock.wallTimeMs()
+  );
+}
+
 /**
  * The plan of a timeline with a bad replica advises a person, because it knows nothing of pods. This says instead whether the
  * operator restarts the pod, when, and what came of the last time.
@@ -105,7 +118,7 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
 function lastRepair(
   { cluster, record }: ReconcileContext,
   id: SafekeeperId,
-  { reason }: Trouble,
+  { reason }: Pick<Trouble, 'reason'>,
 ): RepairBackoff | undefined {
   const { backoff } = cluster.repairOutlooks.of(id);
   if (backoff === undefined || backoff.timelines.length === BAD_REPLICAS_MAX) return backoff;

@@ -42,6 +42,8 @@ export interface PlanInput {
   readonly policy: RecoveryPolicy;
   readonly decisions: Decisions;
   readonly failed: FailedAttempts | undefined;
+  /** Sealed members whose restart is not worth waiting for, as when `restore` cannot test the compute. */
+  readonly futileRestarts?: readonly SafekeeperId[];
   /** The last fence, if it is remembered. */
   readonly fence: Fence | undefined;
   /**

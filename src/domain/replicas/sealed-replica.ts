@@ -35,7 +35,7 @@ export function planSealed(input: PlanInput, { id }: Replica, acceptedLoss?: str
 
 /**
  * Pods that could not reach each other have both sealed their replicas. The restart of one lets commits go on, if its `restore`
- * finds the compute alive. One that has left a probe unanswered is not asked again.
+ * finds the compute alive. One that has left a probe unanswered is not asked again, and a person's decision needs no compute.
  */
 export function planSealedBesideSurvivor(
   input: PlanInput,
@@ -43,11 +43,9 @@ export function planSealedBesideSurvivor(
   replicas: readonly Replica[],
 ): Plan | undefined {
   const isSilent = replicas.some(({ status }) => status !== undefined && isProbed(status));
-  const [first] =
-    !isSilent && hasStreamingSurvivor(members, replicas)
-      ? replicas.flatMap((each) => planSealed(input, each) ?? [])
-      : [];
-  return first;
+  if (isSilent || input.decisions.forced !== undefined || !hasStreamingSurvivor(members, replicas)) return undefined;
+  const untried = replicas.filter(({ id }) => input.futileRestarts?.includes(id) !== true);
+  return untried.flatMap((each) => planSealed(input, each) ?? [])[0];
 }
 
 /** For a timeline that no member has. */

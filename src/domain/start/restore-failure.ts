@@ -2,6 +2,8 @@
 export interface RestoreFailure {
   readonly reason: string;
   readonly message: string;
+  /** Set if an earlier start had sealed some of them, so that this was not the first attempt. */
+  readonly wasSealed?: boolean | undefined;
   readonly count: number;
   /** Ids of the first timelines. */
   readonly timelines: readonly string[];

@@ -1,5 +1,5 @@
 import type { V1StorageClass } from '@kubernetes/client-node';
-import type { NewDisk, Outage } from '../../api/outages.ts';
+import { type NewDisk, ordersIn, type Outage } from '../../api/outages.ts';
 import { matchesSelector } from '../../api/pod-selection.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { type Claim, CLAIMS, CONFIG_MAPS } from '../../kube/core-objects.ts';
@@ -80,7 +80,7 @@ export function claimNameOf({ identities }: ClusterView, pod: Pod | undefined): 
 
 /** The last decision for the safekeeper, however old. */
 export function earlierDisk(view: ClusterView, id: number): NewDisk | undefined {
-  return [view.orderedDisk, view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
+  return [...ordersIn(view.orderedDisk), view.status.internal?.newDisk].find((each) => each?.safekeeper === id);
 }
 
 /** Since when the safekeeper's present pod could have started on a node that is back. NaN while the node is down. */

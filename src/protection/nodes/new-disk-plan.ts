@@ -6,7 +6,7 @@ import { isUnderWay, objectionTo, whyDiskStays } from '../disruptions/may-go.ts'
 import { type ClusterView, entryOf, idOf, isReplaced } from '../pods/cluster-view.ts';
 import { isUp, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import { hasTemplate, isReady, isTerminating, type Pod } from '../pods/pod.ts';
-import { isFitSuccessor, usesClaim } from '../pods/steering.ts';
+import { disksUnderWay, isFitSuccessor, usesClaim } from '../pods/steering.ts';
 import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
 import { homeOf, isHomeGivenUp, placeSuccessor } from './placement.ts';
 import { MOUNT_TIMEOUT_MS } from './unmounted.ts';
@@ -65,7 +65,7 @@ function decide(facts: DiskFacts): DiskStep {
   const [pod] = podsOf(view, id);
   if (pod === undefined) return refuse(`no pod is known to be safekeeper ${id}`);
   if (claim === undefined) return refuse(`the data of pod ${pod.metadata.name} is on no PersistentVolumeClaim`);
-  const why = whyNotOurs(facts, claim) ?? whyAlive(facts) ?? whyNeeded(facts) ?? whyNotAlone(facts);
+  const why = whyNotOurs(facts, claim) ?? whyAlive(facts) ?? whyNeeded(facts) ?? whyNotYet(facts) ?? whyNotAlone(facts);
   if (why !== undefined) return refuse(why);
   const placement = placeSuccessor(facts, claim);
   if (!placement.ok) return refuse(placement.error.why);
@@ -110,6 +110,17 @@ function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Cl
     usesClaim(other, name),
   );
   return sharing === undefined ? undefined : `pod ${sharing.metadata.name} uses claim ${name}, too`;
+}
+
+/** A successor is kept off the nodes that its peers have when it is created. */
+function whyNotYet(facts: DiskFacts): string | undefined {
+  const others = disksUnderWay(facts.view, facts.nowMs).filter(({ safekeeper }) => safekeeper !== facts.id);
+  const [waiting] = others.flatMap((disk) =>
+    usersOf(facts, disk).filter((pod) => !isScheduled(pod) && isFitSuccessor(pod, disk)),
+  );
+  return waiting === undefined
+    ? undefined
+    : `pod ${waiting.metadata.name} has no node for its new disk yet, and both could get the same`;
 }
 
 /** Whether the disk is dispensable, and can be refilled. Asked again before each deletion. */

@@ -22,7 +22,7 @@ export interface OutageFacts {
   readonly surroundings: Surroundings | undefined;
 }
 
-type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt'>;
+type Verdict = Pick<Outage, 'remedy' | 'heldBy' | 'newDiskAt' | 'isPlaceUnchecked'>;
 
 /** A pod is scheduled within this time, and a compute finds a safekeeper that is back. */
 const SETTLING_MS = 60_000;
@@ -61,7 +61,10 @@ function judgeCommand(view: Evidence, facts: OutageFacts, mayGiveUp: boolean): V
   const need = whyIndispensable(view, facts.outage.safekeeper);
   const refusal = need !== undefined && !mayGiveUp ? need : otherRefusal(view, facts);
   if (refusal !== undefined) return { remedy: 'BringBack', heldBy: cut(refusal) };
-  return need === undefined ? { remedy: 'NewDisk' } : { remedy: 'GiveUpDisk', heldBy: cut(need) };
+  const isPlaceUnchecked = facts.surroundings === undefined || facts.disk === undefined || undefined;
+  return need === undefined
+    ? { remedy: 'NewDisk', isPlaceUnchecked }
+    : { remedy: 'GiveUpDisk', heldBy: cut(need), isPlaceUnchecked };
 }
 
 /** Why the command would refuse, even with `--accept-loss`. */
@@ -85,7 +88,7 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const { conditions, timelines, missing } = view.status;
   const isStuck = (id: number) => {
     const [facts, [pod]] = [all.find(({ outage }) => outage.safekeeper === id), podsOf(view, id)];
-    // The next decision would take the place of this one, which has yet to steer its pod.
+    // Its successor may yet start, and end the deadlock.
     if (Math.abs(view.nowMs - Date.parse(earlierDisk(view, id)?.decidedAt ?? '')) < SETTLING_MS) return false;
     if (pod === undefined) return facts === undefined || isLasting(view, facts.outage);
     if (facts !== undefined) return isLasting(view, facts.outage) && !hasEmptyClaim(view, facts) && !canMove(facts);

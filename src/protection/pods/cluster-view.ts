@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { toSafekeeperId } from '../../api/fields.ts';
-import type { NewDisk } from '../../api/outages.ts';
+import type { OrderedDisk } from '../../api/outages.ts';
 import { type Identity, podMarks, type Withheld } from '../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { identify } from './identities.ts';
@@ -19,7 +19,7 @@ export interface ClusterView {
   readonly identities: readonly Identity[];
   readonly pods: readonly Pod[];
   /** What `repair --new-disk` has decided last, however long ago. */
-  readonly orderedDisk?: NewDisk | undefined;
+  readonly orderedDisk?: OrderedDisk | undefined;
 }
 
 const knownIds = new WeakMap<ClusterView, Map<Pod, number | undefined>>();

@@ -1,4 +1,4 @@
-import type { NewDisk } from '../../api/outages.ts';
+import { type NewDisk, ordersIn } from '../../api/outages.ts';
 import type { LabelSelector } from '../../api/pod-selection.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -14,18 +14,23 @@ const ORDER_LIFETIME_MS = 10 * 60_000;
 const ONE_A_NODE = { topologyKey: HOSTNAME, whenUnsatisfiable: 'DoNotSchedule', maxSkew: 1, minDomains: 100_000 };
 
 /** The decisions of the operator and of a person that still have steps left, or may. */
-export function disksUnderWay({ status, orderedDisk: order }: ClusterView, nowMs: number): NewDisk[] {
-  const isRecent = Math.abs(nowMs - Date.parse(order?.decidedAt ?? '')) < ORDER_LIFETIME_MS;
-  const isAwaited = status.protection?.outages?.some(
-    ({ safekeeper, since, remedy }) =>
-      safekeeper === order?.safekeeper && since <= order.decidedAt && (remedy === 'Wait' || remedy === 'AddNode'),
+export function disksUnderWay(view: ClusterView, nowMs: number): NewDisk[] {
+  const own = view.status.internal?.newDisk;
+  const isOverruled = ordersIn(view.orderedDisk).some(
+    ({ safekeeper, decidedAt }) => safekeeper === own?.safekeeper && decidedAt >= own.decidedAt,
   );
-  const own = status.internal?.newDisk;
-  const isOverruled = own?.safekeeper === order?.safekeeper && (order?.decidedAt ?? '') >= (own?.decidedAt ?? '');
-  return [
-    isRecent || isAwaited === true ? order : undefined,
-    isOverruled || own?.isOver === true ? undefined : own,
-  ].flatMap((each) => each ?? []);
+  return [...ordersUnderWay(view, nowMs), ...(own === undefined || isOverruled || own.isOver === true ? [] : [own])];
+}
+
+export function ordersUnderWay({ status, orderedDisk }: ClusterView, nowMs: number): NewDisk[] {
+  const isAwaited = (order: NewDisk) =>
+    status.protection?.outages?.some(
+      ({ safekeeper, since, remedy }) =>
+        safekeeper === order.safekeeper && since <= order.decidedAt && (remedy === 'Wait' || remedy === 'AddNode'),
+    ) === true;
+  return ordersIn(orderedDisk).filter(
+    (order) => Math.abs(nowMs - Date.parse(order.decidedAt)) < ORDER_LIFETIME_MS || isAwaited(order),
+  );
 }
 
 export function usesClaim({ spec }: Pod, name: string): boolean {

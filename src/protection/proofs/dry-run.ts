@@ -5,7 +5,7 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { findRestore } from '../pods/layout.ts';
 import { type Pod, PODS } from '../pods/pod.ts';
 import { type DryRunOrder, ECHO } from '../webhook/admit.ts';
-import { fitsInPlaceOf } from './quota.ts';
+import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 
 /** What the API server would make of a pod. */
 export type Admission =
@@ -21,7 +21,7 @@ export type Admission =
     }
   | { readonly kind: 'Unknown'; readonly message: string; readonly isForbidden: boolean };
 
-type Client = Pick<KubeClient, 'create'>;
+type Client = Pick<KubeClient, 'create' | 'list'>;
 
 const NAME_LENGTH_MAX = 63;
 const SUFFIX = '-dry-run';
@@ -51,13 +51,29 @@ export async function dryRun(
     if (!(error instanceof Failure)) throw error;
     const message = describeError(error).replace(/^POST \S+: /, '');
     if (replaced.length > 0 && replaced.every((each) => fitsInPlaceOf(message, pod, each)))
-      return { kind: 'Admitted', pod: undefined };
+      return await askOtherQuotas(client, pod, replaced, signal);
     if (/failed calling webhook "[^"]*\.safekeeper\.dev"/.test(message)) return { kind: 'NotInjected' };
     const isForbidden = message.includes('cannot create resource "pods"');
     const isRefusal = error instanceof KubeApiError && [400, 403, 422].includes(error.code) && !isForbidden;
     return isRefusal || message.includes('failed calling webhook')
       ? { kind: 'PodRefused', message }
       : { kind: 'Unknown', message, isForbidden };
+  }
+}
+
+async function askOtherQuotas(
+  client: Client,
+  pod: Pod,
+  replaced: readonly Pod[],
+  signal: AbortSignal,
+): Promise<Admission> {
+  try {
+    const message = await findFullQuota(client, pod, replaced, signal);
+    return message === undefined ? { kind: 'Admitted', pod: undefined } : { kind: 'PodRefused', message };
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!(error instanceof Failure)) throw error;
+    return { kind: 'Unknown', message: describeError(error), isForbidden: false };
   }
 }
 

@@ -1,5 +1,82 @@
+import type { V1LimitRange, V1ResourceQuota } from '@kubernetes/client-node';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { BuiltIn, ResourceType } from '../../kube/object.ts';
+import { listIfPossible } from '../api-calls.ts';
 import type { Container, Pod } from '../pods/pod.ts';
 import { amountOf } from '../pods/scheduling.ts';
+
+type Quota = BuiltIn<V1ResourceQuota>;
+type Amounts = Readonly<Record<string, string>>;
+/** The client library's type has `_default` for `default`. */
+type LimitRange = Omit<BuiltIn<V1LimitRange>, 'spec'> & {
+  readonly spec?: { readonly limits: ReadonlyArray<{ readonly default?: Amounts; readonly defaultRequest?: Amounts }> };
+};
+
+const CORE = { group: '', version: 'v1', namespaced: true };
+const QUOTAS: ResourceType<Quota> = { ...CORE, plural: 'resourcequotas', kind: 'ResourceQuota' };
+const LIMIT_RANGES: ResourceType<LimitRange> = { ...CORE, plural: 'limitranges', kind: 'LimitRange' };
+
+/**
+ * A refusal names only the first quota that is full. This finds any that has no room for `next` in place of each of `replaced`,
+ * if quotas may be listed.
+ */
+export async function findFullQuota(
+  client: Pick<KubeClient, 'list'>,
+  next: Pod,
+  replaced: readonly Pod[],
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { namespace } = next.metadata;
+  const quotas = (await listIfPossible(client, QUOTAS, namespace, signal)) ?? [];
+  if (quotas.length < 2) return undefined;
+  const sized = withDefaults(next, (await listIfPossible(client, LIMIT_RANGES, namespace, signal)) ?? []);
+  return quotas.flatMap((quota) => replaced.flatMap((pod) => describeExcess(quota, sized, pod)))[0];
+}
+
+/** In the words of the API server. */
+function describeExcess(quota: Quota, next: Pod, pod: Pod): string[] {
+  const { hard = {}, used = {} } = quota.status ?? {};
+  const { priorityClassName = '' } = pod.spec;
+  const share = (each: Pod, resource: string) => (counts(quota, each, priorityClassName) ? usageOf(each, resource) : 0);
+  return Object.entries(hard).flatMap(([resource, limit]) => {
+    const [requested, usage = '0'] = [share(next, resource), used[resource]];
+    return requested === 0 || isWithin(amountOf(usage) - share(pod, resource) + requested, amountOf(limit))
+      ? []
+      : `exceeded quota: ${quota.metadata.name}, requested: ${resource}=${requested}, used: ${resource}=${usage}, limited: ${resource}=${limit}`;
+  });
+}
+
+/** Whether the pod is in the quota's scopes. The scopes for deadlines, claims and affinity to other namespaces have no safekeeper. */
+function counts({ spec }: Quota, pod: Pod, priorityClass: string): boolean {
+  const named = (spec?.scopes ?? []).map((scopeName) => ({ scopeName, operator: 'Exists', values: [] as string[] }));
+  const isBestEffort = ['cpu', 'memory'].every((resource) => usageOf(pod, resource) === 0);
+  return [...named, ...(spec?.scopeSelector?.matchExpressions ?? [])].every(({ scopeName, operator, values = [] }) => {
+    if (scopeName !== 'PriorityClass')
+      return ['NotTerminating', isBestEffort ? 'BestEffort' : 'NotBestEffort'].includes(scopeName);
+    const isNamed = operator.endsWith('In') ? values.includes(priorityClass) : priorityClass !== '';
+    return isNamed === (operator === 'In' || operator === 'Exists');
+  });
+}
+
+/** A container's own limit is its request, too, unless it names one. */
+function withDefaults(pod: Pod, ranges: readonly LimitRange[]): Pod {
+  const items = ranges.flatMap(({ spec }) => spec?.limits ?? []);
+  const defaults = (field: 'default' | 'defaultRequest') =>
+    Object.fromEntries(items.flatMap((item) => Object.entries(item[field] ?? {})));
+  const fill = ({ resources: { limits, requests } = {}, ...container }: Container): Container => ({
+    ...container,
+    resources: {
+      limits: { ...defaults('default'), ...limits },
+      requests: { ...defaults('defaultRequest'), ...limits, ...requests },
+    },
+  });
+  const { containers, initContainers = [] } = pod.spec;
+  return { ...pod, spec: { ...pod.spec, containers: containers.map(fill), initContainers: initContainers.map(fill) } };
+}
+
+function isWithin(total: number, limit: number): boolean {
+  return Math.round(1_000 * (total - limit)) <= 0;
+}
 
 /** Whether the quota that has refused `next` beside `pod` would admit it in place of `pod`. A refusal in another form says no. */
 export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
@@ -11,7 +88,7 @@ export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
   if (priorityClassName !== pod.spec.priorityClassName) return false;
   return [...limited].every(([resource, limit]) => {
     const total = (used.get(resource) ?? NaN) - usageOf(pod, resource) + (requested.get(resource) ?? NaN);
-    return Math.round(1_000 * (total - limit)) <= 0;
+    return isWithin(total, limit);
   });
 }
 

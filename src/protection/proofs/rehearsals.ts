@@ -31,7 +31,7 @@ export interface Rehearsal {
 }
 
 export interface RehearsalsOptions extends AskerOptions, WakeUps {
-  readonly client: Pick<KubeClient, 'create' | 'get'>;
+  readonly client: Pick<KubeClient, 'create' | 'get' | 'list'>;
   readonly stop: AbortSignal;
 }
 

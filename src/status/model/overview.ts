@@ -44,7 +44,7 @@ export function overviewOf(clusters: WorstOf<SafekeeperCluster>, timelines: Wors
  * given up is left to its cluster, if that is shown.
  */
 export function isAllRedundant({ clusters, clusterCounts, groups, notices = [] }: Overview): boolean {
-  const keys = new Set(clusters.map(keyOf));
+  const keys = new Set<string>(clusters.map(keyOf));
   return (
     !notices.some(isAbsent) &&
     clusterCounts.Redundant === totalOf(clusterCounts) &&

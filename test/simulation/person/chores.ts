@@ -5,6 +5,7 @@ import type { Timeline } from '../neon/timeline.ts';
 import { updateComputeLists } from '../steps/members.ts';
 import { bringBack } from '../steps/outages.ts';
 import type { World } from '../world.ts';
+import { PAGESERVER_URL } from '../neon/pageserver.ts';
 
 /** What a sentence is about. */
 export interface Subject {
@@ -29,6 +30,7 @@ const forEach = (
 ): Pick<Chore, 'perform'> => ({
   perform: (world, { safekeepers, timeline }) => safekeepers.forEach((each) => perform(world, each, timeline!)),
 });
+const addNode = ({ nodes, time }: World) => nodes!.add(`added-${Math.floor(time.nowMs)}`);
 const ordinalIn = (lead: string) => Number(lead.split('-').at(-1));
 const hasTimeline: NonNullable<Chore['applies']> = (_world, { timeline }) => timeline !== undefined;
 
@@ -38,7 +40,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     ...forEach((world, each) => world.deletePod(each)),
   },
   'adds the safekeeper again': {
-    words: /[Aa]dd it again/,
+    words: /[Aa]dd it (again|to the cluster)/,
     applies: ({ unlisted }, { safekeepers }) => safekeepers.some(({ id }) => unlisted.has(id)),
     ...forEach((world, each) => (world.setListed(each, true), world.retired.has(each.id) || bringBack(world, each))),
   },
@@ -138,7 +140,18 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     perform: (world, { timeline }) =>
       world.resources.annotate(timeline!, annotations.rescue, `${rescueOf(world, timeline!)?.id} retire`),
   },
-  'adds a node': { words: /Add a node/, perform: ({ nodes, time }) => nodes!.add(`added-${Math.floor(time.nowMs)}`) },
+  'adds a node': { words: /Add a node/, perform: addNode },
+  'provides a free node': {
+    words: /make sure that a node without a safekeeper can take the pod/,
+    applies: ({ nodes, inService }) =>
+      nodes!.names.every((node) => inService.some((each) => nodes!.hostOf(each) === node)),
+    perform: addNode,
+  },
+  'names the pageserver': {
+    words: /Put its host in place of PAGESERVER/,
+    applies: ({ pageserver }) => pageserver !== undefined,
+    perform: ({ resources }) => resources.edit({ pageservers: { urls: [PAGESERVER_URL] } }),
+  },
   'name a pageserver': {
     words: /spec.pageservers does not say where the pageserver is/,
     applies: ({ pageserver }) => !pageserver,

@@ -26,6 +26,8 @@ const TYPING_MS = 2_000;
 /** A person's terminal, with the real `kubectl safekeepers`. Its own network leaves the world's random numbers alone. */
 export class Terminal {
   readonly client: KubeClient;
+  /** While a command runs. */
+  isBusy = false;
   private readonly world: World;
   private readonly connection: Connection;
 
@@ -58,7 +60,9 @@ export class Terminal {
     });
     using _connection = useConnection(this.connection);
     using _process = replaceInProcess({ stdin: input, stdout: output, stderr: output, env: {} });
+    this.isBusy = true;
     const code = await runKubectlPlugin(argv);
+    this.isBusy = false;
     process.exitCode = undefined;
     return { code, text };
   }

@@ -10,7 +10,6 @@ import type { Rescue, RescueStep, RescueWait } from '../../../domain/rescue/resc
 import type { Observed } from '../steps.ts';
 import { type Action, commandOf } from '../../../domain/advice.ts';
 import { addressOf, setRecovery } from '../advise.ts';
-import { sealsOf } from '../../../domain/replicas/sealed-replica.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
 
 /** What a person has to do. */
@@ -119,11 +118,11 @@ export function describeRetirement({ refusal }: RescueEntry): string {
 
 export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle {
   const { timeline, cluster } = observed;
-  const pod = sealsOf(observed).has(id) ? cluster.podOf(id) : undefined;
+  const pod = cluster.sealOf(id, timeline) === undefined ? undefined : cluster.podOf(id);
   const lifting = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
   if (lifting !== undefined)
     return {
-      problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on.`,
+      problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on within a minute.`,
       command: commandOf(lifting, addressOf(observed)),
     };
   return {

@@ -1,0 +1,91 @@
+import { expect, test } from 'vitest';
+import { isHealthy, rescueOf } from './checks/truth.ts';
+import { json, type Request } from './machine/network.ts';
+import type { Person } from './person/person.ts';
+import { scenario } from './play.ts';
+import type { Setup } from './setup.ts';
+import type { World } from './world.ts';
+
+// Troubles that random histories lack. The referee judges each piece of advice.
+
+/** After `script` the person has to reach "Safe". Returns the world as it is then. */
+async function attend(setup: Partial<Setup>, script: (world: World, person: Person) => Promise<void>): Promise<World> {
+  let [end, isSafe]: [World | undefined, boolean] = [undefined, false];
+  await scenario(
+    { isProtected: true, source: 'Pods', busy: 1, ...setup },
+    async (world, referee, person) => {
+      await world.pass(70);
+      await script(world, person);
+      isSafe = await person.attend(() => referee.findings.failures.size > 0);
+      isSafe &&= world.neon.liveTimelines.every((each) => isHealthy(world, each));
+      end = world;
+    },
+    process.env['TRACE'] ? console.log : undefined,
+  );
+  expect(isSafe, end!.resources.describe()).toBe(true);
+  return end!;
+}
+
+function forbid({ network }: World, isForbidden: (request: Request) => boolean): void {
+  const { proxyOf } = network;
+  network.proxyOf = (origin) => ({
+    serve: async (request, server) =>
+      isForbidden(request)
+        ? json({ reason: 'Forbidden' }, 403)
+        : await (proxyOf(origin)?.serve(request, server) ?? server(request)),
+  });
+}
+
+async function loseDisks(world: World, ...ids: number[]): Promise<void> {
+  for (const id of ids) world.wipe(world.neon.safekeeper(id));
+  await world.pass(40);
+}
+
+test.each(['Automatic', 'Propose'])('%s: a compute that restore cannot test leads to a rescue', async (mode) => {
+  const end = await attend({}, async (world) => {
+    world.resources.edit({ recovery: { mode } });
+    forbid(world, ({ method, body }) => method === 'PATCH' && body?.includes('peer_horizon_lsn') === true);
+    world.neon.killComputeSilently(world.neon.timelines[0]!);
+    await loseDisks(world, 2, 3);
+  });
+  // The dead compute's connection times out after ten minutes, which ends the doubt, too.
+  expect(end.time.nowMs).toBeLessThan(600_000);
+  expect(rescueOf(end, end.neon.timelines[0]!)).toMatchObject({ phase: 'Done', survivor: 1 });
+});
+
+test('a survivor is copied to pods without volumes', async () => {
+  const end = await attend({ volume: 'EmptyDir', busy: 0 }, (world) => loseDisks(world, 2, 3));
+  expect(rescueOf(end, end.neon.timelines[0]!)).toMatchObject({ phase: 'Done', survivor: 1 });
+});
+
+test('all disks are lost before anybody has named the pageserver', async () => {
+  const end = await attend({ pageserver: true }, async (world) => {
+    world.resources.edit({ pageservers: null });
+    await world.pass(10);
+    await loseDisks(world, 1, 2, 3);
+  });
+  expect(end.neon.timelines[0]!.hasLostCommits).toBe(false);
+});
+
+test('an operator that may not list nodes asks for a free one first', async () => {
+  const end = await attend({ nodes: 'Parallel' }, async (world, person) => {
+    for (const node of ['spare-1', 'spare-2', 'spare-3']) world.nodes!.deleteObject(node);
+    forbid(world, ({ path }) => path === '/api/v1/nodes' && !person.terminal.isBusy);
+    world.nodes!.scrap('node-3');
+    await world.pass(100);
+  });
+  expect(end.nodes!.hostOf(end.neon.safekeeper(3))).toMatch(/^added/);
+});
+
+test.each(['OrderedReady', 'Parallel'] as const)('%s: two disks are given up against the order', async (nodes) => {
+  const end = await attend({ nodes, pageserver: true }, async (world, { terminal }) => {
+    for (const node of ['node-1', 'node-2']) world.nodes!.scrap(node);
+    await world.pass(150);
+    for (const id of ['2', '1']) {
+      const { code, text } = await terminal.runPlugin(['repair', id, '--new-disk', '--accept-loss', '-n', 'neon']);
+      expect(code, text).toBe(0);
+      await world.pass(3);
+    }
+  });
+  expect(new Set(end.inService.map((each) => end.nodes!.hostOf(each))).size).toBe(3);
+});
