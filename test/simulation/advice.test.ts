@@ -49,7 +49,7 @@ test.each(['Automatic', 'Propose'])('%s: a compute that restore cannot test lead
     await loseDisks(world, 2, 3);
   });
   // The dead compute's connection times out after ten minutes, which ends the doubt, too.
-  expect(end.time.nowMs).toBeLessThan(600_000);
+  expect(new Date(rescueOf(end, end.neon.timelines[0]!)!.since!).getUTCMinutes()).toBeLessThan(10);
   expect(rescueOf(end, end.neon.timelines[0]!)).toMatchObject({ phase: 'Done', survivor: 1 });
 });
 

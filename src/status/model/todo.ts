@@ -76,19 +76,20 @@ function rescueSteps({ cluster, groups }: ClusterFacts, context: ViewContext): N
   if (lost[0] === undefined) return [];
   const who = lost.length === 1 ? nameOfGroup(lost[0]) : countOf(sizeOf(lost), 'timeline');
   const keep = `Do not stop a compute, and do not let a pageserver crash. Bring back the lost disks of ${who}`;
-  const first = lost.some(({ example }) => isRescuable(example))
-    ? { text: `${keep}, or go on from what is left.`, command: commandFor(cluster, { kind: 'Rescue' }, context) }
-    : { text: `${keep}, if you can.` };
   const obstacles = lost.flatMap((group) => obstaclesOf(group, context).map((note) => ({ ...note, group })));
+  const kind = lost.some(({ example }) => isRescuable(example)) ? 'Rescue' : 'ShowRescue';
+  const first =
+    kind === 'Rescue' || obstacles.length === 0
+      ? { text: `${keep}, or go on from what is left.`, command: commandFor(cluster, { kind }, context) }
+      : { text: `${keep}, if you can.` };
   return [{ ...first, group: lost[0] }, ...distinct(obstacles)];
 }
 
 /** Without a plan, and while a survivor is copied, the timeline's own advice says what is in the way. */
 function obstaclesOf(group: TimelineGroup, context: ViewContext): Note[] {
   const { phase, problem } = group.example.status?.rescue ?? {};
-  return phase === 'Planned' || problem !== undefined
-    ? obstacleToRescue(group.example, context)
-    : [stepOf(group, context)];
+  if (phase === 'Planned' || problem !== undefined) return obstacleToRescue(group.example, context);
+  return ['QuorumLost', 'AllReplicasLost'].includes(group.reason) ? [] : [stepOf(group, context)];
 }
 
 /** Plans that give up a member or delete replicas. A member that is starting, or has only just gone, is worth the wait. */
