@@ -2,7 +2,7 @@ import { compareLogEnds } from '../log-position.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { relate } from '../replicas/history.ts';
-import { isWitness, type Replica } from '../replicas/replica-state.ts';
+import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { isUnheard, REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
 import { enter, type Rescue, type RescueStep } from './rescue.ts';
 
@@ -27,7 +27,8 @@ export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
   const survivor = survivorOf(input, rescue);
   const present = replicas.filter(({ id }) => !rescue.absent.includes(id));
   if (present.every(isWitness)) return enter(input, rescue, 'Done');
-  if (hasWitnessBound(members, witnessesOf(replicas))) return clearGivenUp(input, present) ?? { kind: 'Copy' };
+  if (hasWitnessBound(members, witnessesOf(replicas)))
+    return clearBarredRival(input, present) ?? clearGivenUp(input, present) ?? { kind: 'Copy' };
   if (survivor === undefined || !(isWitness(survivor) || isUnheard(survivor))) return enter(input, rescue, 'Abandoned');
   const silent = [survivor, ...present].find(isUnheard);
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
@@ -38,6 +39,15 @@ export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
   if (unmovedForMs(memory, bad.id, nowMs) < REFILL_STALL_MS && bad.status !== undefined)
     return { kind: 'Wait', on: 'Refill', id: bad.id };
   return remove(input, bad);
+}
+
+/** Only its later generation keeps such a replica out of the witnesses' elections, and the ordinary plan would send them that. */
+function clearBarredRival(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
+  const isRivalOf = (replica: Replica, witness: Witness) =>
+    outranks(input, replica, witness) &&
+    (replica.status?.membership.generation ?? 0) > witness.status.membership.generation;
+  const rival = present.find((replica) => witnessesOf(present).some((witness) => isRivalOf(replica, witness)));
+  return rival === undefined ? undefined : remove(input, rival);
 }
 
 /** A `restore` that is run by hand knows of no decision, so it repairs nothing while a peer has the history that was given up. */
