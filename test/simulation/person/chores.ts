@@ -104,6 +104,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
     perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
   },
+  'stops the compute': {
+    words: /save its rows with pg_dump, and stop it/,
+    applies: (_world, { timeline }) => timeline?.compute !== undefined,
+    perform: (_world, { timeline }) => (timeline!.compute = undefined),
+  },
   'creates the pods again': {
     words: /Create them again, one at a time/,
     async perform(world) {

@@ -184,6 +184,42 @@ describe('what should I do', () => {
     expect(ask('todo', having(many(2, 'pulling', pullingStatus())))).toBe('green Nothing:');
   });
 
+  test.each([
+    ['can be decided', { decision: 'a' }, /rescue -n neon$/],
+    [
+      'gives a member up',
+      { decision: 'a', absent: [3] },
+      /--dry-run .*never starts again.* rescue skc\/main -n neon --gone 3$/,
+    ],
+    ['deletes replicas', { decision: 'a', deletes: [2] }, /--dry-run .* rescue skc\/main -n neon --delete-outdated$/],
+    [
+      'is refused',
+      { problem: 'Cordoned.', command: 'kubectl uncordon a' },
+      /if you can\. A rescue cannot.* uncordon a$/,
+    ],
+  ])('for a rescue that %s', (_, plan, steps) => {
+    const positions = { lsn: '0/1', committedLsn: '0/1', walLostBytes: 0 };
+    const rescue = {
+      id: 'a',
+      phase: 'Planned' as const,
+      hasCompute: false,
+      absent: [],
+      deletes: [],
+      ...positions,
+      ...plan,
+    };
+    expect(ask('todo', having(many(2, 'gone', { ...quorumLostStatus(), rescue })))).toMatch(steps);
+  });
+
+  test.each(['Retired', 'TimelineDeleted'])('a timeline that is %s is left to its cluster', (reason) => {
+    const scene = having(
+      many(1, 'old', { conditions: conditions({ Ready: ['False', reason], Stalled: ['True', reason] }) }),
+    );
+    const { overview } = dataOf(scene);
+    expect(ask('todo', scene)).toMatch(/^yellow 1 step/);
+    expect([overview, { ...overview, clusters: [] }].map(isAllRedundant)).toEqual([true, false]);
+  });
+
   test('one command approves many, and none gives up WAL', () => {
     const text = ask('todo', having([...many(9, 'a', proposedStatus()), ...many(1, 'gone', quorumLostStatus())]));
     expect(text).toMatch(/rescue -n neon .* approve -l safekeeper.dev\/cluster=main -n neon$/);

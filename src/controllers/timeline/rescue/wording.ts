@@ -11,6 +11,7 @@ import type { Observed } from '../steps.ts';
 import { type Action, commandOf } from '../../../domain/advice.ts';
 import { addressOf, setRecovery } from '../advise.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
+import { hasWal } from '../../../domain/replicas/history.ts';
 
 /** What a person has to do. */
 export type Obstacle = Pick<RescueEntry, 'refusal' | 'command'> & { readonly problem: string };
@@ -22,6 +23,8 @@ export function describeDisabled(observed: Observed): Obstacle {
   };
 }
 
+const STOP_COMPUTE =
+  'A compute that sends no WAL would create the replica again before its copy. If one runs, save its rows with pg_dump, and stop it after all.';
 const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
 const NOT_NAMED = 'No replica is known to be usable, and spec.pageservers does not say where the pageserver is.';
 const BRANCH_POINT_LOST =
@@ -125,8 +128,11 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
       problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on within a minute.`,
       command: commandOf(lifting, addressOf(observed)),
     };
+  const answer = observed.observation.get(id)?.answer;
+  const isRecreated = observed.rescue?.phase === 'Copying' && answer?.kind === 'Status' && !hasWal(answer.status);
   return {
     problem:
+      (isRecreated ? `${STOP_COMPUTE} ` : '') +
       `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
       'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
       `${cluster.spec.source.kind === 'pods' ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
