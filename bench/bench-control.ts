@@ -11,6 +11,7 @@ import { benchScreen } from './control/screen.ts';
 import { benchStart } from './control/start.ts';
 import { timelineIdAt } from './control/timeline-ids.ts';
 import { readScale } from './scale.ts';
+import { runBenchmark } from './against.ts';
 
 /**
  * Measures the operator on a real kube-apiserver, see docs/internals/benchmarks.md. The last line is the result.
@@ -52,4 +53,4 @@ function ids(count: number): TenantTimelineId[] {
   });
 }
 
-await main();
+await runBenchmark(main);

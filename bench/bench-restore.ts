@@ -9,6 +9,7 @@ import { Site } from './restore/site.ts';
 import { donorKind, realVersion, type SafekeeperKind, startDonor } from './safekeepers.ts';
 import { readScale } from './scale.ts';
 import { activeWalBytes, SEGMENT_BYTES } from './timelines.ts';
+import { runBenchmark } from './against.ts';
 
 const SMALL_TIMELINES = 50;
 const MANY_TIMELINES = 1_000;
@@ -152,4 +153,4 @@ async function commonRuns({ kind, onPeakMib }: Bench, site: Site) {
   return { runs, plain, donors, [Symbol.asyncDispose]: stop };
 }
 
-await main();
+await runBenchmark(main);

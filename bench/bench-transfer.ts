@@ -17,6 +17,7 @@ import { forget, pullAll, timelinePath } from './pull.ts';
 import { donorKind, type SafekeeperKind, startDonor } from './safekeepers.ts';
 import { readScale } from './scale.ts';
 import { activeWalBytes, layTimeline, SEGMENT_BYTES } from './timelines.ts';
+import { runBenchmark } from './against.ts';
 
 const RECIPIENT_ID = 2;
 const PULLS_AT_ONCE = 16;
@@ -168,4 +169,4 @@ function round(value: number): number {
   return Number(value.toPrecision(3));
 }
 
-await main();
+await runBenchmark(main);

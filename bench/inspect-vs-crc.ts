@@ -2,14 +2,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, open, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { crc32c } from '@node-rs/crc32';
 import { parseTenantId, parseTimelineId, type TenantTimelineId } from '../src/domain/ids.ts';
 import { compareInPairs } from './pairs.ts';
 import { readScale } from './scale.ts';
 import { activeWalBytes, layTimeline } from './timelines.ts';
+import { PROGRAM } from './program.ts';
 
-const PROGRAM = resolve(import.meta.dirname, '../dist/safekeeper-operator.js');
 const TIMELINES = 2;
 /** Segments of each timeline, 16 MiB each. */
 const SEGMENTS = 32;

@@ -1,11 +1,11 @@
 import { type ChildProcess, fork, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { CERTIFICATES } from './certificates.ts';
+import { PROGRAM } from './program.ts';
 
-const PROGRAM = resolve(import.meta.dirname, '../dist/safekeeper-operator.js');
 /** The kernel reports a process's peak memory only while it runs. */
 const MEMORY_INTERVAL_MS = 20;
 /** The unit of CPU times in /proc on all common systems. */

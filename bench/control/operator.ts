@@ -1,10 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { resolve } from 'node:path';
 import { freePort } from '../../test/support/free-port.ts';
+import { PROGRAM } from '../program.ts';
 
-const PROGRAM = resolve(import.meta.dirname, '../../dist/safekeeper-operator.js');
 /** `sysconf(_SC_CLK_TCK)` on Linux. */
 const TICKS_PER_SECOND = 100;
 const POLL_MS_MIN = 100;
