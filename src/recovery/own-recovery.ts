@@ -18,6 +18,7 @@ import { commitsWait } from '../domain/recovery/commits-wait.ts';
 import { NO_HISTORY, type PlanInput, type Probe } from '../domain/recovery/plan.ts';
 import { donorTurn, membershipToSend, type RecoveryIntent } from '../domain/recovery/recovery-intent.ts';
 import { EMPTY_MEMORY, type RecoveryMemory, remember, rememberProbe } from '../domain/recovery/recovery-memory.ts';
+import type { Planned } from '../domain/recovery/recovery-plan.ts';
 import type { RecoveryPolicy } from '../domain/recovery/recovery-policy.ts';
 import { RECHECK_MS } from '../domain/recovery/recovery-rules.ts';
 import { type Baseline, withoutOldHorizons } from '../domain/replicas/baseline.ts';
@@ -27,6 +28,7 @@ import { maxTerm, type Term } from '../domain/term.ts';
 import type { TimelineStatus } from '../safekeeper/http-api/api.ts';
 import { RecoveryEngine } from './engine.ts';
 import { KnownDisks } from './known-disks.ts';
+import type { Question } from './access/controller-cache.ts';
 import { MemberReader, type MemberReaderOptions } from './access/member-reader.ts';
 import { type OpenWait, type OwnDecision, toOwnDecision, waitForWitnesses } from './own-decision.ts';
 import { probeCompute } from './probe-compute.ts';
@@ -50,7 +52,12 @@ export interface OwnRecoveryOptions extends MemberReaderOptions {
   /** Free space on our own disk; see "Free space first" in docs/internals/safety.md. */
   readonly measureSpace: (signal: AbortSignal) => Promise<SpaceEvidence>;
   /** Whether the storage controller still names the timeline for us ("No resurrection" in docs/internals/safety.md). */
-  readonly readOwnership: (signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
+  readonly readOwnership: (question: Question, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
+  /**
+   * Whether the operator names us as a member. Then only a copy needs the timeline's placement, of which the storage
+   * controller serves ten a second for each tenant.
+   */
+  readonly isNamedMember?: boolean | undefined;
 }
 
 /** A recovery that may run now: everything was read again milliseconds ago. */
@@ -130,23 +137,16 @@ export class OwnRecovery {
 
   /** Reads the members once and decides. Throws only the signal's reason. */
   async decide(signal: AbortSignal): Promise<OwnDecision> {
-    const { clock, readOwnership, ownId, peers } = this.options;
+    const { clock, ownId, peers, isNamedMember } = this.options;
     const observation = await this.reader.read(signal);
     this.observed = observation;
     if (yieldsToPeer(observation, ownId)) this.unknownTimeoutMs = this.options.unknownTimeoutMs + YIELD_MS;
     this.memory = remember(this.memory, observation, clock.monotonicMs());
-    const ownership = await readOwnership(signal);
-    if (isElsewhere(ownership, ownId)) {
+    const planned = await this.plan(observation, isNamedMember === true ? 'Existence' : 'Placement', signal);
+    if (planned === undefined) {
       const message = `The storage controller does not assign this timeline to safekeeper ${ownId}.`;
       return { kind: 'NotMember', message };
     }
-    const evidence: Evidence = {
-      disks: this.disks.valid(observation),
-      spaces: new Map(),
-      processes: new Map([[ownId, OWN_PROCESS]]),
-      ownership: ownership === 'NotConfigured' ? ownership : new Map([[ownId, ownership]]),
-    };
-    const planned = await this.engine.decide(this.planInput(observation, evidence), signal);
     this.judged = planned.members === undefined ? [] : planned.replicas;
     if (planned.missed !== undefined) await this.engine.deliver(planned.missed, signal);
     if (planned.plan.kind === 'Inspect')
@@ -219,6 +219,23 @@ export class OwnRecovery {
     const judged = replicas.find(({ id }) => id === ownId);
     if (judged?.state === 'Hollow') return { kind: 'Hollow', message: judged.message };
     return isHeard ? { kind: 'Whole' } : { kind: 'Unknown' };
+  }
+
+  /** Undefined when the storage controller keeps the timeline elsewhere, or not at all. */
+  private async plan(observation: Observation, question: Question, signal: AbortSignal): Promise<Planned | undefined> {
+    const { readOwnership, ownId } = this.options;
+    const ownership = await readOwnership(question, signal);
+    if (isElsewhere(ownership, ownId)) return undefined;
+    const isUnplaced = question === 'Existence' && ownership === 'NoAnswer';
+    const evidence: Evidence = {
+      disks: this.disks.valid(observation),
+      spaces: new Map(),
+      processes: new Map([[ownId, OWN_PROCESS]]),
+      ownership: ownership === 'NotConfigured' ? ownership : new Map(isUnplaced ? [] : [[ownId, ownership]]),
+    };
+    // Only a plan that leads to a copy asks for evidence.
+    const planned = await this.engine.decide(this.planInput(observation, evidence), signal, () => !isUnplaced);
+    return isUnplaced && planned.plan.kind === 'Inspect' ? await this.plan(observation, 'Placement', signal) : planned;
   }
 
   /** Returns why it has failed, if so. */

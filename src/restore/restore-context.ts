@@ -17,6 +17,7 @@ import type { KnownTimeline } from './inventory.ts';
 import type { FindRemoteTail } from './remote-tail.ts';
 import type { Told } from './restore-options.ts';
 import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
+import type { Question } from '../recovery/access/controller-cache.ts';
 
 /** Shared by all timelines of one run. */
 export interface RestoreContext {
@@ -37,7 +38,11 @@ export interface RestoreContext {
   readonly rate?: RateLimit | undefined;
   /** An entry goes when its replica is replaced. */
   readonly faults: Faults;
-  readonly readOwnership: (id: KnownTimeline, signal: AbortSignal) => Promise<OwnershipEvidence | 'NotConfigured'>;
+  readonly readOwnership: (
+    id: KnownTimeline,
+    question: Question,
+    signal: AbortSignal,
+  ) => Promise<OwnershipEvidence | 'NotConfigured'>;
   readonly space: DiskSpace;
   /** Call it before writing to the data directory. */
   readonly claimDirectory: () => Promise<void>;

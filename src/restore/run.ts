@@ -81,8 +81,8 @@ export class Run {
       ...options,
       peers,
       space: localSpace(() => options.diskUsage(options.dataDirectory), clock),
-      readOwnership: async (id, signal) =>
-        ownership === undefined ? 'NotConfigured' : await ownership.of(ownId, id, -Infinity, signal),
+      readOwnership: async (id, question, signal) =>
+        ownership === undefined ? 'NotConfigured' : await ownership.of(ownId, id, -Infinity, signal, question),
       claimDirectory: () => (claiming ??= options.own.claim(ownId)),
       probes: new Semaphore(PROBES_AT_ONCE),
       permitsOf: (donor) => {

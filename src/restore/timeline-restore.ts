@@ -80,7 +80,8 @@ export class TimelineRestore implements AsyncDisposable {
       ),
       fence: context.fences.get(key),
       measureSpace: (signal) => this.measureSpace(signal),
-      readOwnership: (signal) => readOwnership(known, signal),
+      readOwnership: (question, signal) => readOwnership(known, question, signal),
+      isNamedMember: told?.members?.includes(map.safekeeperId),
       clock,
     });
   }

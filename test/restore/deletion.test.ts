@@ -7,6 +7,7 @@ import { verdictOf } from '../../src/restore/outcome.ts';
 import { StorageControllerClient } from '../../src/safekeeper/storage-controller.ts';
 import { TestStorageController } from '../support/safekeeper/storage-controller.ts';
 import { type Change, run, startPeer, temporaryData, TENANT, TIMELINES } from '../support/restore/harness.ts';
+import { NO_POSITIONS } from '../../src/domain/replicas/timeline-facts.ts';
 
 const [LIVE = '', OTHER = ''] = TIMELINES;
 const plain: Change = (file) => ({ ...file, membership: NO_MEMBERSHIP });
@@ -47,4 +48,34 @@ test('timelines of a detached tenant are restored, though the storage controller
   await using http = new HttpClient();
   const storageController = new StorageControllerClient({ http, url: controller.url });
   expect((await run(data.path, [first, second], { storageController })).summary.restored).toBe(2);
+});
+
+test('of the timelines that the operator names, only those that could be copied are located', async () => {
+  using data = temporaryData();
+  await using first = await startPeer(1, [LIVE, OTHER], plain);
+  await using second = await startPeer(2, [LIVE, OTHER], plain);
+  await using controller = await TestStorageController.start();
+  const [deleted = '', ...lost] = Array.from({ length: 21 }, (_, at) => String(at + 1).padStart(32, '0'));
+  for (const timeline of [LIVE, ...lost]) controller.add(TENANT, timeline, { generation: 1, members: [1, 2, 3] });
+  controller.add(TENANT, OTHER, { generation: 1, members: [1, 2, 4] });
+  const timelines = new Map(
+    [LIVE, OTHER, deleted, ...lost].map((timelineId) => [
+      `${TENANT}/${timelineId}`,
+      {
+        id: { tenantId: TENANT, timelineId },
+        members: [1n, 2n, 3n],
+        hasGeneration: false,
+        positions: () => NO_POSITIONS,
+      },
+    ]),
+  );
+  await using http = new HttpClient();
+  const { summary } = await run(data.path, [first, second], {
+    storageController: new StorageControllerClient({ http, url: controller.url }),
+    readTold: async () => ({ timelines, expectsTimelines: false }),
+    onPartial: 'wait',
+    isManaged: true,
+  } as never);
+  expect(summary).toMatchObject({ restored: 1, sealed: lost.length });
+  expect(new Set(controller.asked(/locate$/).map((path) => path.split('/').at(-2)))).toEqual(new Set([LIVE, OTHER]));
 });
