@@ -3,6 +3,7 @@ import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { type Assessment, assessor } from '../state/assessment.ts';
+import type { Backlog } from '../state/backlog.ts';
 import type { TimelineRecord } from '../state/record.ts';
 import type { TimelineTable } from '../state/table.ts';
 import type { Maintenance } from '../../api/maintenance.ts';
@@ -48,6 +49,7 @@ export function takeCensus(
   table: TimelineTable,
   isMigrating: (record: TimelineRecord) => boolean,
   presence = table.inventory,
+  backlog?: Pick<Backlog, 'isDue'>,
 ): Census {
   const assess = assessor(presence);
   const isUp = isUpIn(presence);
@@ -57,12 +59,13 @@ export function takeCensus(
   const holding: TimelineRecord[] = [];
   const missing: string[] = [];
   let aheadOfClock: string | undefined;
-  let [leftoverCount, retiredCount] = [0, 0];
+  let [leftoverCount, retiredCount, backlogCount] = [0, 0, 0];
   for (const record of table.values()) {
     const assessment = assess(record);
     if (record.verdict?.isLeftover === true) leftoverCount++;
     if (assessment.ready === 'Retired') retiredCount++;
     if (assessment.state === 'Uncounted') continue;
+    if (assessment.reconciling === 'GracePeriod' && backlog?.isDue(record.name.key) === true) backlogCount++;
     tally.set(assessment, (tally.get(assessment) ?? 0) + 1);
     for (const id of record.losses.keys()) lostOn.set(id, (lostOn.get(id) ?? 0) + 1);
     const isMoved = record.memberFacts.replaced.length > 0 && isMigrating(record);
@@ -94,7 +97,7 @@ export function takeCensus(
       total: count(() => true) + outsideCount,
       redundant: count(({ state }) => state === 'Redundant'),
       degraded: count(({ state }) => state === 'Degraded') + outsideCount,
-      recovering: count(({ reconciling }) => RECOVERING.has(reconciling)),
+      recovering: count(({ reconciling }) => RECOVERING.has(reconciling)) + backlogCount,
       blocked: count(({ stalled }) => stalled !== undefined),
       unavailable: count(({ isUnavailable }) => isUnavailable) + outsideCount || undefined,
     },

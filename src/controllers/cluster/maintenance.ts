@@ -6,8 +6,13 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { timelineKey } from '../state/timeline-keys.ts';
 import { type Census, isUpIn, takeCensus } from './census.ts';
 
-export function censusOf({ key, timelines, migrations, presence }: ClusterRuntime): Census {
-  return takeCensus(timelines, ({ name }) => migrations?.isRunning(timelineKey(key, name.key)) === true, presence);
+export function censusOf({ key, timelines, migrations, presence, schedule }: ClusterRuntime): Census {
+  return takeCensus(
+    timelines,
+    ({ name }) => migrations?.isRunning(timelineKey(key, name.key)) === true,
+    presence,
+    schedule.backlog,
+  );
 }
 
 /** The safekeepers that the operator may restart now, with what for. */

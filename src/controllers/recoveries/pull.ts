@@ -16,6 +16,12 @@ export interface PullOrder extends Observer {
   readonly log: Logger;
 }
 
+export interface PullListener {
+  readonly onBytes: (bytes: number) => void;
+  /** Called when the recipient has the copy, so that the next pull need not wait for what follows. */
+  readonly onPulled: () => void;
+}
+
 /**
  * How long a pull may continue when its recovery is cancelled. A safekeeper that loses the request while it installs the
  * copy holds the timeline as "being created" until it is restarted. Small timelines arrive within this time.
@@ -28,7 +34,7 @@ export async function pull(
   order: PullOrder,
   recipient: SafekeeperHandle,
   donor: SafekeeperHandle,
-  onBytes: (bytes: number) => void,
+  { onBytes, onPulled }: PullListener,
   signal: AbortSignal,
 ): Promise<PullResult> {
   signal.throwIfAborted();
@@ -43,10 +49,13 @@ export async function pull(
       order.pullTimeoutMs,
       stall.signal,
     );
-    if (pulled.kind === 'Pulled') await clearInheritedUploads(order, recipient, stall.signal);
+    if (pulled.kind !== 'Pulled') return pulled;
+    onPulled();
+    await clearInheritedUploads(order, recipient, stall.signal);
     return pulled;
   } finally {
-    watching.abort();
+    // The default reason is a DOMException, whose stack trace costs as much CPU time as a request.
+    watching.abort('ended');
     await watch;
   }
 }

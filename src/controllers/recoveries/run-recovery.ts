@@ -216,11 +216,11 @@ async function confirmAndPull(
   }
   // A process that was frozen after the reads does not know what another operator has restored meanwhile.
   if (!order.isLeading()) return NOT_LEADING;
-  const sent = await pull(order, recipient, donor, (bytes) => (progress.bytesDone = bytes), signal);
+  const listener = { onBytes: (bytes: number) => (progress.bytesDone = bytes), onPulled: () => pulling.succeed() };
+  const sent = await pull(order, recipient, donor, listener, signal);
   const hasNoFile = sent.kind === 'DonorStreamBroke' && isUnwritten(confirmed.donor.status);
   const pulled =
     (hasNoFile ? await createUnwritten(order, recipient, donor, confirmed.floor, signal) : undefined) ?? sent;
-  if (pulled.kind === 'Pulled') pulling.succeed();
   return { kind: 'Copied', reads: finalRead.reads, confirmed, pulled };
 }
 

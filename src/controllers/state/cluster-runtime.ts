@@ -91,8 +91,10 @@ export class ClusterRuntime {
       table: timelines,
       verifyIntervalMs: () => this.spec.inventory.verifyIntervalMs,
       areRecoveriesBusy: () => this.admission.isBusy,
+      isMassLoss: () => this.trackings.isMassLoss,
+      freeSlots: () => this.admission.freeCount,
       screen: (signal) => screen(timelines, this.safekeepers.values(), options.log.child({ cluster: key }), signal),
-      enqueue: (record) => this.enqueue(record, 'routine'),
+      enqueue: (name) => options.enqueueTimeline(timelineKey(key, name), 'routine'),
     });
     this.handles = this.connectTo(spec.source.kind === 'static' ? spec.source.safekeepers : [], new Map());
     this.useController(spec);
@@ -320,6 +322,7 @@ export class ClusterRuntime {
     const expected =
       this.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(this.spec, view));
     const voided = this.timelines.follow(now, expected, this.ownership);
+    this.trackings.followScan(voided.contradicted.length, this.admission.isBusy);
     // Not every safekeeper reports the start of its process.
     const renewed = this.podWatch.finishScan(this.discovery, this.search?.pods ?? []);
     for (const record of renewed.length === 0 ? [] : this.timelines.values())

@@ -6,6 +6,7 @@ import type { Lsn } from '../../domain/lsn.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { compareSummary, hasStraggler } from '../../domain/replicas/screening.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
+import { Backlog } from './backlog.ts';
 import type { TimelineRecord } from './record.ts';
 import type { TimelineTable } from './table.ts';
 
@@ -14,9 +15,13 @@ export interface ScheduleOptions {
   readonly verifyIntervalMs: () => number;
   /** Recoveries check the disks that they need themselves. */
   readonly areRecoveriesBusy: () => boolean;
+  readonly isMassLoss: () => boolean;
+  /** How many recoveries could begin now. */
+  readonly freeSlots: () => number;
   /** Finds the timelines that should not wait for their turn, at a fraction of a round's cost. Never rejects. */
   readonly screen: (signal: AbortSignal) => Promise<Iterable<TimelineRecord>>;
-  readonly enqueue: (record: TimelineRecord) => void;
+  /** Takes `tenant/timeline`. */
+  readonly enqueue: (key: string) => void;
   readonly clock: Clock;
   /** Uniform in [0, 1). */
   readonly random: () => number;
@@ -28,8 +33,10 @@ export interface Check extends Disposable {
   readonly fileRound: number | undefined;
 }
 
-/** Checks in the work queue at once, so that no recovery and no other cluster waits behind a whole round. */
-const QUEUED_MAX = 64;
+/** Checks that are queued or running, so that no recovery and no other cluster waits behind a whole round. */
+const CHECKS_MAX = 64;
+/** They follow each other without a pause, so they use the time that slow copies leave. */
+const CHECKS_BESIDE_MASS_RECOVERY = 2;
 const INTERVAL_MS_MIN = 60_000;
 /** With 10,000 timelines this makes an hour, the default of `verifyInterval`. */
 const INTERVAL_MS_EACH = 360;
@@ -49,11 +56,13 @@ const TICK_MS_MAX = 10_000;
 
 /** All periodic checks of a cluster's timelines, evenly spread and within one budget. Each is an ordinary reconcile. */
 export class CheckSchedule {
+  readonly backlog: Backlog;
   private readonly options: ScheduleOptions;
   private readonly statuses: Round;
   private readonly files: Round;
   /** By `tenant/timeline`. */
   private readonly queued = new Set<string>();
+  private runningCount = 0;
   private awaited = { keys: new Set<string>(), untilMs: 0 };
   private readingFiles: string | undefined;
   /** Negative after a check that took long. */
@@ -63,6 +72,7 @@ export class CheckSchedule {
 
   constructor(options: ScheduleOptions) {
     this.options = options;
+    this.backlog = new Backlog(options.clock, options.freeSlots);
     this.statuses = new Round(options.table, 0);
     // Operators that restart often would otherwise always check the same files.
     this.files = new Round(options.table, options.random() * FIRST_ROUND_MAX);
@@ -95,6 +105,7 @@ export class CheckSchedule {
       const tickMs = Math.min(TICK_MS_MAX, Math.max(TICK_MS_MIN, this.intervalMs / table.size));
       await clock.sleep(tickMs, signal).catch(() => undefined);
       if (signal.aborted) return;
+      this.backlog.advance(tickMs);
       this.statuses.advance(tickMs / this.intervalMs);
       this.files.advance(tickMs / this.intervalMs / FILE_INTERVALS);
       const share = FILE_SHARE_MAX * Math.max(1, table.inventory.views.size / USUAL_MEMBER_COUNT);
@@ -116,16 +127,20 @@ export class CheckSchedule {
     const startedMs = clock.monotonicMs();
     const { awaited } = this;
     const readsFiles = this.readingFiles === key;
-    this.queued.delete(key);
+    const leaveBacklog = this.backlog.begin(key);
+    const places = Number(this.queued.delete(key));
+    this.runningCount += places;
     this.statuses.withdraw(key);
-    this.fill();
     return {
       fileRound: readsFiles ? this.files.number : undefined,
       [Symbol.dispose]: () => {
         awaited.keys.delete(key);
-        if (!readsFiles) return;
-        this.fileBudgetMs -= clock.monotonicMs() - startedMs;
-        this.readingFiles = undefined;
+        leaveBacklog();
+        this.runningCount -= places;
+        if (readsFiles) {
+          this.fileBudgetMs -= clock.monotonicMs() - startedMs;
+          this.readingFiles = undefined;
+        }
         this.fill();
       },
     };
@@ -144,15 +159,17 @@ export class CheckSchedule {
   }
 
   private fill(): void {
-    while (this.queued.size < QUEUED_MAX) {
-      const mayReadFiles =
-        this.readingFiles === undefined && this.fileBudgetMs > 0 && !this.options.areRecoveriesBusy();
+    const { enqueue, isMassLoss, areRecoveriesBusy } = this.options;
+    for (let key = this.backlog.take(); key !== undefined; key = this.backlog.take()) enqueue(key);
+    const places = isMassLoss() && areRecoveriesBusy() ? CHECKS_BESIDE_MASS_RECOVERY : CHECKS_MAX;
+    while (this.queued.size + this.runningCount < places) {
+      const mayReadFiles = this.readingFiles === undefined && this.fileBudgetMs > 0 && !areRecoveriesBusy();
       const withFiles = mayReadFiles ? this.files.take() : undefined;
       const record = withFiles ?? this.statuses.take();
       if (record === undefined) return;
       this.readingFiles ??= withFiles?.name.key;
       this.queued.add(record.name.key);
-      this.options.enqueue(record);
+      enqueue(record.name.key);
     }
   }
 }

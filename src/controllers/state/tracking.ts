@@ -10,7 +10,7 @@ import type { FailedAttempts } from '../../domain/recovery/plan.ts';
 import { answeredSince, EMPTY_MEMORY, remember } from '../../domain/recovery/recovery-memory.ts';
 import { retryDelayMs } from '../../domain/recovery/recovery-policy.ts';
 import type { MemberFacts } from '../../domain/replicas/timeline-facts.ts';
-import { parseTerm } from '../../domain/term.ts';
+import { parseTerm, type Term } from '../../domain/term.ts';
 import { KnownDisks } from '../../recovery/known-disks.ts';
 import type { SafekeeperHandle } from '../access/connection/safekeeper-handle.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -43,6 +43,8 @@ export class Tracking {
   failed: FailedRecovery | undefined;
   /** The last fence. Further attempts reuse it, and interrupt nobody again. */
   fence: Fence | undefined;
+  /** Its term, which outlasts it: the first status of a quick recovery may be that of its end. */
+  fencedTerm: Term | undefined;
   /** Ended recoveries that are not reported yet, newest first. */
   ended: readonly HistoryEntry[] = [];
   /** A status that the API server has refused, and the monotonic time in ms at which it is offered again. */
@@ -83,6 +85,7 @@ export class Tracking {
 
   keepFence(fence: Fence): void {
     this.fence = fence;
+    this.fencedTerm = fence.term;
   }
 
   /** `entry` is undefined for a task that leaves no history. */
@@ -148,6 +151,7 @@ const ITEMIZED_COUNT_MAX = 500;
 /** The timelines of a cluster that are being worked on. A healthy one has a tracking only during its reconcile. */
 export class Trackings {
   private readonly all = new Map<TimelineRecord, Tracking>();
+  private wasMassLossScanned = false;
 
   get size(): number {
     return this.all.size;
@@ -164,7 +168,13 @@ export class Trackings {
 
   /** Whether so many are in trouble that the cluster reports routine recoveries as one loss. */
   get isMassLoss(): boolean {
-    return this.all.size > ITEMIZED_COUNT_MAX;
+    return this.wasMassLossScanned || this.all.size > ITEMIZED_COUNT_MAX;
+  }
+
+  /** The safekeepers' lists show a mass loss before any timeline is read. It lasts until its recoveries have ended. */
+  followScan(contradictedCount: number, areRecoveriesBusy: boolean): void {
+    this.wasMassLossScanned =
+      Math.max(contradictedCount, this.all.size) > ITEMIZED_COUNT_MAX || (this.wasMassLossScanned && areRecoveriesBusy);
   }
 
   has(record: TimelineRecord): boolean {

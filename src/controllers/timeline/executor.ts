@@ -1,6 +1,9 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { Failure } from '../../base/failure.ts';
 import type { Logger } from '../../base/log.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
+import { answersOf } from '../../domain/observation.ts';
+import { isConnected } from '../../domain/recovery/fence.ts';
 import { type Action, type Veto, vetoOf } from '../../domain/recovery/actions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { laggardsOf } from '../../domain/members/migration.ts';
@@ -199,7 +202,11 @@ export class Executor {
     const { key, cluster, tracking, object, spec, settings, clock } = observed;
     // The cluster's state changes with its object.
     const basis = { object, spec, cluster: { key: cluster.key, uid: cluster.uid, spec: cluster.spec } };
-    const isShown = ({ status }: SafekeeperTimeline) => tracking.refused !== undefined || showsRecovery(status, task);
+    const isUnannounced = needsNoAnnouncement(observed, intent);
+    const isShown = ({ status }: SafekeeperTimeline) =>
+      tracking.refused !== undefined ||
+      showsRecovery(status, task) ||
+      (isUnannounced && semanticEqual(status, object?.status));
     const order: TaskOrder = {
       ...observed,
       intent,
@@ -235,8 +242,20 @@ export class Executor {
       slot[Symbol.dispose]();
       tracking.endTask();
     };
-    return { kind: 'Pull', start, drop };
+    return { kind: 'Pull', isUnannounced, start, drop };
   }
+}
+
+/**
+ * In a mass loss a status write costs more than most copies. A restarted operator needs the status to reuse a fence that has
+ * interrupted a compute, to continue a backoff, and to know which decisions were used.
+ */
+function needsNoAnnouncement(
+  { cluster, tracking, settings, rescue, observation }: Observed,
+  { forced }: RecoveryIntent,
+): boolean {
+  const isRoutine = settings.mode === 'Automatic' && !forced && rescue === undefined && tracking.failed === undefined;
+  return cluster.trackings.isMassLoss && isRoutine && !answersOf(observation).some(isConnected);
 }
 
 /** The copy would be on a safekeeper that is no longer a member, or outlive its timeline. */

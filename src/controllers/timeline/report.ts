@@ -111,11 +111,10 @@ export class Reporter {
     signal: AbortSignal,
   ): Promise<void> {
     const { cluster, status: before, tracking, paused } = context;
-    const { storable, clock } = this.options;
+    const { clock } = this.options;
     const status = buildStatus(context, object, judged, outcome);
     const isDue =
-      (needsStatusUpdate(storable(before), storable(status), isTransientProgress(judged)) &&
-        !awaitsAnnouncedRestart(before, status, judged.rescuing?.restarting)) ||
+      (this.hasNews(context, judged, status) && !awaitsAnnouncedRestart(before, status, judged.rescuing?.restarting)) ||
       arePositionsOutdated(
         before,
         status,
@@ -129,6 +128,14 @@ export class Reporter {
     const pause = pauseEventOf(paused, findCondition(before.conditions, 'Paused')?.status === 'True');
     const about = isPartOfMassLoss(cluster, judged.verdict) ? undefined : object;
     this.announce(about, correlation(context), [pause, ...newEvents(before, status, outcome, tracking)]);
+  }
+
+  private hasNews(context: ReconcileContext, judged: Judged, status: SafekeeperTimelineStatus): boolean {
+    const { storable } = this.options;
+    const before = storable(context.status);
+    return judged.pending?.isUnannounced === true
+      ? needsStatusUpdate(before, storable({ ...status, recovery: undefined, fence: undefined }), true)
+      : needsStatusUpdate(before, storable(status), isTransientProgress(judged));
   }
 
   /** A missing permission, or an admission webhook that is down, must not stop a recovery. */

@@ -1,6 +1,8 @@
 import { assertNever } from '../../base/assert.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
+import { isConnected } from '../../domain/recovery/fence.ts';
+import { witnessesOf } from '../../domain/recovery/recovery-intent.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
 
 /** While something changes. */
@@ -29,7 +31,7 @@ export function isTransientProgress({ held, waitedMs }: Judged): boolean {
  */
 export function nextReconcileMs(context: ReconcileContext, judged: Judged): number {
   const { cluster, record, tracking, object, clock } = context;
-  const { outcome, verdict, waitedMs, isGone } = judged;
+  const { outcome, verdict, isGone } = judged;
   const isShownBusy = object !== undefined && outcome.kind !== 'Settled' && !cluster.trackings.isCrowded;
   const isBusy = verdict.needsAttention || isShownBusy || tracking.refused !== undefined;
   const isWithinLimit = tracking.task !== undefined || cluster.trackings.freeCount >= 0;
@@ -41,14 +43,11 @@ export function nextReconcileMs(context: ReconcileContext, judged: Judged): numb
   if (!isBusy) cluster.trackings.end(record, 'nothing is left to do');
   const { replaced, computeHasList } = record.memberFacts;
   const nowMs = clock.monotonicMs();
-  const againMs = isTransientProgress(judged)
-    ? QUEUE_UNREPORTED_MS - waitedMs
-    : isBusy
-      ? againAfterMs(outcome, clock)
-      : Infinity;
+  const backlogMs = backlogDelayMs(context, judged);
+  if (backlogMs !== undefined) cluster.schedule.backlog.add(record.name.key, backlogMs);
   return Math.min(
     verdict.detached === undefined ? Infinity : Math.max(DETACHED_MS_MIN, cluster.trackings.size * POLL_MS_EACH),
-    Math.max(againMs, Math.min(cluster.trackings.size * POLL_MS_EACH, idleForMs(outcome, nowMs))),
+    backlogMs === undefined ? pollAfterMs(context, judged, isBusy) : Infinity,
     isGone && outcome.kind === 'Deleting' ? cluster.spec.inventory.intervalMs : Infinity,
     replaced.length > 0 && !computeHasList
       ? Math.max(NEW_LIST_MS_MIN, cluster.timelines.size * POLL_MS_EACH)
@@ -56,6 +55,29 @@ export function nextReconcileMs(context: ReconcileContext, judged: Judged): numb
     (tracking.refused?.againMs ?? Infinity) - nowMs,
     context.resumesAfterMs,
   );
+}
+
+function pollAfterMs({ cluster, clock }: ReconcileContext, judged: Judged, isBusy: boolean): number {
+  const { outcome, waitedMs } = judged;
+  const againMs = isTransientProgress(judged)
+    ? QUEUE_UNREPORTED_MS - waitedMs
+    : isBusy
+      ? againAfterMs(outcome, clock)
+      : Infinity;
+  return Math.max(againMs, Math.min(cluster.trackings.size * POLL_MS_EACH, idleForMs(outcome, clock.monotonicMs())));
+}
+
+/** Undefined unless the timeline only waits for its recovery in a mass loss, and has no reason to go before others. */
+function backlogDelayMs(
+  { cluster, rescue, clock }: ReconcileContext,
+  { outcome, held, planned: { replicas } }: Judged,
+): number | undefined {
+  if (!cluster.trackings.isMassLoss) return undefined;
+  const witnesses = witnessesOf(replicas);
+  if (rescue !== undefined || witnesses.length !== replicas.length - 1 || witnesses.some(isConnected)) return undefined;
+  if (held === 'Queued') return BLOCKED_RECHECK_MS;
+  const isInGracePeriod = outcome.kind === 'Wait' && outcome.reason === 'GracePeriod';
+  return isInGracePeriod ? Math.max(AGAIN_MS_MIN, outcome.untilMs - clock.monotonicMs()) : undefined;
 }
 
 /** Time in ms for which a reconcile would only refresh the status. Scans and the queue's turn do not wait for it. */

@@ -45,7 +45,7 @@ export function buildStatus(
   const {
     record,
     status: before,
-    tracking: { task, failed, fence, ended },
+    tracking: { task, failed, fence, fencedTerm, ended },
     paused,
     clock,
   } = context;
@@ -73,7 +73,7 @@ export function buildStatus(
     rescue: rescuing?.entry,
     internal: internalEntry(before, rescuing, packBranches(record.branches)),
     replacement: replacementEntry(context, planned),
-    fencedTerm: fence === undefined ? before.fencedTerm : String(fence.term),
+    fencedTerm: fencedTerm === undefined ? before.fencedTerm : String(fencedTerm),
     fence: fence === undefined ? undefined : fenceEntry(fence),
     history: [...ended, ...(before.history ?? [])].slice(0, bounds.historyCountMax),
     ...handledDecisions(object, before, planned.replicas, plan, rescuing),

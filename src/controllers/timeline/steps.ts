@@ -98,7 +98,13 @@ export interface Acted {
   readonly wanted?: WantedMigration | undefined;
   readonly rescuing?: Rescuing;
   /** Long work, which starts once the status shows it: a restarted operator must know what it has begun. */
-  readonly pending?: { readonly kind: 'Pull' | 'Migrate'; start(): void; drop(): void };
+  readonly pending?: {
+    readonly kind: 'Pull' | 'Migrate';
+    /** The status need not show it before the next reconcile. */
+    readonly isUnannounced?: boolean;
+    start(): void;
+    drop(): void;
+  };
 }
 
 /** A reconcile as the table has recorded it. */

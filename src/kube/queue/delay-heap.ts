@@ -11,6 +11,12 @@ export class DelayHeap<Key> {
     return this.heap[0];
   }
 
+  /** Infinite for an unknown key. */
+  timeOf(key: Key): number {
+    const position = this.positions.get(key);
+    return position === undefined ? Number.POSITIVE_INFINITY : this.timeAt(position);
+  }
+
   /** A known key keeps the earlier time. */
   addEarliest(key: Key, atMs: number): void {
     const position = this.positions.get(key);

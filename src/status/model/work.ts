@@ -38,8 +38,9 @@ export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
   if (paused?.status === 'True') return answer('yellow', 'Paused', paused.message, ...moves);
   const refill = describeRefill(facts, context.nowMs);
   if (refill.length > 0) return answer('cyan', 'Restoring', ...refill, ...moves);
-  const restoring = describeRestoring(facts, context);
-  const waits = describeWaits(facts, context.nowMs);
+  const current = withBacklogQueued(facts, context.nowMs);
+  const restoring = describeRestoring(current, context);
+  const waits = describeWaits(current, context.nowMs);
   if (restoring.length > 0) return answer('cyan', 'Restoring', ...restoring, ...waits, ...moves);
   if (waits.length > 0) return answer('yellow', 'Waiting', ...waits, ...moves);
   if (replacements.some(({ copied, timelines }) => copied < timelines)) return answer('cyan', 'Moving', ...moves);
@@ -48,6 +49,15 @@ export function answerWork(facts: ClusterFacts, context: ViewContext): Answer {
   const { reason, message } = reconciling;
   const wait = Object.hasOwn(WAITS_FOR, reason) ? `The operator waits for ${WAITS_FOR[reason]}.` : message;
   return answer('yellow', 'Waiting', wait, ...moves);
+}
+
+/** In a mass loss the cluster counts timelines as recovering whose objects still name a grace period that is over. */
+function withBacklogQueued(facts: ClusterFacts, nowMs: number): ClusterFacts {
+  const isQueued = (group: TimelineGroup) =>
+    group.reason === 'GracePeriod' &&
+    (facts.cluster.status?.timelines?.recovering ?? 0) >= sizeOf([group]) &&
+    (endsOfWait(group, facts).at(-1) ?? Infinity) < nowMs;
+  return { ...facts, groups: facts.groups.map((group) => (isQueued(group) ? { ...group, reason: 'Queued' } : group)) };
 }
 
 /** To the operator, a safekeeper whose disk `restore` refills is unreachable, and its timelines wait for it. */

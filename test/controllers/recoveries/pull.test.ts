@@ -31,7 +31,8 @@ async function cancelledPull(tookMs: number) {
   const recovery = new AbortController();
   setTimeout(() => recovery.abort(new Error('paused')), 1_000);
   const safekeeper = { id: 2n, client, peerUrl: 'http://sk-1' } as never;
-  const pulled = pull(order as unknown as PullOrder, safekeeper, safekeeper, () => undefined, recovery.signal).catch(
+  const listener = { onBytes: () => undefined, onPulled: () => undefined };
+  const pulled = pull(order as unknown as PullOrder, safekeeper, safekeeper, listener, recovery.signal).catch(
     (error: unknown) => error,
   );
   await vi.advanceTimersByTimeAsync(30_000);

@@ -4,7 +4,7 @@ import { CheckSchedule } from '../../../src/controllers/state/schedule.ts';
 const HOUR_MS = 3_600_000;
 
 /** A schedule whose checks are done between its ticks. One of files takes `filesMs`. */
-function rig(count: number, { random = 0, filesMs = 10, isBusy = false } = {}) {
+function rig(count: number, { random = 0, filesMs = 10, isBusy = false, isMassLoss = false, freeSlots = 0 } = {}) {
   const records = Array.from({ length: count }, (_, at) => ({ name: { key: String(at) } }));
   const seen = { queue: [] as string[], statuses: [] as string[], files: [] as string[], queuedMax: 0, screens: 0 };
   const end = new AbortController();
@@ -25,8 +25,10 @@ function rig(count: number, { random = 0, filesMs = 10, isBusy = false } = {}) {
     table: { size: count, values: () => records.values(), inventory: { views: new Map() } },
     verifyIntervalMs: () => HOUR_MS,
     areRecoveriesBusy: () => isBusy,
+    isMassLoss: () => isMassLoss,
+    freeSlots: () => freeSlots,
     screen: async () => (seen.screens++, []),
-    enqueue: ({ name }) => (seen.queuedMax = Math.max(seen.queuedMax, seen.queue.push(name.key))),
+    enqueue: (key: string) => (seen.queuedMax = Math.max(seen.queuedMax, seen.queue.push(key))),
     clock: { monotonicMs: () => nowMs, sleep },
     random: () => random,
   } as never);
@@ -61,6 +63,28 @@ test('a hundred thousand prioritized timelines are read, a bounded number at a t
   const { statuses, queuedMax } = await run(0);
   expect([new Set(statuses).size, queuedMax]).toEqual([100_000, 64]);
 });
+
+test('beside a mass recovery two checks run at once, and still read every timeline', async () => {
+  const { records, schedule, run } = rig(1_000, { isBusy: true, isMassLoss: true });
+  schedule.prioritize(records as never);
+  const { statuses, queuedMax } = await run(0);
+  expect([new Set(statuses).size, queuedMax]).toEqual([1_000, 2]);
+});
+
+test.each([
+  { freeSlots: 1, delayMs: 0, readCount: 500 },
+  { freeSlots: 0, delayMs: 0, readCount: 60 },
+  { freeSlots: 1, delayMs: HOUR_MS, readCount: 0 },
+])(
+  'with $freeSlots free slots, three seconds read $readCount timelines that were deferred by $delayMs ms',
+  async ({ freeSlots, delayMs, readCount }) => {
+    const { records, schedule, run } = rig(1_000, { isBusy: true, isMassLoss: true, freeSlots });
+    for (const record of records.slice(500)) schedule.backlog.add(record.name.key, delayMs);
+    expect((await run(3_000)).statuses.filter((key) => Number(key) >= 500)).toHaveLength(readCount);
+    const due = records.filter(({ name }) => schedule.backlog.isDue(name.key));
+    expect(due).toHaveLength(delayMs === 0 ? 500 - readCount : 0);
+  },
+);
 
 test('checks of files take a twentieth of the time at most, and none during recoveries', async () => {
   expect((await rig(10_000, { filesMs: 1_000 }).run(HOUR_MS)).files).toHaveLength(180);

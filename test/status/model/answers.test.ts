@@ -136,6 +136,15 @@ describe('what is being done, and until when', () => {
     expect(ask('work', having(many(2, 'last', pullingStatus())))).toContain('Done in about 30s.');
   });
 
+  test('timelines that the cluster counts as recovering are queued once their grace period is over', () => {
+    const { cluster, timelines } = having(many(2, 'lost', waitingStatus('GracePeriod')));
+    const spec = { ...cluster.spec, recovery: { gracePeriod: '1m' } };
+    const status = { ...cluster.status, timelines: { ...cluster.status!.timelines!, recovering: 2 } };
+    const work = ask('work', { cluster: { ...cluster, spec, status }, timelines });
+    expect(work).toContain('2 timelines to go, 2 of them queued.');
+    expect(work).not.toContain('grace period');
+  });
+
   test('a grace period has an end', () => {
     const { cluster, timelines } = having(many(2, 'lost', waitingStatus('GracePeriod')));
     const spec = { ...cluster.spec, recovery: { gracePeriod: '15m' } };

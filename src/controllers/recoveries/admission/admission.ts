@@ -112,6 +112,12 @@ export class Admission {
     return this.running.size + this.waiting.size > 0;
   }
 
+  /** About how many more recoveries could begin now, if all are of one recipient. */
+  get freeCount(): number {
+    const { maxConcurrent, maxPerRecipient } = this.limitsFor(RECOVERIES);
+    return Math.min(maxConcurrent, maxPerRecipient) - this.running.size - this.waiting.size;
+  }
+
   /**
    * Returns a slot, or undefined while the limits or more exposed timelines prevent it. The candidate is then queued.
    */

@@ -5,7 +5,7 @@ import { RecoveryQueue } from './recovery-queue.ts';
 
 /** A running task, until disposed. */
 export interface Running extends Disposable {
-  /** Reports success, so that the duration counts. */
+  /** Ends it with success, so that its duration counts. */
   succeed(): void;
 }
 
@@ -57,13 +57,7 @@ export class Turns<Ticket extends Pair> {
       this.admit();
       throw error;
     }
-    let hasSucceeded = false;
-    return {
-      succeed: () => {
-        hasSucceeded = true;
-      },
-      [Symbol.dispose]: () => this.leave(ticket, hasSucceeded),
-    };
+    return { succeed: () => this.leave(ticket, true), [Symbol.dispose]: () => this.leave(ticket, false) };
   }
 
   private leave(ticket: Ticket, hasSucceeded: boolean): void {

@@ -1,0 +1,62 @@
+import type { Clock } from '../../base/clock.ts';
+import { DelayHeap } from '../../kube/queue/delay-heap.ts';
+
+/** Reads that only refresh a verdict, because no recovery can begin. */
+const REFRESHES_PER_SECOND = 20;
+/** Reads at once, so that the requests of running recoveries do not wait behind them. */
+const READING_MAX = 8;
+
+/**
+ * The idle timelines of a mass loss that wait for their recovery, by `tenant/timeline`. Scans show whether their replicas are
+ * still missing. So each is read when its recovery can begin, and not once more before that just to be queued.
+ */
+export class Backlog {
+  private readonly clock: Pick<Clock, 'monotonicMs'>;
+  private readonly freeSlots: () => number;
+  private readonly waiting = new DelayHeap<string>();
+  private readonly taken = new Set<string>();
+  private runningCount = 0;
+  private refreshCount = 0;
+  private admittedCount = 0;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, freeSlots: () => number) {
+    this.clock = clock;
+    this.freeSlots = freeSlots;
+  }
+
+  add(key: string, delayMs: number): void {
+    this.waiting.addEarliest(key, this.clock.monotonicMs() + delayMs);
+  }
+
+  /** Whether its delay is over, so that it only waits for room. */
+  isDue(key: string): boolean {
+    return this.taken.has(key) || this.waiting.timeOf(key) <= this.clock.monotonicMs();
+  }
+
+  advance(passedMs: number): void {
+    // Reads for recoveries count against the refreshes, so quick copies leave none.
+    this.refreshCount = (REFRESHES_PER_SECOND * passedMs) / 1_000 - this.admittedCount;
+    this.admittedCount = 0;
+  }
+
+  /** The next timeline to reconcile, if one is due and there is room for it. */
+  take(): string | undefined {
+    const next = this.waiting.peek();
+    const readingCount = this.taken.size + this.runningCount;
+    if (next === undefined || next.atMs > this.clock.monotonicMs() || readingCount >= READING_MAX) return undefined;
+    if (readingCount < this.freeSlots()) this.admittedCount++;
+    else if (this.refreshCount >= 1) this.refreshCount--;
+    else return undefined;
+    this.waiting.delete(next.key);
+    this.taken.add(next.key);
+    return next.key;
+  }
+
+  /** Call it for every reconcile, whatever has caused it. Call the result at its end. */
+  begin(key: string): () => void {
+    const count = Number(this.taken.delete(key));
+    this.waiting.delete(key);
+    this.runningCount += count;
+    return () => void (this.runningCount -= count);
+  }
+}
