@@ -1,8 +1,9 @@
 import type { Log } from '../neon/log.ts';
+import { isMajority } from '../neon/membership.ts';
 import { committedOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
-import { ALL_MEMBERS, CommitRecord, type Commits, ROUND_S, STORE_S } from './record.ts';
+import { ALL_MEMBERS, CommitRecord, type Commits, exposes, ROUND_S, STORE_S } from './record.ts';
 import { Spells } from './spell.ts';
 import { hasGoneBack, isHealthy, straysOf, witnessesOf } from './truth.ts';
 
@@ -27,6 +28,8 @@ export interface Known {
   suspects: readonly number[];
   /** Members that were out of the list before they were ever seen, and have not caught up since. */
   overlooked: readonly number[];
+  /** Of the `acknowledged` WAL a majority has shown only so much, after a rollback that nothing exposed. */
+  seeming?: { readonly end: number; readonly acknowledged: Log };
   holderCount: number;
   highestFence: number;
   /** No fence was below an earlier one because of a wrong clock. */
@@ -171,6 +174,7 @@ export class Knowledge {
       }
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);
+      this.noteHiddenRollback(timeline, known);
       known.holderCount = neon.holdersOf(timeline).length;
     }
   }
@@ -223,6 +227,17 @@ export class Knowledge {
     if (this.watched(`${name} stores generation ${known.generation}`, true) >= STORE_S)
       known.storedGeneration = known.generation;
     known.commits.update(this.isWatching ? this.commitsShown(timeline, known, isWhole) : undefined);
+  }
+
+  private noteHiddenRollback(timeline: Timeline, known: Known): void {
+    const { neon, pageserver } = this.world;
+    const { members, acknowledged } = timeline;
+    if (known.seeming?.acknowledged !== acknowledged) delete known.seeming;
+    const logOf = (id: number) => (neon.isReachable(id) ? neon.safekeeper(id).replica(timeline)?.log : undefined);
+    const end = Math.max(...members.map((id) => logOf(id)?.end ?? 0));
+    if (pageserver === undefined || end >= acknowledged.end || end < pageserver.of(timeline).memory) return;
+    const seemsSound = (id: number) => Boolean(logOf(id)?.end) && !exposes(known.commits.read, id, logOf(id)!);
+    if (isMajority(members, seemsSound)) known.seeming = { end, acknowledged };
   }
 
   private commitsShown(timeline: Timeline, { suspects }: Known, isWhole: boolean): Commits {

@@ -29,7 +29,10 @@ export function* checkPlan(
   const known = [...knowledge.of(timeline).commits.stored.values()];
   const losesEnd = kept < acknowledged.end;
   if (losesEnd || replaced.length > 0) {
-    const assuming = { 'A rollback shows': losesEnd || known.some((log) => timeline.heldIn(log) < log.end) };
+    const wasLostBefore = isAutomatic && kept >= (knowledge.of(timeline).seeming?.end ?? Infinity);
+    const assuming = {
+      'A rollback shows': (losesEnd && !wasLostBefore) || known.some((log) => timeline.heldIn(log) < log.end),
+    };
     const isAnnounced = !words.startsWith('Lost: no commit') || /Unknown: .*(commits|may have)/.test(words);
     if (isAutomatic) yield { kind: 'autoRescue gives up commits', detail, assuming };
     else if (!isAnnounced) yield { kind: 'a plan hides a loss', detail, assuming };
