@@ -15,6 +15,7 @@ import { awaitedClaims, isFitSuccessor } from '../../src/protection/pods/steerin
 import { admit } from '../../src/protection/webhook/admit.ts';
 import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 import { pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
+import { whyDiskStays } from '../../src/protection/disruptions/may-go.ts';
 
 const [DIED, NOW] = ['2030-01-01T12:00:00Z', '2030-01-01T12:11:00Z'];
 const nowMs = Date.parse(NOW);
@@ -137,6 +138,16 @@ describe('the decision', () => {
     expect(planNewDisk(factsWith({ outage, nodes }))).toEqual({ kind: 'Delay' });
     expect(planNewDisk(factsWith({ outage, nodes, ...PERSON })).kind).toBe('Decide');
     expect(planNewDisk(factsWith({ outage, nodes, nowMs: nowMs + 60_000 })).kind).toBe('Decide');
+  });
+
+  test('no disk goes while the third safekeeper is unknown', () => {
+    const { view } = factsWith({});
+    const isKnown = ({ id }: { id: number }) => id !== 2;
+    const status = { ...view.status, safekeepers: view.status.safekeepers!.filter(isKnown) };
+    expect(whyDiskStays(view, 3)).toBeUndefined();
+    expect(whyDiskStays({ ...view, status, identities: view.identities.filter(isKnown) }, 3)).toContain(
+      'fewer than three',
+    );
   });
 
   const dangers: Array<[string, Changes]> = [

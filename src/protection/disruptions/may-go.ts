@@ -1,7 +1,9 @@
 import { cut } from '../../api/bounds.ts';
 import { describeMaintenanceBlockers, type Maintenance } from '../../api/maintenance.ts';
 import type { Repair } from '../../api/protection.ts';
+import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
+import { isAccepted } from '../findings/finding.ts';
 import {
   type ClusterView,
   entryOf,
@@ -42,6 +44,9 @@ export function objectionToAny(view: ClusterView): string | undefined {
 export function whyDiskStays(view: ClusterView, id: number | undefined): string | undefined {
   const [unproven] = othersWithout(view, id, (pod) => isVerified(view, pod));
   if (unproven !== undefined) return `safekeeper ${unproven} has not shown all its replicas`;
+  const known = new Set([...view.identities, ...(view.status.safekeepers ?? [])].map((each) => each.id));
+  if (known.size < USUAL_MEMBER_COUNT && !isAccepted(view.spec, { reason: 'TooFewSafekeepers' }))
+    return 'fewer than three safekeepers are known, so its disk may have the last copy';
   return view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy';
 }
 

@@ -127,9 +127,12 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
       : sets.some((members) => countIn(members) === Math.floor(members.length / 2));
   };
   const unseen = others.length + 1 < USUAL_MEMBER_COUNT ? nodesOfIdleSiblings(facts, claim) : [];
+  const unidentified = view.pods.flatMap((pod) => (idOf(view, pod) === undefined ? (pod.spec.nodeName ?? []) : []));
   const zones = isAccepted(view.spec, { reason: 'MajorityInOneZone' }) ? [] : others.flatMap(({ zone }) => zone ?? []);
   return {
-    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen])].filter((node) => node !== home).sort(),
+    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen, ...unidentified])]
+      .filter((node) => node !== home)
+      .sort(),
     avoidZones: [...new Set(zones)].filter((zone) => zone !== zoneOfNode(home) && tipsOver(zone)).sort(),
   };
 }
