@@ -72,7 +72,7 @@ async function placeholders(): Promise<Placeholders> {
     TENANT,
     TIMELINE,
     '/mnt/old-disk': 'old-disk',
-    '/data': 'new-disk',
+    'data-dir /data': 'data-dir new-disk',
     '(s3|azure)://\\S+': '"file://$PWD/bucket"',
     ...Object.fromEntries(urls.map((url, index) => [`http://safekeeper-${index + 1}:7676`, url])),
   };
