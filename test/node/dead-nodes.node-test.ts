@@ -38,7 +38,8 @@ async function nextCommand(done: readonly string[]): Promise<string | undefined>
   let [message, command]: [string, string | undefined] = ['', undefined];
   const read = async () => {
     message = await status('message');
-    command = message.match(/kubectl safekeepers (repair|rescue)[^`"]*/g)?.find((each) => !done.includes(each));
+    const named = message.match(/kubectl safekeepers (repair|rescue)[^`"]*/g);
+    command = named?.find((each) => !done.includes(each) && !each.includes('--dry-run'));
     return command ?? message;
   };
   await expect.poll(read, SLOW).toMatch(/^(kubectl|Safe)/);
