@@ -11,7 +11,8 @@ import type { Observed } from '../steps.ts';
 import { type Action, commandOf } from '../../../domain/advice.ts';
 import { addressOf, setRecovery } from '../advise.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
-import { hasWal } from '../../../domain/replicas/history.ts';
+import { hasWal, relate } from '../../../domain/replicas/history.ts';
+import { statusOf } from '../../../domain/replicas/replica-state.ts';
 
 /** What a person has to do. */
 export type Obstacle = Pick<RescueEntry, 'refusal' | 'command'> & { readonly problem: string };
@@ -23,8 +24,6 @@ export function describeDisabled(observed: Observed): Obstacle {
   };
 }
 
-const STOP_COMPUTE =
-  'A compute that sends no WAL would create the replica again before its copy. If one runs, save its rows with pg_dump, and stop it after all.';
 const UNKNOWN_PAGESERVER = 'http://PAGESERVER:9898';
 const NOT_NAMED = 'No replica is known to be usable, and spec.pageservers does not say where the pageserver is.';
 const BRANCH_POINT_LOST =
@@ -128,14 +127,12 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
       problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on within a minute.`,
       command: commandOf(lifting, addressOf(observed)),
     };
-  const answer = observed.observation.get(id)?.answer;
-  const isRecreated = observed.rescue?.phase === 'Copying' && answer?.kind === 'Status' && !hasWal(answer.status);
   return {
     problem:
-      (isRecreated ? `${STOP_COMPUTE} ` : '') +
+      describeComputeInTheWay(observed, id) +
       `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
       'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
-      `${cluster.spec.source.kind === 'pods' ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
+      `${cluster.spec.source.kind === 'pods' && cluster.spec.protection?.injectRestore !== true ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
     command: commandOf({ kind: 'Quarantine', timeline }, addressOf(observed)),
   };
 }
@@ -250,4 +247,15 @@ function toPageserver({ cluster, timeline }: Observed, method: string, path: str
     cluster.pageservers?.directory.urlOf(timeline.tenantId) ??
     UNKNOWN_PAGESERVER;
   return { kind: 'Send', method, body, url: `${url.replace(/\/+$/, '')}/v1/tenant/${timeline.tenantId}/${path}` };
+}
+
+/** Empty unless a compute would bring back what a person moves away. */
+function describeComputeInTheWay({ observation, rescue, record }: Observed, id: SafekeeperId): string {
+  const [status, { baseline }] = [statusOf(observation, id), record.positions];
+  if (rescue?.phase !== 'Copying' || status === undefined) return '';
+  const isGivenUp =
+    status.compute === 'Streaming' && baseline !== undefined && relate(baseline, status).kind === 'Other';
+  if (hasWal(status) && !isGivenUp) return '';
+  const does = hasWal(status) ? 'writes the history that is given up' : 'sends no WAL';
+  return `A compute that ${does} would create the replica again before its copy. If one runs, save its rows with pg_dump, and stop it after all. `;
 }
