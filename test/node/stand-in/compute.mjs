@@ -13,6 +13,8 @@ async function stream(member) {
   const [host, port] = member.address.split(':');
   for (; ; await sleep(1_000)) {
     const socket = connect({ host, port }, () => (member.socket = socket).write(`${row}\n`));
+    // readline stops listening for errors at the peer's FIN, and a write may follow.
+    socket.on('error', () => undefined);
     // A dead machine closes no socket, and writing to one counts as activity. So only a response delays the timeout.
     const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS);
     createInterface(socket)
