@@ -21,7 +21,7 @@ export interface ReporterOptions {
 }
 
 const PURPOSES: Readonly<Record<string, string>> = {
-  NewDisk: 'whose node was gone, to give it a new volume',
+  NewDisk: 'whose node was gone or drained, to give it a new volume',
   Rollout: 'because it is outdated',
   AddRestore: 'to give it the restore container',
   ProveRestore: 'so that its restore container shows that it reaches its peers',
