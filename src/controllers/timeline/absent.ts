@@ -19,7 +19,8 @@ export function outcomeIfAbsent(
   const grace = { nowMs: clock.monotonicMs(), gracePeriodMs: settings.gracePeriodMs };
   if (plan.reason !== 'TimelineDeleted') {
     const wasListed = isMadeByInventory(object?.metadata.labels);
-    return judgeNeverComplete(plan, record, { timeline, isNamed: isNamed(context), wasListed }, grace);
+    const exists = isNamed(context) || cluster.pageservers?.positions.ingested(timeline) !== undefined;
+    return judgeNeverComplete(plan, record, { timeline, isNamed: exists, wasListed }, grace);
   }
   const { deletedOn } = record.memberFacts;
   // Any other object has to be deleted by a person.

@@ -30,7 +30,7 @@ export interface Grace {
 
 /**
  * Replaces a lost quorum for a timeline that was never seen on the safekeepers that lack it: the id may be wrong, or the
- * timeline is just being created. Undefined for a real loss. `isNamed`: the storage controller lists it. `wasListed`: a
+ * timeline is just being created. Undefined for a real loss. `isNamed`: the storage controller or a pageserver lists it. `wasListed`: a
  * safekeeper once did.
  */
 export function judgeNeverComplete(

@@ -1,5 +1,6 @@
 import { findCondition } from '../../../src/kube/reporting/conditions.ts';
 import { NAMESPACE } from '../machine/kubernetes.ts';
+import type { Timeline } from '../neon/timeline.ts';
 import type { Terminal } from '../person/terminal.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
@@ -31,11 +32,13 @@ async function differences(world: World, terminal: Terminal): Promise<Finding[]>
       findCondition(resources.objectOf(each)!.status?.conditions, 'Ready')?.status !== 'True',
   );
   // Its ids may be mistyped, which the cluster cannot know.
-  const hasStrayObject = unready.some((each) => resources.describe(each).startsWith('TimelineNotFound'));
+  const isStray = (timeline: Timeline) => resources.describe(timeline).startsWith('TimelineNotFound');
+  const hasStrayObject = unready.some(isStray);
   const agreements = {
     'Ready and the message': saysSafe === text.includes('\n  Safe: '),
     'Ready and the exit code': (saysSafe && !hasStrayObject) === (code === 0),
-    'the cluster and its timelines': !saysSafe || unready.every((each) => each.isDeleted || each.isGivenUp),
+    'the cluster and its timelines':
+      !saysSafe || unready.every((each) => each.isDeleted || each.isGivenUp || (isStray(each) && !world.pageserver)),
     'Ready and "To do"': !saysSafe || verdictOf('To do') !== 'Needs you' || hasStrayObject,
     'the message and "To do"': !status.message?.startsWith('Needs you') || verdictOf('To do') === 'Needs you',
     'Available and "Can commit"': verdictOf('Can commit') !== 'Yes' || resources.condition('Available') === 'True',
