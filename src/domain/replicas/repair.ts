@@ -35,11 +35,12 @@ export function findBad({ plan, replicas }: Planned): SafekeeperId | undefined {
   );
 }
 
-/** Whether the repair raises a fence under a connected compute. A stuck replica needs no copy, and a lone survivor no fence. */
+/** Whether the repair raises a fence under a connected compute. A stuck replica needs no copy, and a compute's survivor no fence. */
 export function interruptsCompute(planned: Planned): boolean {
   const { plan, members, replicas } = planned;
   if (!('reason' in plan) || ['Rescuing', 'ReplicaStuck'].includes(plan.reason)) return false;
   if (members === undefined || repairTarget(planned) === undefined) return false;
   const witnesses = witnessesOf(replicas);
-  return hasWitnessBound(members, witnesses) && witnesses.some(isConnected);
+  const isForced = 'repair' in plan && plan.repair?.acceptedLoss !== undefined;
+  return (isForced || hasWitnessBound(members, witnesses)) && witnesses.some(isConnected);
 }

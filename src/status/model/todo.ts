@@ -231,9 +231,17 @@ function waitingSteps({ groups }: ClusterFacts, context: ViewContext): Note[] {
 /** The advice for a timeline stands in its object. */
 function objectSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
   const unshown = (cluster.status?.timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson));
-  if (unshown <= 0 || cluster.spec.inventory?.timelines !== 'None') return [];
+  if (
+    (unshown <= 0 && !(groups.length === 0 && waitsForFence(cluster))) ||
+    cluster.spec.inventory?.timelines !== 'None'
+  )
+    return [];
   const text = 'Give the blocked timelines objects, which say what each needs.';
   return [{ text, command: commandFor(cluster, MAKE_OBJECTS, context) }];
+}
+
+function waitsForFence({ spec, status }: SafekeeperCluster): boolean {
+  return status?.state === 'WaitingForCompute' && spec.recovery?.fencing === 'Never';
 }
 
 function pauseSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {

@@ -79,7 +79,7 @@ export class Rescuer {
   async offer(observed: Observed, { input: ordinary }: Decision, acted: Acted, signal: AbortSignal): Promise<Acted> {
     const { cluster, rescue, status, record } = observed;
     const { members } = acted.planned;
-    if (isUnderWay(rescue)) return { ...acted, rescuing: { entry: status.rescue, stage: 'Running' } };
+    if (isUnderWay(rescue)) return { ...acted, rescuing: { entry: withoutObstacle(status.rescue), stage: 'Running' } };
     if (acted.pending !== undefined || !needsRescue(acted.planned) || members === undefined)
       return withResult(observed, acted);
     const reading = readPageserver(observed);
@@ -160,6 +160,11 @@ export class Rescuer {
         return await attempt(observed, input, rescue, step, signal);
     }
   }
+}
+
+/** While the ordinary plan copies, that says what is in the way. */
+function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefined {
+  return entry?.phase === 'Copying' ? { ...entry, problem: undefined, command: undefined } : entry;
 }
 
 /** An objection holds for as long as it is on the object, also one that Git has restored. */
