@@ -4,6 +4,8 @@ import { type Outcome, play } from './play.ts';
 import { PLAIN_SETUP } from './setup.ts';
 import { shrink } from './shrink.ts';
 
+export { playYear } from './year.ts';
+
 type Print = (line: string) => void;
 
 const PROGRESS_INTERVAL = 1_000;

@@ -3,7 +3,7 @@ import { loadSimulator } from './bundle.ts';
 import { MUTANTS } from './mutants.ts';
 
 // `make simulate`; docs/internals/simulation.md has its settings.
-const { COUNT = '500', SEEDS, SHRINK = '1', REPLAY, WITHOUT } = process.env;
+const { COUNT = '500', SEEDS, SHRINK = '1', REPLAY, WITHOUT, YEAR } = process.env;
 
 process.exitCode = (await main()) ? 0 : 1;
 
@@ -13,6 +13,7 @@ async function main(): Promise<boolean> {
   if (WITHOUT)
     return await findMutants(WITHOUT === 'each' ? Object.keys(MUTANTS) : WITHOUT.split(','), simulator.failuresOf);
   const first = randomInt(1e6, 2e9);
+  if (YEAR) return await simulator.playYear(SEEDS ? parseCount('SEEDS', SEEDS) : first, parseCount('YEAR', YEAR), console.log);
   const range = SEEDS || `${first}-${first + parseCount('COUNT', COUNT) - 1}`;
   console.log(`SEEDS=${range}`);
   const failing = await simulator.runCampaign(parseSeeds(range), parseCount('SHRINK', SHRINK), console.log);

@@ -42,7 +42,7 @@ export class Kubernetes {
   readonly time: Time;
   private readonly collections = new Map<string, Map<string, Stored>>();
   /** Its length is the current resource version. */
-  private readonly changes: Change[] = [];
+  private readonly changes: Array<Change | undefined> = [];
   private compactedVersion = 0;
   private readonly watches = new Map<Watch, string>();
 
@@ -89,6 +89,12 @@ export class Kubernetes {
     this.compactedVersion = this.changes.length;
   }
 
+  /** Forgets all changes. Open watches go on. */
+  compact(): void {
+    this.changes.fill(undefined);
+    this.compactedVersion = this.changes.length;
+  }
+
   /** The open watches deliver nothing more, and their clients are not told. */
   silenceWatches(): void {
     this.watches.clear();
@@ -129,7 +135,7 @@ export class Kubernetes {
     const watch = new Watch();
     const from = Number(query.get('resourceVersion')) || this.changes.length;
     if (from < this.compactedVersion) watch.send('ERROR', JSON.parse(refusal(410, 'Expired').text));
-    for (const change of this.changes.slice(from)) if (change.plural === plural) watch.send(change.type, change.object);
+    for (const change of this.changes.slice(from)) if (change?.plural === plural) watch.send(change.type, change.object);
     this.watches.set(watch, plural);
     this.time.after(Number(query.get('timeoutSeconds')) * 1_000, () => watch.end());
     signal.addEventListener('abort', () => watch.destroy(signal.reason));

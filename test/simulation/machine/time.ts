@@ -8,11 +8,18 @@ const TIMERS_MAX = 5_000_000;
 /** Virtual time: it stands still while code runs, and then jumps to the next timer. */
 export class Time {
   nowMs = 0;
+  /** By so much the calendar has jumped, on all machines at once. */
+  skippedMs = 0;
+  private realWork: Promise<unknown> | undefined;
   /** The next one last. */
   private readonly due: Array<{ atMs: number; readonly fire: () => void }> = [];
 
   get wallMs(): number {
-    return EPOCH_MS + Math.floor(this.nowMs);
+    return EPOCH_MS + this.skippedMs + Math.floor(this.nowMs);
+  }
+
+  get timerCount(): number {
+    return this.due.length;
   }
 
   readonly after = (delayMs: number, fire: () => void): Timer => {
@@ -59,6 +66,13 @@ export class Time {
     return { monotonicMs: () => this.nowMs, wallTimeMs: () => this.wallMs + errorMs(), sleep: this.sleep };
   }
 
+  /** No timer fires until `work`, which takes real time, has ended. */
+  standStill<Value>(work: () => Promise<Value>): Promise<Value> {
+    const result = work().finally(() => (this.realWork = undefined));
+    this.realWork = result;
+    return result;
+  }
+
   /** Fires timers until `body` has ended. What still waits then is dropped. One run at a time in a process. */
   async run<Value>(body: () => Promise<Value>): Promise<Value> {
     using _timers = useTimers(this.after);
@@ -68,6 +82,7 @@ export class Time {
     result.then(end, end);
     for (let fired = 0; fired < TIMERS_MAX; fired++) {
       await promisesSettled();
+      while (this.realWork) await this.realWork.then(promisesSettled);
       if (isOver) return await result;
       const next = this.due.pop();
       if (next === undefined) throw new Error('everything waits, and no timer is left');
