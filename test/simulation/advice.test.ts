@@ -89,3 +89,16 @@ test.each(['OrderedReady', 'Parallel'] as const)('%s: two disks are given up aga
   });
   expect(new Set(end.inService.map((each) => end.nodes!.hostOf(each))).size).toBe(3);
 });
+
+test.each(['damaged', 'corrupt'])('a node dies for good beside a %s replica', async (fault) => {
+  const end = await attend({ nodes: 'Parallel', pageserver: true, busy: 0 }, async (world) => {
+    const second = world.neon.safekeeper(2);
+    const replica = second.replica(world.neon.timelines[0]!)!;
+    world.nodes!.scrap('node-3');
+    if (fault === 'corrupt') replica.isCorrupt = true;
+    else replica.damage = { atMs: world.time.nowMs, position: replica.commit };
+    world.restartContainer(second);
+    await world.pass(40);
+  });
+  expect(end.neon.timelines[0]!.hasLostCommits).toBe(false);
+});

@@ -13,7 +13,8 @@ async function main(): Promise<boolean> {
   if (WITHOUT)
     return await findMutants(WITHOUT === 'each' ? Object.keys(MUTANTS) : WITHOUT.split(','), simulator.failuresOf);
   const first = randomInt(1e6, 2e9);
-  if (YEAR) return await simulator.playYear(SEEDS ? parseCount('SEEDS', SEEDS) : first, parseCount('YEAR', YEAR), console.log);
+  if (YEAR)
+    return await simulator.playYear(SEEDS ? parseCount('SEEDS', SEEDS) : first, parseCount('YEAR', YEAR), console.log);
   const range = SEEDS || `${first}-${first + parseCount('COUNT', COUNT) - 1}`;
   console.log(`SEEDS=${range}`);
   const failing = await simulator.runCampaign(parseSeeds(range), parseCount('SHRINK', SHRINK), console.log);

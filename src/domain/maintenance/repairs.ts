@@ -41,6 +41,7 @@ export function findRepairs(
   // Bad replicas on two safekeepers make each needed until the other is repaired. One restart may then pause commits.
   const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
+    isOnlyWayOn(record, id) ||
     (isForRescue(id) ? hasNoQuorum(record) || mayPause(record, isUp, gone) : mayPause(record, isUp));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
@@ -57,6 +58,11 @@ export function findRepairs(
 /** Safekeepers that a person has given up for a rescue that is under way. */
 export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
   return sortedIds([...records].flatMap(({ verdict }) => verdict?.gone ?? []));
+}
+
+/** The timeline's own rescue needs the restart, and the member that could commit meanwhile was given up. */
+function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
+  return !isStale && verdict?.repair === id && (verdict.gone ?? []).length > 0;
 }
 
 function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {

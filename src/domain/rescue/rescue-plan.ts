@@ -131,6 +131,9 @@ const RESCUED: ReadonlySet<string> = new Set([
   'StormBrake',
   'RecoveryDisabled',
   'WaitingForWitnesses',
+  // Their repair needs a member that is away, which may never return.
+  'ReplicaHollow',
+  'ReplicaDamaged',
 ]);
 
 /** Whether too few witnesses are left for any recovery, and not only because members are away. */

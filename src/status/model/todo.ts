@@ -92,7 +92,7 @@ function obstaclesOf(group: TimelineGroup, context: ViewContext): Note[] {
   return ['QuorumLost', 'AllReplicasLost'].includes(group.reason) ? [] : [stepOf(group, context)];
 }
 
-/** Plans that give up a member or delete replicas. A member that is starting, or has only just gone, is worth the wait. */
+/** Plans that give up a member or delete replicas. A member that is starting is worth the wait. */
 function consentSteps({ cluster, groups }: ClusterFacts, context: ViewContext): Note[] {
   const reachable = cluster.status?.safekeepers?.flatMap((each) => (each.reachable ? each.id : [])) ?? [];
   const starting = [...waitingIds(cluster), restartedIn(cluster)];

@@ -135,7 +135,8 @@ export class Kubernetes {
     const watch = new Watch();
     const from = Number(query.get('resourceVersion')) || this.changes.length;
     if (from < this.compactedVersion) watch.send('ERROR', JSON.parse(refusal(410, 'Expired').text));
-    for (const change of this.changes.slice(from)) if (change?.plural === plural) watch.send(change.type, change.object);
+    for (const change of this.changes.slice(from))
+      if (change?.plural === plural) watch.send(change.type, change.object);
     this.watches.set(watch, plural);
     this.time.after(Number(query.get('timeoutSeconds')) * 1_000, () => watch.end());
     signal.addEventListener('abort', () => watch.destroy(signal.reason));

@@ -78,7 +78,8 @@ export class Terminal {
     return text
       .replaceAll(/<[^>]*>/g, '')
       .replaceAll('&#39;', "'")
-      .replaceAll('&quot;', '"');
+      .replaceAll('&quot;', '"')
+      .replaceAll('&amp;', '&');
   }
 }
 
