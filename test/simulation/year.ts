@@ -98,7 +98,7 @@ async function measure({ kubernetes, time, operator }: World): Promise<Sample> {
   kubernetes.compact();
   return {
     heapKiB: await time.standStill(measureHeapKiB),
-    timers: time.timerCount,
+    timers: time.timerCount - kubernetes.watchTimeoutCount,
     storedBytes: JSON.stringify(STORED.map((plural) => kubernetes.list(plural))).length,
     metricLines: (await operator.metrics()).split('\n').length,
   };

@@ -36,6 +36,8 @@ export class Kubernetes {
   /** Those of the product to its custom resources. */
   refusesWrites = false;
   silencedAtMs = -Infinity;
+  /** Its own timers, which outlast a watch that breaks. */
+  watchTimeoutCount = 0;
   /** Nodes whose kubelet does not reach it. */
   readonly silentNodes = new Set<string>();
   readonly observers = new Set<(change: Change) => void>();
@@ -138,7 +140,11 @@ export class Kubernetes {
     for (const change of this.changes.slice(from))
       if (change?.plural === plural) watch.send(change.type, change.object);
     this.watches.set(watch, plural);
-    this.time.after(Number(query.get('timeoutSeconds')) * 1_000, () => watch.end());
+    this.watchTimeoutCount++;
+    this.time.after(Number(query.get('timeoutSeconds')) * 1_000, () => {
+      this.watchTimeoutCount--;
+      watch.end();
+    });
     signal.addEventListener('abort', () => watch.destroy(signal.reason));
     return watch;
   }
