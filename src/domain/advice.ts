@@ -34,7 +34,7 @@ type Verb =
 type KubectlAction =
   | { readonly kind: 'SetCluster' | 'SetTimeline'; readonly spec: object }
   | { readonly kind: 'AnnotateTimeline'; readonly key: string; readonly value: string }
-  | { readonly kind: 'DeleteObject' | 'DescribeCluster' | 'DescribeWorkloads' | 'ListPods' }
+  | { readonly kind: 'DeleteObject' | 'DescribeCluster' | 'DescribeWorkloads' | 'ListPods' | 'ListRefusals' }
   | { readonly kind: 'DeleteObjects'; readonly selector: string }
   | { readonly kind: 'ShowSetting'; readonly field: string }
   | { readonly kind: 'AnnotatePod'; readonly pod: string; readonly key: string; readonly value: string }
@@ -149,6 +149,8 @@ export function commandOf(action: Action, address: Address): string {
       return kubectl('describe', 'deployments,pods', ...inNamespace);
     case 'ListPods':
       return kubectl('get', 'pods', '-o', 'wide', ...inNamespace);
+    case 'ListRefusals':
+      return kubectl('get', 'events', ...inNamespace, '--field-selector', 'reason=FailedCreate');
     case 'ListOperators':
       return kubectl('get', 'pods', '-A', '-l', 'app.kubernetes.io/name=safekeeper-operator');
     case 'AnnotatePod':

@@ -102,3 +102,13 @@ test.each(['damaged', 'corrupt'])('a node dies for good beside a %s replica', as
   });
   expect(end.neon.timelines[0]!.hasLostCommits).toBe(false);
 });
+
+test('a quota refuses all pods, and a new operator has none to try', async () => {
+  const end = await attend({ nodes: 'Parallel', busy: 0 }, async (world) => {
+    world.protection!.obstacles.exceedsQuota = true;
+    for (const each of world.inService) world.deletePod(each);
+    world.operator.start();
+    await world.pass(40);
+  });
+  expect(end.protection!.obstacles.exceedsQuota).toBe(false);
+});

@@ -134,6 +134,12 @@ function restoreSteps({ cluster }: ClusterFacts, context: ViewContext): Note[] {
 
 /** A pod that is gone cannot be described, so the command lists all. */
 function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], context: ViewContext): Note[] {
+  const { findings = [], identities = [] } = cluster.status?.protection ?? {};
+  if (identities.length > 0 && findings.some(({ reason }) => reason === 'NoPods')) {
+    const text =
+      'All pods are gone. Unless their workload was removed or has other labels now, correct what refuses new ones.';
+    return [{ text, command: commandFor(cluster, { kind: 'ListRefusals' }, context) }];
+  }
   const pods = podsOf(cluster, ids);
   const what = pods.length === ids.length ? `${nameAll('pod', pods)}, node and network` : 'pod, node and network';
   const text = `Bring back ${nameSafekeepers(ids)}: check ${what}.`;

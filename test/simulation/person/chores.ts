@@ -120,7 +120,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     },
   },
   'raises the quota': {
-    words: /[Rr]aise the quota/,
+    words: /[Rr]aise the quota|^pods \S+ is forbidden: exceeded quota/,
     perform: ({ protection }) => (protection!.obstacles.exceedsQuota = false),
   },
   'uncordons the node': {

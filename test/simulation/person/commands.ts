@@ -7,6 +7,7 @@ import { PODS } from '../../../src/kube/core-objects.ts';
 import type { ResourceType } from '../../../src/kube/object.ts';
 import { NAMESPACE } from '../machine/kubernetes.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
+import { OVER_QUOTA } from '../product/protection.ts';
 import { Restore } from '../product/restore.ts';
 import type { World } from '../world.ts';
 import type { Result, Terminal } from './terminal.ts';
@@ -81,6 +82,8 @@ export async function runCommand(
   onConfirm?: (text: string) => void,
 ): Promise<Result> {
   const [, verb = '', ...args] = shellWordsOf(line).map((word) => word.replaceAll("'", ''));
+  if (args.includes('reason=FailedCreate'))
+    return { code: 0, text: world.protection?.obstacles.exceedsQuota ? OVER_QUOTA : '' };
   // These add no advice to that of the status.
   if (verb === 'get' || verb === 'describe' || args.includes('--watch') || args.includes('--dry-run'))
     return { code: 0, text: '' };

@@ -21,7 +21,7 @@ import type { RestoreFlags } from './restore.ts';
 
 const SET = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'safekeeper', uid: 'set', controller: true };
 const POD_PATH = /\/pods\/safekeeper-(\d+)(\/eviction)?$/;
-const OVER_QUOTA =
+export const OVER_QUOTA =
   'pods "safekeeper" is forbidden: exceeded quota: team, requested: pods=1, used: pods=9, limited: pods=5';
 
 /** A StatefulSet under `spec.protection`: admission, evictions, rollouts and the injected container. */
