@@ -64,7 +64,7 @@ export function planWithoutDonor(
       return lost(
         'DeleteObject',
         `A compute has gone on with replicas that were rolled back, or lost and created again (${summary(replicas)}): commits that no pageserver had received are missing.`,
-        'If you delete this object instead, the current replicas are accepted as they are.',
+        'If you delete this object instead, the current replicas are accepted as they are, unless one still has the replaced commits.',
       );
     }
     return lost(

@@ -5,6 +5,7 @@ import {
   followPageserver,
   followRepeatedTerm,
   judgeByBaseline,
+  withEarlierLoss,
   withoutOldHorizons,
 } from '../replicas/baseline.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
@@ -117,7 +118,8 @@ function followNeon({ baseline, observation, recorded, ingested }: PlanInput, st
     baseline?.conflict === undefined
       ? followRepeatedTerm(baseline, observation, recorded, ingested?.leftLsn)
       : followConflict(baseline, statuses, ingested);
-  return followPageserver(followed, statuses, ingested);
+  // Without a pageserver no rescue could accept that loss.
+  return followPageserver(ingested === undefined ? followed : withEarlierLoss(followed, statuses), statuses, ingested);
 }
 
 function isUrgent({ memory }: PlanInput, members: Members, replicas: readonly Replica[]): boolean {

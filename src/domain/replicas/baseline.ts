@@ -64,6 +64,21 @@ export function followPageserver(
 }
 
 /**
+ * The timeline may have begun again before its first record. Only an old disk then shows the commits that were replaced, and it must not
+ * be repaired as if it lagged.
+ */
+export function withEarlierLoss(known: Baseline | undefined, all: readonly Log[]): Baseline | undefined {
+  if (known === undefined || (known.rescue ?? known.decidedLsn ?? known.replacedBytes ?? known.conflict) !== undefined)
+    return known;
+  const endLsn = all
+    .filter((log) => beginsEarlier(log, known))
+    .map((log) => historyOf(log))
+    .filter((old) => all.some((log) => hasWal(log) && beginsLater(log, old)))
+    .reduce((far, old) => maxLsn(far, old.endLsn), known.startLsn);
+  return endLsn > known.startLsn ? { ...known, replacedBytes: endLsn - known.startLsn } : known;
+}
+
+/**
  * Disks that went back to before the last term have lost its votes too, so a new compute gets that very term at that very position.
  * When a compute fills them again and nothing of the term was left, nothing shows that it is the old one. So its commits count as replaced.
  */
