@@ -337,7 +337,7 @@ function earlierForeignTerm({ replicas, ingested }: RescueInput, earlier: Earlie
 function isRejected({ recorded, ingested, baseline, positionUnmovedMs }: RescueInput, replica: Replica): boolean {
   const { isRead, termHistory = [] } = replica.status ?? {};
   if (isRead !== true || ingested === undefined || positionUnmovedMs < REJECTION_MS) return false;
-  const isNew = termHistory.some(({ term, lsn }) => term > (baseline?.term ?? term) && lsn < ingested.lowestLsn);
+  const isNew = termHistory.some(({ term, lsn }) => term > (baseline?.term ?? 0n) && lsn < ingested.lowestLsn);
   return isNew && awaitsPageserver(replica, recorded, ingested);
 }
 
