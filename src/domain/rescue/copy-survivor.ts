@@ -1,7 +1,7 @@
 import { compareLogEnds } from '../log-position.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { relate } from '../replicas/history.ts';
+import { forkBetween, type Log, relate } from '../replicas/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { isUnheard, REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
 import { enter, type Rescue, type RescueStep } from './rescue.ts';
@@ -54,9 +54,11 @@ function clearBarredRival(input: RescueInput, present: readonly Replica[]): Resc
 function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
   const { baseline, managed } = input;
   if (baseline === undefined || present.some(({ status }) => status === undefined)) return undefined;
-  const [first, second] = present.filter(
-    ({ status }) => status !== undefined && relate(baseline, status).kind === 'Other',
-  );
+  // The record has only the last terms, and the witnesses have all.
+  const isOther = (log: Log) =>
+    relate(baseline, log).kind === 'Other' ||
+    witnessesOf(present).some(({ status }) => forkBetween(status, log) !== undefined);
+  const [first, second] = present.filter(({ status }) => status !== undefined && isOther(status));
   return first === undefined || second === undefined || managed.includes(first.id) ? undefined : remove(input, first);
 }
 
