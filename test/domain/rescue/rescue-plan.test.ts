@@ -267,7 +267,7 @@ describe('a disk from before the timeline began again', () => {
   const baselineAt = (start: bigint) => recordOf(written(Number(start), [2, Number(start)]), { commitLsn: start });
 
   test.each([
-    ['after a rescue', baselineAt(1_000n)],
+    ['after a rescue', { ...baselineAt(1_000n), rescue: '0123456789ab' }],
     ['with nothing remembered', undefined],
   ])('is neither witness nor donor %s', (_name, baseline) => {
     const whole = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline }).planned;
@@ -275,6 +275,11 @@ describe('a disk from before the timeline began again', () => {
     const { planned, plan } = situation({ 1: NEW, 2: LOST, 3: OLD }, { pageserver, baseline });
     expect(planned.plan).toMatchObject({ reason: 'QuorumLost', proposal: { donor: 1n } });
     expect(plan.survivor).toBe(1n);
+  });
+
+  test('shows a loss that nobody has accepted, if the record is younger than that', () => {
+    const { plan } = situation({ 1: NEW, 2: NEW, 3: OLD }, { pageserver, baseline: baselineAt(1_000n) });
+    expect(plan).toMatchObject({ survivor: 1n, replacedBytes: 1_000n });
   });
 
   test('is no survivor after Neon has gone on by itself, and its commits are a known loss', () => {
