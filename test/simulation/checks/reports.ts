@@ -97,7 +97,7 @@ export class Reports {
       const isRepair = world.resources.status.protection?.repair?.safekeeper === id;
       // Two rescues may each need the restart of the other's survivor. Neither timeline has a quorum to lose.
       const isRescued = isUnderWay(rescueOf(world, timeline)) && !hasEnoughWitnesses(world, timeline);
-      if (timeline.isGivenUp || (isRepair && isRescued)) continue;
+      if (timeline.isGivenUp || (isRepair && (isRescued || cannotElect(world, timeline)))) continue;
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
@@ -236,6 +236,13 @@ export class Reports {
       replica.log.end >= Math.max(0, ...horizons) && !exposes(this.knowledge.of(timeline).commits.read, id, replica.log)
     );
   }
+}
+
+/** Only a minority has replicas, and no compute creates one. So there are no commits to pause. */
+function cannotElect({ neon, setup }: World, timeline: Timeline): boolean {
+  return (
+    setup.generations === 'Everywhere' && !isMajority(timeline.members, (id) => neon.safekeeper(id).disk.has(timeline))
+  );
 }
 
 function votesHonestlyOrNever(safekeeper: Safekeeper, timeline: Timeline): boolean {
