@@ -7,7 +7,7 @@ import { isStillHollow, unfinishedRescues, unfinishedWork } from './liveness.ts'
 import { premisesOfCalm, Reports } from './reports.ts';
 import { RescueChecks } from './rescues.ts';
 import { Safety } from './safety.ts';
-import { hasEnoughWitnesses, isUnderWay, rescueOf } from './truth.ts';
+import { hasDiskFromBeforeSeeds, hasEnoughWitnesses, isUnderWay, rescueOf } from './truth.ts';
 
 const INTERVAL_MS = 2_000;
 
@@ -54,6 +54,7 @@ export class Referee {
       (timeline) =>
         !hasEnoughWitnesses(world, timeline) ||
         timeline.members.length < 3 ||
+        hasDiskFromBeforeSeeds(world, timeline) ||
         isStillHollow(world, knowledge, timeline),
     );
     if (count <= endangered.length) return;

@@ -34,6 +34,12 @@ export function hasEnoughWitnesses(world: World, timeline: Timeline): boolean {
   return !timeline.hasLostCommits && !isMajority(timeline.members, (id) => !witnesses.includes(id));
 }
 
+/** No compute streams to both such a replica and a seed, though neither lacks a commit: their term histories begin differently. */
+export function hasDiskFromBeforeSeeds({ neon }: World, timeline: Timeline): boolean {
+  const starts = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline)?.log.history[0]?.start ?? []);
+  return timeline.hasAcceptedLoss && new Set(starts).size > 1;
+}
+
 /** No member lacks anything, though some may be unreachable. */
 export function hasAllData(world: World, timeline: Timeline): boolean {
   const isComplete = (id: number) => !isAbsent(world, timeline, id) && !hasGoneBack(world, timeline, id);
