@@ -534,6 +534,9 @@ spec:
                     rescue:
                       description: What the rescue has to remember beside status.rescue.
                       properties:
+                        hadQuorum:
+                          description: Set once a majority has had the history of the survivor.
+                          type: boolean
                         keepsEmptyRecords:
                           description: Set if it goes on behind records without data, which the pageserver never uploads.
                           type: boolean

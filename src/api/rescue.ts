@@ -172,6 +172,7 @@ export const rescueNotesSchema = z
     keepsEmptyRecords: flag()
       .describe('Set if it goes on behind records without data, which the pageserver never uploads.')
       .optional(),
+    hadQuorum: flag().describe('Set once a majority has had the history of the survivor.').optional(),
     ownTerm: decimal().describe('The term in which it writes a record.').optional(),
   })
   .describe('What the rescue has to remember beside status.rescue.');
@@ -237,8 +238,8 @@ export function rescueEntry(rescue: Rescue): RescueEntry {
   };
 }
 
-export function rescueNotes({ keepsEmptyRecords, ownTerm }: Rescue): RescueNotes {
-  return { keepsEmptyRecords: keepsEmptyRecords || undefined, ownTerm: ownTerm?.toString() };
+export function rescueNotes({ keepsEmptyRecords, hadQuorum, ownTerm }: Rescue): RescueNotes {
+  return { keepsEmptyRecords: keepsEmptyRecords || undefined, hadQuorum, ownTerm: ownTerm?.toString() };
 }
 
 /** Undefined for a plan that waits for its decision. */
@@ -257,6 +258,7 @@ export function rescueOf(entry: RescueEntry | undefined, notes: RescueNotes = {}
     lsn: parseLsn(entry.lsn) ?? INVALID_LSN,
     source: entry.source === undefined ? undefined : toSafekeeperId(entry.source),
     keepsEmptyRecords: notes.keepsEmptyRecords === true,
+    hadQuorum: notes.hadQuorum,
     ownTerm: parseTerm(notes.ownTerm ?? ''),
     replacedBytes: BigInt(entry.walReplacedBytes ?? 0),
     remoteLsn: parseLsn(entry.remoteLsn ?? ''),

@@ -4,7 +4,7 @@ import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { forkBetween, type Log, relate } from '../replicas/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { isUnheard, REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
-import { enter, type Rescue, type RescueStep } from './rescue.ts';
+import { enter, type Rescue, type RescueStep, save } from './rescue.ts';
 
 // The phases of a rescue that copies a survivor.
 
@@ -27,11 +27,11 @@ export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
   const survivor = survivorOf(input, rescue);
   const present = replicas.filter(({ id }) => !rescue.absent.includes(id));
   if (present.every(isWitness)) return enter(input, rescue, 'Done');
-  if (hasWitnessBound(members, witnessesOf(replicas)))
-    return clearBarredRival(input, present) ?? clearGivenUp(input, present) ?? { kind: 'Copy' };
+  if (hasWitnessBound(members, witnessesOf(replicas))) return copyFromQuorum(input, rescue, present);
   if (survivor === undefined || !(isWitness(survivor) || isUnheard(survivor))) return enter(input, rescue, 'Abandoned');
   const silent = [survivor, ...present].find(isUnheard);
   if (silent !== undefined) return { kind: 'Wait', on: 'Member', id: silent.id };
+  if (rescue.hadQuorum === true) return enter(input, rescue, 'Abandoned');
   const rival = present.find((replica) => outranks(input, replica, survivor));
   if (rival !== undefined) return remove(input, rival);
   const [bad] = present.filter((replica) => !isWitness(replica));
@@ -39,6 +39,11 @@ export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
   if (unmovedForMs(memory, bad.id, nowMs) < REFILL_STALL_MS && bad.status !== undefined)
     return { kind: 'Wait', on: 'Refill', id: bad.id };
   return remove(input, bad);
+}
+
+function copyFromQuorum(input: RescueInput, rescue: Rescue, present: readonly Replica[]): RescueStep {
+  if (rescue.hadQuorum !== true) return save(rescue, { hadQuorum: true });
+  return clearBarredRival(input, present) ?? clearGivenUp(input, present) ?? { kind: 'Copy' };
 }
 
 /** Only its later generation keeps such a replica out of the witnesses' elections, and the ordinary plan would send them that. */

@@ -52,6 +52,8 @@ export interface Rescue extends Omit<RescuePlan, 'refusal'> {
   readonly compute: ComputeState | undefined;
   /** Whether the timeline goes on behind records without data, which the pageserver never uploads. */
   readonly keepsEmptyRecords: boolean;
+  /** Set once a majority has had the survivor's history. It may have committed more, which the decision does not give up. */
+  readonly hadQuorum?: boolean | undefined;
   /** The term in which the rescue itself writes a record. */
   readonly ownTerm: Term | undefined;
   /** Why it is retired. */

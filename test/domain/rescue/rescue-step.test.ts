@@ -207,7 +207,7 @@ test('of two replicas with a history that was given up, one is moved away where 
     { 1: other, 2: kept, 3: kept },
     { baseline: recordOf(kept, { decidedLsn: 1_000n }) },
   );
-  const rescue = { ...beginRescue(input, plan), phase: 'Copying', survivor: 2n };
+  const rescue = { ...beginRescue(input, plan), phase: 'Copying', hadQuorum: true, survivor: 2n };
   const step = (replicas: unknown) => nextRescueStep({ ...input, replicas, managed: [] }, rescue);
   expect(step(input.replicas)).toEqual({ kind: 'Copy' });
   expect(step([...input.replicas, { ...input.replicas[0], id: 4n }])).toEqual({ kind: 'MoveAway', id: 1n });
