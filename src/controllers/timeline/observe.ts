@@ -6,7 +6,7 @@ import { deletionQuery } from '../../domain/members/absence.ts';
 import { hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
 import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-memory.ts';
-import type { Ingested } from '../../domain/rescue/pageserver.ts';
+import type { Ingested, Shortfall } from '../../domain/rescue/pageserver.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { withoutTraces } from '../../domain/rescue/seed.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
@@ -22,6 +22,7 @@ import { memberSources } from './plan.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { readAll } from '../recoveries/replica-reads.ts';
 import type { Observed, ReconcileContext } from './steps.ts';
+import type { RescueEntry } from '../../api/rescue.ts';
 
 /** The first step of a reconcile: reads the replicas, and their disks where that is due. `ended` is a recovery that has just ended. */
 export async function observe(
@@ -73,7 +74,12 @@ function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested
   const leftLsn = rescue.walLostBytes > 0 ? parseLsn(rescue.lsn) : undefined;
   const ingested = { ...(read ?? { lowestLsn: lsn, highestLsn: lsn }), leftLsn };
   if (rescue.survivor !== undefined) return ingested;
-  return { ...ingested, shortfall: { lsn, absent } };
+  return { ...ingested, shortfall: { lsn, absent, source: sourceOf(rescue) } };
+}
+
+function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
+  const lsn = parseLsn(end);
+  return source === undefined || lsn === undefined ? undefined : { id: toSafekeeperId(source), lsn };
 }
 
 /** Until all seeds are planted, or until the plan that follows an abandoned rescue. */

@@ -24,6 +24,8 @@ export interface Shortfall {
   readonly lsn: Lsn;
   /** Members that did not say what they have. */
   readonly absent: readonly SafekeeperId[];
+  /** The plan's source, and the end of the WAL that it had already. */
+  readonly source?: { readonly id: SafekeeperId; readonly lsn: Lsn } | undefined;
 }
 
 export interface PageserverPosition extends Ingested {
@@ -74,6 +76,7 @@ export function awaitsPageserver(
   const { lowestLsn, highestLsn, shortfall } = ingested;
   // The pageserver takes only what is committed.
   if (lowestLsn > shortfall.lsn || status.timelineStartLsn >= lowestLsn || status.commitLsn <= highestLsn) return false;
+  if (id === shortfall.source?.id && status.commitLsn <= shortfall.source.lsn) return false;
   // It may have been created and filled between two reads. A disk that has come back needs no compute.
   return recorded.get(id)?.isHollow === true || (!shortfall.absent.includes(id) && status.compute === 'Streaming');
 }
