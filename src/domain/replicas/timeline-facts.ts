@@ -2,7 +2,7 @@ import { acceptLog, type Baseline, withAllMembers } from './baseline.ts';
 import { latestOf, type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
-import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { INVALID_GENERATION } from '../membership.ts';
 import type { RecordedReplica } from '../observation.ts';
 import type { Plan, PlanInput } from '../recovery/plan.ts';
@@ -81,6 +81,7 @@ export function recall(
   let committedLsn = baseline?.endLsn ?? INVALID_LSN;
   for (const [id, position] of replicas) {
     if ('term' in position) recorded.set(id, position);
+    else if (isOwed(position, baseline)) recorded.set(id, { ...NO_WAL, commitLsn: position.commitLsn });
     committedLsn = maxLsn(committedLsn, position.commitLsn ?? INVALID_LSN);
   }
   for (const id of hollow) recorded.set(id, { ...(recorded.get(id) ?? NO_WAL), isHollow: true });
@@ -129,7 +130,8 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
     // Otherwise a replica that went back would look healthy at its next read.
     if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
     const { membership, term, lastLogTerm, flushLsn, commitLsn } = status;
-    return { generation: membership.generation, term, lastLogTerm, flushLsn, commitLsn };
+    const owedLsn = state === 'Hollow' && isOwed(known, baseline) ? known.commitLsn : INVALID_LSN;
+    return { generation: membership.generation, term, lastLogTerm, flushLsn, commitLsn: maxLsn(commitLsn, owedLsn) };
   };
   // A timeline that was deleted may be created again on purpose.
   const isDeleted = replicas.some(({ state }) => state === 'Deleted') && replicas.every(({ state }) => isGone(state));
@@ -193,6 +195,15 @@ export function isExplained(
   return (
     [...replicas.values()].every(reaches) && (baseline?.startLsn ?? INVALID_LSN) <= lowestLsn + PAGE_HEADER_BYTES_MAX
   );
+}
+
+/** Whether a lost replica had commits of today's history. An old disk that appears in its place without them does not merely lag. */
+function isOwed(
+  position: KnownPosition,
+  baseline: Baseline | undefined,
+): position is KnownPosition & { commitLsn: Lsn } {
+  if (baseline === undefined || baseline.replacedBytes !== undefined) return false;
+  return position.commitLsn !== undefined && position.commitLsn <= baseline.endLsn;
 }
 
 function isGone(state: ReplicaStateKind): boolean {
