@@ -127,10 +127,11 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
       : sets.some((members) => countIn(members) === Math.floor(members.length / 2));
   };
   const unseen = others.length + 1 < USUAL_MEMBER_COUNT ? nodesOfIdleSiblings(facts, claim) : [];
-  const unidentified = view.pods.flatMap((pod) => (idOf(view, pod) === undefined ? (pod.spec.nodeName ?? []) : []));
+  // Also of pods without a known id, and of spares, which get timelines later.
+  const occupied = view.pods.flatMap((pod) => (idOf(view, pod) === id ? [] : (pod.spec.nodeName ?? [])));
   const zones = isAccepted(view.spec, { reason: 'MajorityInOneZone' }) ? [] : others.flatMap(({ zone }) => zone ?? []);
   return {
-    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen, ...unidentified])]
+    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen, ...occupied])]
       .filter((node) => node !== home)
       .sort(),
     avoidZones: [...new Set(zones)].filter((zone) => zone !== zoneOfNode(home) && tipsOver(zone)).sort(),
