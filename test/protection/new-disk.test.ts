@@ -402,3 +402,9 @@ describe('two dead nodes under OrderedReady', () => {
     expect(after(DIED)).toEqual(['GiveUpDisk', 'Wait']);
   });
 });
+
+test('empty peers do not make a disk dispensable that was never read', () => {
+  const status = { timelines: { total: 0, redundant: 0, degraded: 0, recovering: 0, blocked: 0 } };
+  expect(whyDiskStays(viewWith({ status, third: { timelines: undefined } }), 3)).toContain('never read');
+  expect(whyDiskStays(viewWith({ status, third: { timelines: 0 } }), 3)).toBeUndefined();
+});

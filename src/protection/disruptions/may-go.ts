@@ -47,7 +47,14 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
   const known = new Set([...view.identities, ...(view.status.safekeepers ?? [])].map((each) => each.id));
   if (known.size < USUAL_MEMBER_COUNT && !isAccepted(view.spec, { reason: 'TooFewSafekeepers' }))
     return 'fewer than three safekeepers are known, so its disk may have the last copy';
+  if (mayHaveAllTimelines(view, id)) return 'the other safekeepers have no timeline, and its disk was never read';
   return view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy';
+}
+
+/** Empty peers say nothing of a disk that has been away since before the operator came. */
+export function mayHaveAllTimelines({ status }: ClusterView, id: number | undefined): boolean {
+  const isUnread = status.safekeepers?.find((each) => each.id === id)?.timelines === undefined;
+  return isUnread && status.timelines?.total === 0 && status.protection?.observedEmpty !== true;
 }
 
 /** The pods' part of `status.maintenance`. */

@@ -7,6 +7,8 @@ import { advise, finding } from './finding.ts';
 
 /** Until then a pod may be starting. */
 const DOWN_MS_MIN = 2 * 60_000;
+/** So many commands fit a finding. */
+const PODS_SHOWN = 3;
 
 /** The node of such a pod may have died before the operator came. Without an id it has no outage, and gets no new disk. */
 export function checkUnidentified(evidence: Evidence): Finding[] {
@@ -16,16 +18,21 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
     // A refill may take long.
     !(isInRestore(pod) && idOf(evidence, pod) !== undefined) &&
     nowMs - (readinessChangedAtMs(pod) || Date.parse(pod.metadata.creationTimestamp ?? '')) >= DOWN_MS_MIN;
-  const pod = pods.find((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));
-  if (pod === undefined || status.conditions === undefined || isNewCluster(evidence)) return [];
+  const down = pods.filter((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));
+  if (down.length === 0 || status.conditions === undefined || isNewCluster(evidence)) return [];
+  const shown = down.slice(0, PODS_SHOWN);
+  const message = shown.map(({ metadata }) => `Pod ${metadata.name} is down, and has never told the operator its id.`);
+  return [finding('PodUnidentified', message.join(' '), shown.map((pod) => askForId(evidence, pod)).join(' '))];
+}
+
+function askForId(evidence: Evidence, pod: Pod): string {
   const [{ name }, id] = [pod.metadata, declaredId(pod)];
   const how = id === undefined ? ', with its --id in place of ID' : '';
   const why = isInRestore(pod) ? 'Its restore container needs the id, so' : 'To get advice on its node and its volume,';
-  const fix = advise(evidence, {
+  return advise(evidence, {
     text: `${why} say which safekeeper pod ${name} is${how}`,
     action: { kind: 'AnnotatePod', pod: name, key: podMarks.id, value: `${id ?? 'ID'}` },
   });
-  return [finding('PodUnidentified', `Pod ${name} is down, and has never told the operator its id.`, fix)];
 }
 
 function isInRestore(pod: Pod): boolean {

@@ -1,7 +1,7 @@
 import { cut } from '../../api/bounds.ts';
 import type { Outage } from '../../api/outages.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
-import { absentIds } from '../disruptions/may-go.ts';
+import { absentIds, mayHaveAllTimelines } from '../disruptions/may-go.ts';
 import { doubtAboutSuccessor } from '../disruptions/successor-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import { restoreState } from '../pods/layout.ts';
@@ -100,7 +100,8 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const isLost =
     (timelines?.unavailable ?? 0) > 0 ||
     findCondition(conditions, 'QuorumIntact')?.status === 'False' ||
-    missing !== undefined;
+    missing !== undefined ||
+    absent.some((id) => mayHaveAllTimelines(view, id));
   const isRejoining = view.pods.some(
     (pod) => isReady(pod) && Math.abs(view.nowMs - readinessChangedAtMs(pod)) < SETTLING_MS,
   );

@@ -31,7 +31,6 @@ const forEach = (
   perform: (world, { safekeepers, timeline }) => safekeepers.forEach((each) => perform(world, each, timeline!)),
 });
 const addNode = ({ nodes, time }: World) => nodes!.add(`added-${Math.floor(time.nowMs)}`);
-const ordinalIn = (lead: string) => Number(lead.split('-').at(-1));
 const hasTimeline: NonNullable<Chore['applies']> = (_world, { timeline }) => timeline !== undefined;
 
 export const CHORES: Readonly<Record<string, Chore>> = {
@@ -75,11 +74,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     perform: ({ resources }, { timeline }) => resources.editObject(timeline!, { members: timeline!.computeList }),
   },
   'says which safekeeper a pod is': {
-    words: /say which safekeeper pod safekeeper-\d+/,
-    perform: ({ kubernetes }, { lead }) =>
-      kubernetes.patch('pods', `safekeeper-${ordinalIn(lead)}`, {
-        metadata: { annotations: { 'safekeeper.dev/id': `${ordinalIn(lead)}` } },
-      }),
+    words: /.*say which safekeeper pod safekeeper-\d+/,
+    perform({ kubernetes }, { lead }) {
+      for (const [, pod, id] of lead.matchAll(/which safekeeper pod (safekeeper-(\d+))/g))
+        kubernetes.patch('pods', pod!, { metadata: { annotations: { 'safekeeper.dev/id': id } } });
+    },
   },
   'names a third member': {
     words: /only ever had these two, name a third/,
