@@ -61,7 +61,12 @@ export async function runProgram(argv: readonly string[]): Promise<number> {
 /** Runs `kubectl safekeepers`. */
 export async function runKubectlPlugin(argv: readonly string[]): Promise<number> {
   const { kubectlProgram } = await import('./kubectl-program.ts');
-  const program = withCommonOptions(kubectlProgram());
+  return await runLoadedPlugin(kubectlProgram(), argv);
+}
+
+/** For a caller that cannot wait for an import, such as one in virtual time. */
+export async function runLoadedPlugin(plugin: Command, argv: readonly string[]): Promise<number> {
+  const program = withCommonOptions(plugin);
   const warn = (flag: string, command: string) =>
     process.stderr.write(printableOutput(`Warning: ${flag} has no effect on ${command}.\n`));
   return await execute(program, commandFirst(argv, program.commands, program, warn));

@@ -405,6 +405,6 @@ describe('two dead nodes under OrderedReady', () => {
 
 test('empty peers do not make a disk dispensable that was never read', () => {
   const status = { timelines: { total: 0, redundant: 0, degraded: 0, recovering: 0, blocked: 0 } };
-  expect(whyDiskStays(viewWith({ status, third: { timelines: undefined } }), 3)).toContain('never read');
-  expect(whyDiskStays(viewWith({ status, third: { timelines: 0 } }), 3)).toBeUndefined();
+  expect(whyDiskStays(factsWith({ status, third: { timelines: undefined } }).view, 3)).toContain('never read');
+  expect(whyDiskStays(factsWith({ status, third: { timelines: 0 } }).view, 3)).toBeUndefined();
 });

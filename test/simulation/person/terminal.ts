@@ -2,7 +2,8 @@ import { PassThrough, Writable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { NEVER_ABORTED } from '../../../src/base/deadline.ts';
 import { type Connection, interactiveRuntime, useConnection } from '../../../src/cli/options/kube-options.ts';
-import { runKubectlPlugin } from '../../../src/cli/program.ts';
+import { kubectlProgram } from '../../../src/cli/kubectl-program.ts';
+import { runLoadedPlugin } from '../../../src/cli/program.ts';
 import { fixedAccess } from '../../../src/kube/access/kube-access.ts';
 import { KubeClient } from '../../../src/kube/kube-client.ts';
 import { statusPages } from '../../../src/status/page/serve.ts';
@@ -61,7 +62,7 @@ export class Terminal {
     using _connection = useConnection(this.connection);
     using _process = replaceInProcess({ stdin: input, stdout: output, stderr: output, env: {} });
     this.isBusy = true;
-    const code = await runKubectlPlugin(argv);
+    const code = await runLoadedPlugin(kubectlProgram(), argv);
     this.isBusy = false;
     process.exitCode = undefined;
     return { code, text };
