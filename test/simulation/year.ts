@@ -29,7 +29,7 @@ const STORED = ['safekeeperclusters', 'safekeepertimelines', 'configmaps', 'pods
 const SLACK = { heapKiB: 0.05, timers: 0.15, storedBytes: 0.05, metricLines: 0.05 };
 type Sample = Record<keyof typeof SLACK, number>;
 
-/** Plays as many days as fit the minutes. Returns whether all has levelled off, and throws when a check of the referee fails. */
+/** Plays as many days as fit the minutes. Returns whether all stays within its bound, and throws when a check of the referee fails. */
 export async function playYear(seed: number, minutes: number, print: (line: string) => void): Promise<boolean> {
   const [random, endMs, samples] = [new Random(seed), performance.now() + minutes * 60_000, [] as Sample[]];
   print(`SEEDS=${seed}`);
@@ -44,7 +44,7 @@ export async function playYear(seed: number, minutes: number, print: (line: stri
     if (world.operator.starts > 1) throw new Error('the operator has restarted');
   });
   const problems = samples.length < DAYS_MIN ? [`fewer than ${DAYS_MIN} days show no trend`] : findGrowth(samples);
-  print(`${samples.length} days: ${problems.join('; ') || 'all has levelled off'}`);
+  print(`${samples.length} days: ${problems.join('; ') || 'all is within its bound'}`);
   return problems.length === 0;
 }
 

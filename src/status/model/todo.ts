@@ -105,7 +105,13 @@ function consentSteps({ cluster, groups }: ClusterFacts, context: ViewContext): 
     if (gone.some((id) => starting.includes(id) || isBack(id))) return [];
     const text = [gone.length > 0 ? describeAbsent(example, gone) : [], deletesOutdated ? NO_QUARANTINE : []].flat();
     const command = commandFor(cluster, { kind: 'RescueWithout', gone, deletesOutdated }, context);
-    return { text: `A rescue needs your consent. ${text.join(' ')}`, command, group };
+    const unlisted = gone
+      .filter((id) => cluster.status?.safekeepers?.every((each) => each.id !== id) === true)
+      .map((id) => ({
+        text: `Safekeeper ${id} is no longer in the cluster. Add it again, if it has its disk.`,
+        group,
+      }));
+    return [...unlisted, { text: `A rescue needs your consent. ${text.join(' ')}`, command, group }];
   });
   return distinct(notes);
 }

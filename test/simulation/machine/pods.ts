@@ -32,7 +32,7 @@ export class Pods {
     ordinal: number,
     probe: () => boolean,
     admit = (pod: Stored) => pod,
-    podIP = `192.0.2.${++this.createdCount}`,
+    podIP = addressOf(++this.createdCount),
   ): string {
     const name = nameOf(ordinal);
     this.probes.set(name, probe);
@@ -117,4 +117,9 @@ function initStatus({ spec }: Stored, state: object) {
 
 function isReady({ status }: Stored): boolean {
   return (status as Partial<ReturnType<typeof readiness>>).conditions?.[0]?.status === 'True';
+}
+
+/** A year has more pods than the range for documentation has addresses. */
+function addressOf(count: number): string {
+  return count < 256 ? `192.0.2.${count}` : `198.18.${count >> 8}.${count % 256}`;
 }
