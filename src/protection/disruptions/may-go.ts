@@ -3,7 +3,6 @@ import { describeMaintenanceBlockers, type Maintenance } from '../../api/mainten
 import type { Repair } from '../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
-import { isAccepted } from '../findings/finding.ts';
 import {
   type ClusterView,
   entryOf,
@@ -45,7 +44,7 @@ export function whyDiskStays(view: ClusterView, id: number | undefined): string 
   const [unproven] = othersWithout(view, id, (pod) => isVerified(view, pod));
   if (unproven !== undefined) return `safekeeper ${unproven} has not shown all its replicas`;
   const known = new Set([...view.identities, ...(view.status.safekeepers ?? [])].map((each) => each.id));
-  if (known.size < USUAL_MEMBER_COUNT && !isAccepted(view.spec, { reason: 'TooFewSafekeepers' }))
+  if (known.size < USUAL_MEMBER_COUNT && view.spec.protection?.acceptedFindings?.includes('TooFewSafekeepers') !== true)
     return 'fewer than three safekeepers are known, so its disk may have the last copy';
   if (mayHaveAllTimelines(view, id)) return 'the other safekeepers have no timeline, and its disk was never read';
   return view.status.missing === undefined ? undefined : 'timelines are missing, and its disk may have their last copy';
