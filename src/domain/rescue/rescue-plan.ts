@@ -148,7 +148,8 @@ export function needsRescue({ plan, members, replicas }: Planned): boolean {
 }
 
 /** A pure function. `salt` is the last decision that was handled, so that it fits no later loss. */
-export function planRescue(input: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
+export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan): RescuePlan {
+  const input = withoutMixedStorage(given);
   const { replicas, pageserver, remoteLsn, managed, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
   const foreignTerm = foreignTermOf(input) ?? earlierForeignTerm(input, earlier);
@@ -175,6 +176,11 @@ export function planRescue(input: RescueInput, salt = '', earlier?: EarlierPlan)
   // WAL behind a gap grows while its compute writes. The only decision, to retire the timeline, deletes none of it.
   const bound = refusal === 'WalBehindGap' ? { ...plan, committedLsn: INVALID_LSN } : plan;
   return { ...plan, ...identify(input, bound, salt, earlier), refusal };
+}
+
+/** Whole segments name no term. Once one history has replaced commits of another, remote storage may have either. */
+function withoutMixedStorage(input: RescueInput): RescueInput {
+  return (input.baseline?.replacedBytes ?? 0n) > 0n ? { ...input, remoteLsn: INVALID_LSN, readers: undefined } : input;
 }
 
 type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;

@@ -276,6 +276,7 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
 
 /** Whole segments name no term. Another history that has filled the pageserver's segment has also overwritten its upload. */
 function isRemoteWalForeign({ rescue, position, replicas }: Scene): boolean {
+  if (rescue.replacedBytes > 0n) return true;
   const size = BigInt(SEGMENT_BYTES);
   return replicas.some(
     ({ status }) => status.lastLogTerm === rescue.foreignTerm && status.commitLsn / size > position.lowestLsn / size,
