@@ -26,6 +26,8 @@ export class Safety {
   private readonly storm: Storm;
   /** Disks whose safekeeper has started behind `restore`, with what it let through. */
   private readonly starts = new WeakMap<Disk, Map<Timeline, Premises>>();
+  /** Copies of peers that had gone back, when neither the record nor a horizon showed that. The broker may bring one later. */
+  private readonly blindCopies = new WeakSet<Log>();
   private readonly ordered = new WeakSet<Disk>();
 
   constructor(world: World, knowledge: Knowledge) {
@@ -97,6 +99,9 @@ export class Safety {
     if (timeline.hasLostCommits) return;
 
     const assuming = this.premisesOf(copy);
+    const horizons = world.inService.map((each) => each.replica(timeline)?.horizon ?? 0);
+    if (by === 'restore' && assuming['A rollback shows'] === false && Math.max(...horizons) <= replica.log.end)
+      this.blindCopies.add(replica.log);
     const promise = timeline.promiseOf(recipient.id);
     const isMember = timeline.members.includes(recipient.id) || timeline.computeList.includes(recipient.id);
     const isDoubled = world.moves.some(
@@ -143,9 +148,10 @@ export class Safety {
       if (!isOwed || !lacksCommits || seals.has(timeline) || (!replica && timeline.membership.generation > 0)) continue;
       const replicas = heard.flatMap((peer) => (timeline.members.includes(peer.id) && peer.replica(timeline)) || []);
       const isListed = replicas.length > 0 && !this.lately.was(`${timeline.name} is nowhere`, IN_FLIGHT_S);
+      const isBlindCopy = replica !== undefined && this.blindCopies.delete(replica.log);
       const isShown = (own: Log) =>
         exposes(knowledge.commitsKnownTo('restore', timeline), id, own) ||
-        replicas.some(({ horizon, log }) => horizon > own.end || (own.end === 0 && log.end > 0));
+        replicas.some(({ horizon, log }) => (horizon > own.end && !isBlindCopy) || (own.end === 0 && log.end > 0));
       const assuming = {
         'No vote without history': !this.ordered.has(disk),
         'A timeline was seen': isListed || (world.protection !== undefined && knowledge.of(timeline).exists),
