@@ -20,8 +20,21 @@ const HEALING_S = 480;
 const SETUP = { ...TYPICAL_SETUP, isProtected: true, pageserver: true, timelines: 2, busy: 1 } as const;
 /** None of them ends the operator. */
 const FAULTS = [
-  ...['wipe', 'wipe', 'wipeTwo', 'loseReplica', 'corruptControlFile', 'rollBack', 'computeMachineDies'],
-  ...['stop', 'partition', 'garble', 'evict', 'rollOut', 'network', 'kubernetesOutage', 'cutWatches'],
+  'wipe',
+  'wipe',
+  'wipeTwo',
+  'loseReplica',
+  'corruptControlFile',
+  'rollBack',
+  'computeMachineDies',
+  'stop',
+  'partition',
+  'garble',
+  'evict',
+  'rollOut',
+  'network',
+  'kubernetesOutage',
+  'cutWatches',
 ] as Array<keyof typeof ACTIONS>;
 const STORED = ['safekeeperclusters', 'safekeepertimelines', 'configmaps', 'pods', 'poddisruptionbudgets'];
 
