@@ -42,6 +42,7 @@ export async function benchHeal(cluster: BenchCluster, root: string, ids: readon
   await first[Symbol.asyncDispose]();
   await rm(dataOf(2), { recursive: true });
   await mkdir(dataOf(2));
+  const before = { writes: await operator.writes(), cpu: await operator.cpuSeconds() };
   const meter = new PullMeter();
   await using _second = await startAgentProcess(dataOf(2), 2, {
     port: Number(new URL(first.url).port),
@@ -64,6 +65,8 @@ export async function benchHeal(cluster: BenchCluster, root: string, ids: readon
   console.log(`heal: ${((firstPullMs - returnedMs) / 1_000).toFixed(1)} s until the first pull, grace period included`);
   return {
     heal_1000_s: (readyMs - returnedMs) / 1_000,
+    heal_cpu_ms_each: (1_000 * ((await operator.cpuSeconds()) - before.cpu)) / ids.length,
+    heal_writes_per_timeline: ((await operator.writes()) - before.writes) / ids.length,
     heal_overhead_fraction: meter.idleFraction(readyMs),
   };
 }

@@ -35,11 +35,15 @@ export async function benchLostDisk(cluster: BenchCluster, count: number, lostCo
     if (performance.now() - lostMs > TIMEOUT_MS) throw new Error(`only ${recovered} of ${lostCount} are back`);
   }
   const seconds = (performance.now() - lostMs) / 1_000;
+  const cpuSeconds = (await operator.cpuSeconds()) - before.cpu;
   const writes = (await operator.writes()) - before.writes;
   console.log(`lost disk: the first timeline was back after ${(((firstMs ?? lostMs) - lostMs) / 1_000).toFixed(0)} s`);
   return {
     lost_20k_s: seconds,
-    lost_20k_cpu_s: (await operator.cpuSeconds()) - before.cpu,
+    lost_20k_cpu_s: cpuSeconds,
+    lost_cpu_ms_each: (1_000 * cpuSeconds) / lostCount,
+    // Healthy timelines that the recoveries have overtaken: their CPU time is still to come.
+    lost_unread_fraction: (await read('safekeeper_operator_timelines', 'reason="Observing"')) / (count - lostCount),
     lost_20k_writes_per_timeline: writes / lostCount,
     lost_20k_writes_per_s: writes / seconds,
     lost_20k_etcd_mib: peakMib - before.etcdMib,
