@@ -1,3 +1,4 @@
+import { annotations } from '../../../src/api/names.ts';
 import { commonLength, EMPTY_LOG, type Log } from '../neon/log.ts';
 import { allOf, isQuorum } from '../neon/membership.ts';
 import type { Copy } from '../neon/neon.ts';
@@ -38,6 +39,17 @@ export class Safety {
     this.spells = new Spells(world.time);
     world.neon.on('ordered', ({ disk }) => this.ordered.add(disk));
     world.neon.on('unguardedStart', ({ disk }) => this.starts.delete(disk));
+    world.kubernetes.observers.add(({ plural }) => plural === 'safekeepertimelines' && this.noteApprovals());
+  }
+
+  /** Those that a person gives with the command `approve`. */
+  private noteApprovals(): void {
+    const { neon, resources } = this.world;
+    for (const timeline of neon.timelines) {
+      const { metadata, status } = resources.objectOf(timeline) ?? {};
+      if (status?.proposal && metadata?.annotations?.[annotations.approve] === status.proposal.id)
+        resources.agreed.set(timeline, status.proposal.recipient);
+    }
   }
 
   update(): void {
@@ -84,10 +96,11 @@ export class Safety {
     const { world, spells, knowledge } = this;
     const { by, timeline, donor, recipient, replica } = copy;
     const detail = `${by} copies ${describeReplicas(world, timeline)} from ${donor.id} to ${recipient.id}`;
+    // An approval may be younger than the last update.
+    this.update();
     const hasLasted = (spell: string) => spells.seconds(spell) > IN_FLIGHT_S;
     if (by === 'operator' && hasLasted(`${timeline.name} may not go to ${recipient.id}`))
       yield { kind: 'a copy ignores a pause or the mode', detail };
-    this.storm.update();
     const isDecided = world.resources.objectOf(timeline)?.status?.rescue?.phase === 'Copying';
     if (by === 'operator' && this.storm.isKnown && !isDecided) yield { kind: 'a copy ignores the storm brake', detail };
     if (timeline.isDeleted) {
