@@ -1,5 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { createWriteStream, mkdirSync, writeFileSync } from 'node:fs';
+import { createWriteStream, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -34,6 +34,8 @@ export class Compute {
 
   /** `safekeepers` is the value of `neon.safekeepers`. */
   async start(safekeepers: string): Promise<void> {
+    // The pageserver of an earlier file has a timeline with the same id.
+    rmSync(DIRECTORY, { recursive: true, force: true });
     mkdirSync(DIRECTORY, { recursive: true });
     if (isReal) await this.startNeon(safekeepers);
     const standIn = [process.execPath, join(import.meta.dirname, 'stand-in/compute.mjs'), safekeepers];

@@ -13,7 +13,7 @@ export const MESSAGE = 'kubectl get skc neon -n neon -o jsonpath={.status.messag
 /** Prints the state of the cluster when the current test fails. */
 export function explainFailure(): void {
   onTestFailed(async () => {
-    console.error(await run(`kubectl get pods -A; kubectl get skc,skt -n neon; ${MESSAGE}`));
+    console.error(await run(`kubectl get pods -A; kubectl get skc,skt -n neon; ${MESSAGE} --ignore-not-found`));
   });
 }
 
