@@ -2,9 +2,11 @@ import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 /**
  * Size of V8's space for new objects, both halves together. V8 begins with 2 MiB, returns to that when idle, and would
- * grow to 32.
+ * grow to 32 or more.
  */
 const YOUNG_ENOUGH_BYTES = 8 * 1024 * 1024;
+/** The objects of concurrent reconciles live longer than those of a copy. */
+export const OPERATOR_YOUNG_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 250;
 /**
  * V8 prints an error for an unknown flag, and there is no way to ask before. These are the last versions that have it.
@@ -36,12 +38,12 @@ function setFlag(flag: string, untilVersion: number): void {
  * fifth, not fourfold. The space for new objects may grow until most of them are garbage when it is full. Call it
  * after the start.
  */
-export function keepHeapSmall(): void {
+export function keepHeapSmall(youngBytes = YOUNG_ENOUGH_BYTES): void {
   for (const flag of ['--heap-growing-percent=20', '--no-parallel-scavenge']) setFlag(flag, HEAP_FLAGS_UNTIL);
   let mayGrow: boolean | undefined;
   const look = () => {
     const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
-    const isSmall = young !== undefined && young.space_size < YOUNG_ENOUGH_BYTES;
+    const isSmall = young !== undefined && young.space_size < youngBytes;
     if (isSmall === mayGrow) return;
     mayGrow = isSmall;
     setFlag(`--semi-space-growth-factor=${isSmall ? 2 : 1}`, HEAP_FLAGS_UNTIL);
