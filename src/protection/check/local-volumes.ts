@@ -14,7 +14,7 @@ import type { Installation } from './installation.ts';
 export const USUAL_DELAY = { replaceVolumesAfter: '10m' };
 
 export const REPLACEMENT_NOTE =
-  `The volumes are bound to their nodes. When a node has been down for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
+  `The volumes are bound to their nodes. When a node has been down, or drained in an upgrade, for ${USUAL_DELAY.replaceVolumesAfter}, and the other safekeepers have ` +
   'everything, the operator deletes its PVC, retains the volume, and refills a new one. To leave that to a person, remove replaceVolumesAfter.';
 
 /** False where that cannot be read. */
