@@ -97,6 +97,15 @@ describe('a dry run', () => {
     };
     expect((await dryRun(client as never, pod(1), new AbortController().signal, [pod(1)])).kind).toBe(kind);
   });
+
+  test('is not known to fit while the other quotas may not be listed', async () => {
+    const client = {
+      create: () => Promise.reject(refusal('exceeded quota: first, requested: pods=1, used: pods=3, limited: pods=3')),
+      list: () => Promise.reject(refusal('cannot list resource "resourcequotas"')),
+    };
+    const result = await dryRun(client as never, pod(1), new AbortController().signal, [pod(1)]);
+    expect(result).toMatchObject({ kind: 'Unknown', isForbidden: true });
+  });
 });
 
 const EMPTY_SITE = { nodes: [], claims: new Map(), volumes: [], neighbours: [], unscheduled: [] };

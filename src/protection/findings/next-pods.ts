@@ -125,7 +125,7 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
       return restoreRefused(evidence, of, next, admission.message);
     case 'Unknown': {
       const fix = admission.isForbidden
-        ? `Allow dry runs of pods. ${applyManifests(evidence)}`
+        ? `Allow dry runs of pods and lists of quotas. ${applyManifests(evidence)}`
         : 'The operator tries again.';
       return finding('Undetermined', `Cannot try the next pod of ${of}: ${admission.message}.`, fix);
     }

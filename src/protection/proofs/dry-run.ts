@@ -1,6 +1,6 @@
 import { podMarks } from '../../api/protection.ts';
 import { describeError, Failure } from '../../base/failure.ts';
-import { KubeApiError } from '../../kube/api-error.ts';
+import { isApiError, KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { findRestore } from '../pods/layout.ts';
 import { type Pod, PODS } from '../pods/pod.ts';
@@ -73,7 +73,7 @@ async function askOtherQuotas(
   } catch (error) {
     signal.throwIfAborted();
     if (!(error instanceof Failure)) throw error;
-    return { kind: 'Unknown', message: describeError(error), isForbidden: false };
+    return { kind: 'Unknown', message: describeError(error), isForbidden: isApiError(error, 'Forbidden') };
   }
 }
 

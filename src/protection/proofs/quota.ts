@@ -1,7 +1,7 @@
 import type { V1LimitRange, V1ResourceQuota } from '@kubernetes/client-node';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import type { BuiltIn, ResourceType } from '../../kube/object.ts';
-import { listIfPossible } from '../api-calls.ts';
+import { listAll } from '../api-calls.ts';
 import type { Container, Pod } from '../pods/pod.ts';
 import { amountOf } from '../pods/scheduling.ts';
 
@@ -16,10 +16,7 @@ const CORE = { group: '', version: 'v1', namespaced: true };
 const QUOTAS: ResourceType<Quota> = { ...CORE, plural: 'resourcequotas', kind: 'ResourceQuota' };
 const LIMIT_RANGES: ResourceType<LimitRange> = { ...CORE, plural: 'limitranges', kind: 'LimitRange' };
 
-/**
- * A refusal names only the first quota that is full. This finds any that has no room for `next` in place of each of `replaced`,
- * if quotas may be listed.
- */
+/** A refusal names only the first quota that is full. This finds any that has no room for `next` in place of each of `replaced`. */
 export async function findFullQuota(
   client: Pick<KubeClient, 'list'>,
   next: Pod,
@@ -27,9 +24,9 @@ export async function findFullQuota(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { namespace } = next.metadata;
-  const quotas = (await listIfPossible(client, QUOTAS, namespace, signal)) ?? [];
+  const quotas = await listAll(client, QUOTAS, namespace, signal);
   if (quotas.length < 2) return undefined;
-  const sized = withDefaults(next, (await listIfPossible(client, LIMIT_RANGES, namespace, signal)) ?? []);
+  const sized = withDefaults(next, await listAll(client, LIMIT_RANGES, namespace, signal));
   return quotas.flatMap((quota) => replaced.flatMap((pod) => describeExcess(quota, sized, pod)))[0];
 }
 
