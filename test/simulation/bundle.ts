@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { compileFunction } from 'node:vm';
 import { build, type Plugin } from 'esbuild';
 import type * as Campaign from './campaign.ts';
@@ -19,13 +19,16 @@ export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof
     write: false,
     platform: 'node',
     target: 'node20',
-    external: ['koffi', '@node-rs/crc32'],
+    // Machine code, and SDKs that would be most of the bundle.
+    external: ['koffi', '@node-rs/crc32', '@kubernetes/client-node', '@aws-sdk/*', '@azure/*'],
     plugins: [await substituting([...edits, ...TINY_LIMITS.map(makeAdjustable)])],
     logLevel: 'error',
   });
   const module = { exports: {} };
   const load = compileFunction(outputFiles[0]!.text, ['module', 'require'], { filename: 'simulator.js' });
-  load(module, createRequire(import.meta.url));
+  const require = createRequire(import.meta.url);
+  // That library only reads kubeconfigs, and the simulation has none.
+  load(module, (name: string) => (name === '@kubernetes/client-node' ? {} : require(name)));
   return module.exports as typeof Campaign;
 }
 
@@ -49,7 +52,8 @@ export async function substituting(edits: readonly Edit[]): Promise<Plugin> {
     name: 'edits',
     setup(bundler) {
       if (edited.size === 0) return;
-      bundler.onLoad({ filter: /\.ts$/ }, ({ path }) =>
+      const filter = new RegExp([...edited.keys()].map((path) => basename(path)).join('|'));
+      bundler.onLoad({ filter }, ({ path }) =>
         edited.has(path) ? { contents: edited.get(path)!, loader: 'ts' } : null,
       );
     },
