@@ -3,7 +3,7 @@ import { withTombstones } from '../../domain/members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { type Lsn, parseLsn } from '../../domain/lsn.ts';
 import { deletionQuery } from '../../domain/members/absence.ts';
-import { hasAnswered, type Observation } from '../../domain/observation.ts';
+import { answersOf, hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
 import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-memory.ts';
 import type { Ingested, Shortfall } from '../../domain/rescue/pageserver.ts';
@@ -55,11 +55,28 @@ async function read(
   ids: readonly SafekeeperId[],
   signal: AbortSignal,
 ): Promise<Observation> {
-  const reads = await readAll(context, ids, signal);
+  const reads = await withSurvivorLast(context, await readAll(context, ids, signal), signal);
   const { rescue } = context;
   return (isUnderWay(rescue) || rescue?.phase === 'Retired') && rescue?.survivor === undefined
     ? withoutTraces(reads)
     : reads;
+}
+
+/** Under a writing compute, a commit between two reads would count as a loss in one plan and not in the next, which voids a decision. */
+async function withSurvivorLast(
+  context: ReconcileContext,
+  reads: Observation,
+  signal: AbortSignal,
+): Promise<Observation> {
+  const { phase, survivor } = context.status.rescue ?? {};
+  if (phase !== 'Planned') return reads;
+  const answers = answersOf(reads);
+  const own = answers.find(({ id }) => Number(id) === survivor);
+  if (own?.status.compute !== 'Streaming') return reads;
+  const isOvertaken = answers.some(
+    ({ status }) => status.term === own.status.term && status.commitLsn > own.status.flushLsn,
+  );
+  return isOvertaken ? new Map([...reads, ...(await readAll(context, [own.id], signal))]) : reads;
 }
 
 /** The stored plan says whether the pageserver has moved. Until a restarted operator has read it, that plan's position counts. */

@@ -234,7 +234,15 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   const hasGoneBack = pageserver.kind !== 'Position' || pageserver.highestLsn < pageserverLsn;
   const branchPoints = branchesBeyond(pageserver, ofReplicas).map(({ lsn }) => lsn);
   const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
-  return [input.committedLsn, committedLsn, lost, ...branchPoints].reduce(maxLsn, ofReplicas);
+  const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
+  return [recordedLsn, committedLsn, lost, ...branchPoints].reduce(maxLsn, ofReplicas);
+}
+
+/** The plan gives up all commits of a foreign compute. Counting each new one would void every decision. */
+function isForeignCommit({ recorded, committedLsn }: RescueInput, earlier: EarlierPlan | undefined): boolean {
+  return [...recorded.values()].some(
+    (each) => each.commitLsn === committedLsn && each.lastLogTerm === earlier?.foreignTerm,
+  );
 }
 
 /**
