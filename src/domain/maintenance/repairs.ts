@@ -42,6 +42,7 @@ export function findRepairs(
   const mayDoWithout = (record: JudgedTimeline, id: SafekeeperId) =>
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
+    isOnlyBadMember(record, id, isUp) ||
     (isForRescue(id) ? hasNoQuorum(record) || mayPause(record, isUp, gone) : mayPause(record, isUp));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
@@ -58,6 +59,16 @@ export function findRepairs(
 /** Safekeepers that a person has given up for a rescue that is under way. */
 export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
   return sortedIds([...records].flatMap(({ verdict }) => verdict?.gone ?? []));
+}
+
+/** Of two members each is needed for commits, so no better moment for the repair will come. */
+function isOnlyBadMember(
+  { verdict, isStale }: JudgedTimeline,
+  id: SafekeeperId,
+  isUp: (id: SafekeeperId) => boolean,
+): boolean {
+  if (isStale || verdict?.repair !== id || verdict.sets.length !== 1) return false;
+  return verdict.sets.flat().every((each) => each === id || (soundMembers(verdict).includes(each) && isUp(each)));
 }
 
 /** The timeline's own rescue needs the restart, and the member that could commit meanwhile was given up. */
