@@ -126,10 +126,10 @@ function lastRepair(
 }
 
 /** A restart that the gate allows, or what has to happen before. Without pods the plan's own advice holds. */
-function byPerson(
+export function byPerson(
   { cluster }: ReconcileContext,
   id: SafekeeperId,
-  { advice, restart }: Trouble,
+  { advice, restart }: Pick<Trouble, 'advice' | 'restart'>,
   text = `Restart the pod of safekeeper ${id}`,
 ): Advice | undefined {
   if (cluster.spec.source.kind !== 'pods') return advice;

@@ -204,7 +204,8 @@ function checkImage(evidence: Evidence): Finding[] {
   if (image === undefined) return [];
   const message = `${stuck.length > 0 ? `${namePods(stuck)} cannot` : 'A pod could not'} pull the operator's image ${image}.${withheldNote(evidence)}`;
   const fix = `Create a pull secret in namespace ${namespace}, and name it: ${setting(evidence, { imagePullSecrets: [{ name: 'NAME' }] })}.`;
-  return [finding('ImageNotPullable', message, stuck.length > 0 ? `${fix} Then delete the pods that wait.` : fix)];
+  const restart = stuck.length > 0 ? ` ${restartOne(evidence, 'Then restart each pod that waits', stuck)}` : '';
+  return [finding('ImageNotPullable', message, fix + restart)];
 }
 
 export function pullSecretMissing(evidence: Evidence, name: string): Finding {

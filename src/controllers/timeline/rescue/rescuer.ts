@@ -155,7 +155,7 @@ export class Rescuer {
       case 'MoveAway':
         return { step, rescue, obstacle: describeMoveAway(observed, step.id) };
       case 'Reopen':
-        return { step, rescue, obstacle: describeReopen(step.id) };
+        return { step, rescue, obstacle: describeReopen(observed, step.id) };
       default:
         return await attempt(observed, input, rescue, step, signal);
     }

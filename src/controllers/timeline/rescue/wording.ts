@@ -8,11 +8,12 @@ import { successorOf } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue, RescueStep, RescueWait } from '../../../domain/rescue/rescue.ts';
 import type { Observed } from '../steps.ts';
-import { type Action, commandOf } from '../../../domain/advice.ts';
+import { type Action, type Advice, commandOf } from '../../../domain/advice.ts';
 import { addressOf, setRecovery } from '../advise.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
 import { hasWal, relate } from '../../../domain/replicas/history.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
+import { byPerson } from '../repair-outcome.ts';
 
 /** What a person has to do. */
 export type Obstacle = Pick<RescueEntry, 'refusal' | 'command'> & { readonly problem: string };
@@ -137,9 +138,14 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
   };
 }
 
-export function describeReopen(id: SafekeeperId): Obstacle {
+export function describeReopen(observed: Observed, id: SafekeeperId): Obstacle {
+  const advice: Advice = { text: 'Restart it, and run rescue again' };
+  const restart = { id, needsRestore: false };
+  const { text, action } =
+    byPerson(observed, id, { advice, restart }, 'Restart its pod before you run rescue again') ?? advice;
   return {
-    problem: `Safekeeper ${id} refuses the timeline, which the rescue has taken from it. Restart it, and run rescue again.`,
+    problem: `Safekeeper ${id} refuses the timeline, which the rescue has taken from it. ${text}.`,
+    command: action === undefined ? undefined : commandOf(action, addressOf(observed)),
   };
 }
 
