@@ -101,6 +101,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
       [status.baselines, status.records?.positions].map((entries) => entries?.map((entry) => entry.split(' ', 1))),
       observedGeneration,
       state,
+      // It says whether `rescue` would begin.
+      findCondition(status.conditions, 'QuorumIntact')?.status === 'False' && status.message,
       // The API server returns fields in another order.
       Object.entries(timelines ?? {})
         .filter(([, count]) => count !== undefined)

@@ -178,8 +178,10 @@ function isWorthReporting(
   const { losses, memberFacts } = record;
   if (!('reason' in outcome) || losses.size + memberFacts.hollow.length + memberFacts.damaged.length > 0) return true;
   if (outcome.reason === 'MembersUnknown') {
+    // A `restore` that waits may do so for these very members.
     const isAllSeen =
-      cluster.memberIds !== undefined && cluster.expected.every(({ state }) => state.kind === 'Reachable');
+      cluster.memberIds !== undefined &&
+      cluster.expected.every(({ id, state }) => state.kind === 'Reachable' || cluster.isWaiting(id));
     return (
       isAllSeen && (cluster.timelines.size <= UNKNOWN_SHOWN_MAX || witnessesOf(replicas).length < USUAL_MEMBER_COUNT)
     );

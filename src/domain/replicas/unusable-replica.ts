@@ -1,6 +1,7 @@
 import type { Members } from '../members/members.ts';
 import { USUAL_MEMBER_COUNT } from '../membership.ts';
 import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
+import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, probationMs } from '../recovery/recovery-rules.ts';
 import { isBarred, planRefill } from './refill.ts';
@@ -38,7 +39,13 @@ export function planUnusable(input: PlanInput, members: Members, replicas: reado
   const damaged = first('Damaged');
   if (damaged !== undefined) {
     const message = `Safekeeper ${damaged.id}: ${damaged.message}. It cannot be copied from, and does not count toward the quorum.`;
-    return { ...blocked('ReplicaDamaged', message), ...repairOf(damaged, flags) };
+    const plan = { ...blocked('ReplicaDamaged', message), ...repairOf(damaged, flags) };
+    if (hasWitnessBound(members, witnessesOf(replicas))) return plan;
+    // `restore` would get no copy, and commits may need this replica.
+    return {
+      ...plan,
+      advice: { text: `Keep safekeeper ${damaged.id} running. Its repair needs the members that are away` },
+    };
   }
   return undefined;
 }

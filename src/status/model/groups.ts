@@ -31,7 +31,17 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
   const start = `${clusterKeyOf(timeline)} ${severity}${needsNewList(timeline) ? ' NewList' : ''}`;
   if (severity === 'Redundant') return start;
   const { spec, status } = timeline;
-  return [start, describeState(timeline), status?.redundancy, describeFaults(timeline), spec.recovery?.gracePeriod]
+  const { refusal, command } = status?.rescue ?? {};
+  // Only the example's obstacle is shown.
+  const obstacle = refusal ?? (command === undefined ? undefined : 'Obstacle');
+  return [
+    start,
+    describeState(timeline),
+    status?.redundancy,
+    describeFaults(timeline),
+    spec.recovery?.gracePeriod,
+    obstacle,
+  ]
     .join(' ')
     .trimEnd();
 }

@@ -173,7 +173,8 @@ function clusterSteps({ cluster, groups }: ClusterFacts, context: ViewContext): 
   const stalled = findCondition(conditions, 'Stalled');
   // A rescue passes the brake.
   const isCovered = (group: TimelineGroup) =>
-    group.reason === stalled?.reason || (stalled?.reason === 'StormBrake' && needsRescue(group));
+    group.reason === stalled?.reason ||
+    (stalled?.reason === 'StormBrake' && (needsRescue(group) || group.reason === 'Rescuing'));
   if (stalled?.status === 'True' && !groups.some(isCovered)) {
     if (stalled.reason === 'StormBrake')
       return [
