@@ -31,7 +31,8 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     members: parseIds(members),
     membersWhenWhole: parseIds(whole),
     holders: parseIds(holders ?? [...whole, ...idsOf(({ commitLsn }) => commitLsn !== undefined)]),
-    isConfigured: replicas.some((entry) => (entry.generation ?? '0') !== '0'),
+    // Lost replicas show no generation.
+    isConfigured: [...replicas, baseline].some((entry) => (entry?.generation ?? '0') !== '0'),
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,
     hollow: parseIds(idsOf(({ state, wasHollow }) => state === 'Hollow' || wasHollow === true)),
