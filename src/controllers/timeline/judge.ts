@@ -133,6 +133,7 @@ function verdictOf(
   const having = idsOf(answersOf(observation));
   const mayHaveIt = idsOf(replicas.filter(({ state }) => state !== 'Lost' && state !== 'Deleted'));
   const sealed = [...sealsOf(observed).keys()];
+  const broken = idsOf(replicas.filter(({ state }) => state === 'Corrupt' || state === 'Damaged'));
   const stuck = planned.plan.kind === 'Blocked' ? (planned.plan.stuck ?? []) : [];
   const detached =
     isDeleted || reason === 'Retired'
@@ -148,6 +149,7 @@ function verdictOf(
     having,
     unanswered: idsOf([...observation.values()].filter(({ answer }) => !hasAnswered(answer))),
     sealed: sealed.length > 0 ? sealed : undefined,
+    broken: broken.length > 0 ? broken : undefined,
     isObsolete: reason === 'TimelineNotFound' || reason === 'Retired' || isDeleted,
     isLeftover: isDeleted && having.length > 0 && (record.memberFacts.isDeletedAtController || isOfMinority),
     isRemarkable,

@@ -30,6 +30,8 @@ export function findRepairs(
   const gone = goneIds(records);
   const isForRescue = (id: SafekeeperId) =>
     allowed.some(({ verdict }) => verdict?.repair === id && verdict.rescue !== undefined);
+  const bringsQuorum = (id: SafekeeperId) =>
+    allowed.some(({ verdict }) => verdict?.repair === id && quorumOf(verdict) !== 'True');
   // Any timeline of a crashing safekeeper may be the one that is repaired.
   const isFree = (id: SafekeeperId) =>
     records.every((record) => !record.involves(id) || record.verdict?.allowsRestart === true);
@@ -43,7 +45,8 @@ export function findRepairs(
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
     isOnlyBadMember(record, id, isUp) ||
-    (isForRescue(id) ? hasNoQuorum(record) || mayPause(record, isUp, gone) : mayPause(record, isUp));
+    mayPause(record, isUp, isForRescue(id) ? gone : []) ||
+    (isForRescue(id) && hasNoQuorum(record) && (!isUndecidedSurvivor(record, id) || bringsQuorum(id)));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
     [...spare, ...deadlocked].map((id) => {
@@ -76,10 +79,17 @@ function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): bo
   return !isStale && verdict?.repair === id && (verdict.gone ?? []).length > 0;
 }
 
+/** While it is away, only replicas without their history are left to elect a leader, and nobody has accepted a loss. */
+function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
+  return verdict?.rescue === undefined && verdict?.witnesses.includes(id) === true;
+}
+
 function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {
-  return (
-    !isStale && verdict?.conditions.some(({ type, status }) => type === 'QuorumIntact' && status === 'False') === true
-  );
+  return !isStale && quorumOf(verdict) === 'False';
+}
+
+function quorumOf(verdict: TimelineVerdict | undefined) {
+  return verdict?.conditions.find(({ type }) => type === 'QuorumIntact')?.status;
 }
 
 /** Whether the safekeeper's repair waits for a timeline that nothing will heal before it. */
@@ -125,9 +135,7 @@ function mayPause(
 ): boolean {
   if (isStale || verdict?.sets.length !== 1) return false;
   const isHarmless = (id: SafekeeperId) =>
-    (gone.includes(id) && !isUp(id)) ||
-    verdict.sealed?.includes(id) === true ||
-    (id === verdict.repair && ['ReplicaCorrupt', 'ReplicaDamaged'].includes(causeOf(verdict) ?? ''));
+    (gone.includes(id) && !isUp(id)) || verdict.sealed?.includes(id) === true || verdict.broken?.includes(id) === true;
   return verdict.sets.flat().every((id) => (soundMembers(verdict).includes(id) && isUp(id)) || isHarmless(id));
 }
 

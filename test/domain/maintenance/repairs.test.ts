@@ -21,3 +21,17 @@ test('a rescue pauses another timeline beside a member that is gone, but not onc
   expect([...findRepairs(records, (id) => id !== safekeeperId(3)).keys()]).toEqual([1]);
   expect([...findRepairs(records, () => true).keys()]).toEqual([]);
 });
+
+test("a rescue that has its quorum back leaves another timeline's survivor running until that is decided too", () => {
+  const quorum = (status: 'True' | 'False') => [{ type: 'QuorumIntact', status, reason: 'QuorumLost' } as const];
+  const rescue = { rescue: 'Running', repair: safekeeperId(1), allowsRestart: true } as const;
+  const restarted = (own: Partial<TimelineVerdict>, other: Partial<TimelineVerdict> = {}) => {
+    const lost = { witnesses: ids(1), conditions: quorum('False'), ...other };
+    return [...findRepairs([judged('rescued', { ...rescue, ...own }), judged('other', lost)], () => true).keys()];
+  };
+  const committing = { witnesses: ids(2, 3), conditions: quorum('True') };
+  expect(restarted(committing)).toEqual([]);
+  expect(restarted(committing, { rescue: 'Running' })).toEqual([1]);
+  expect(restarted(committing, { sealed: ids(2, 3) })).toEqual([1]);
+  expect(restarted({ witnesses: ids(2), conditions: quorum('False') })).toEqual([1]);
+});
