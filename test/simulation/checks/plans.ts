@@ -1,6 +1,6 @@
 import type { RescueEntry } from '../../../src/api/rescue.ts';
 import { storyOf } from '../../../src/status/model/rescue-story.ts';
-import { commonLength, EMPTY_LOG, prefixOf } from '../neon/log.ts';
+import { commonLength, prefixOf } from '../neon/log.ts';
 import { Postgres } from '../neon/postgres.ts';
 import { committedOf, marksOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -45,14 +45,14 @@ export function* checkPlan(
 
 /** How far the pageserver's upload, remote storage and the members that the plan does not give up have the acknowledged WAL. */
 export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { absent }: RescueEntry): number {
-  const { log, uploaded } = pageserver!.of(timeline);
-  const remote = prefixOf(timeline.remoteLog ?? EMPTY_LOG, Math.floor(timeline.remoteEnd ?? 0));
+  const { log, uploaded, memory } = pageserver!.of(timeline);
+  const remote = timeline.remoteFrom(memory);
   const replicas = timeline.members
     .filter((id) => !absent.includes(id))
     .map((id) => neon.safekeeper(id))
     .flatMap(({ disk, seals }) => (seals.has(timeline) ? marksOf(disk).quarantine : disk).get(timeline) ?? [])
     .filter((each) => !each.damage && !each.isCorrupt && !each.isUnmet);
-  const logs = [prefixOf(log, uploaded), remote, ...replicas.map(committedOf)];
+  const logs = [prefixOf(log, uploaded), prefixOf(remote, Math.floor(remote.end)), ...replicas.map(committedOf)];
   return Math.max(
     0,
     ...logs.map((each) => (commonLength(each, timeline.acknowledged) < each.end ? 0 : Math.floor(each.end))),

@@ -172,7 +172,8 @@ export class Pageserver {
         const { commit, log } = replica;
         const isRelay = log.history.at(-1)?.term === 0;
         replica.isRead = commit > this.of(timeline).memory;
-        this.take(timeline, replica, isRelay ? (timeline.remoteLog ?? log) : log);
+        const sent = isRelay && timeline.remoteLog ? timeline.remoteFrom(this.of(timeline).memory) : undefined;
+        this.take(timeline, sent ? { ...replica, commit: Math.min(commit, sent.end) } : replica, sent ?? log);
         const whole = positionAt(bytesAt(commit) - (bytesAt(commit) % SEGMENT_BYTES));
         if (
           timeline.remoteEnd === undefined ||
@@ -181,6 +182,8 @@ export class Pageserver {
           whole <= Math.max(timeline.remoteEnd, replica.start ?? 0)
         )
           continue;
+        if (timeline.remoteLog && timeline.remoteLog.history[0]?.start !== log.history[0]?.start)
+          timeline.earlierRemote.push(timeline.remoteFrom(Infinity));
         Object.assign(timeline, { remoteEnd: whole, remoteLog: log });
       }
     }

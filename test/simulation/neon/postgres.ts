@@ -54,6 +54,8 @@ export class Postgres extends Compute {
     const ends = [log.history[shared]?.start ?? Infinity, own[shared]?.start ?? replica.log.end];
     const from = shared === 0 ? log.history[0]!.start : Math.min(...ends);
     if (from < replica.commit) return undefined;
+    // "truncate_wal called on non-written WAL"
+    if (replica.log.history.length > 0 && from > replica.log.end) return undefined;
     if (replica.log.history.length === 0 && from > 0) Object.assign(replica, { start: from, commit: from });
     const hasPeer = [...this.connections.values()].some(
       (other) => other.status === 'Streaming' && (other.replica.start ?? 0) <= from,

@@ -1,5 +1,5 @@
 import type { Compute, Connection } from './compute.ts';
-import { commonLength, type Log } from './log.ts';
+import { commonLength, EMPTY_LOG, type Log, prefixOf } from './log.ts';
 import type { Membership } from './membership.ts';
 import type { Safekeeper } from './safekeeper.ts';
 
@@ -32,6 +32,8 @@ export class Timeline {
   remoteEnd: number | undefined;
   /** Whose bytes these segments have. */
   remoteLog: Log | undefined;
+  /** The whole segments from before each new beginning. The segment of that beginning has zeros up to it. */
+  readonly earlierRemote: Log[] = [];
   deletedAtMs: number | undefined;
   /** It was wiped on purpose, and a script tries to create one with the same id. */
   isWantedAgain = false;
@@ -64,6 +66,12 @@ export class Timeline {
   connectionsTo({ id, process }: Pick<Safekeeper, 'id' | 'process'>): Connection[] {
     const dead = this.deadConnections.get(id);
     return [dead?.process === process && dead, this.compute?.connections.get(id)].flatMap((each) => each || []);
+  }
+
+  /** The WAL in remote storage that a reader gets from this position on. */
+  remoteFrom(position: number): Log {
+    const all = [...this.earlierRemote, prefixOf(this.remoteLog ?? EMPTY_LOG, this.remoteEnd ?? 0)];
+    return all.findLast(({ history }) => (history[0]?.start ?? 0) <= position) ?? EMPTY_LOG;
   }
 
   promiseOf(id: number): { stored: number; term: number } {

@@ -5,7 +5,7 @@ import type { Members } from '../../../domain/members/members.ts';
 import { type Member, type Membership, NO_MEMBERSHIP } from '../../../domain/membership.ts';
 import { answersOf, type ReplicaStatus } from '../../../domain/observation.ts';
 import type { PageserverAnswer } from '../../../domain/rescue/pageserver.ts';
-import { hasWal, relate } from '../../../domain/replicas/history.ts';
+import { hasWal, type History, PAGE_HEADER_BYTES_MAX, relate } from '../../../domain/replicas/history.ts';
 import { limits } from '../../../base/limits.ts';
 import { StorageControllerClient } from '../../../safekeeper/storage-controller.ts';
 import { isRecordCut } from '../../../safekeeper/wal/cut-record.ts';
@@ -83,7 +83,9 @@ export async function findRemoteWal(
   const client = reader === undefined ? undefined : cluster.safekeepers.get(reader.id)?.client;
   if (reader === undefined || client === undefined) return undefined;
   const size = BigInt(reader.status.walSegmentSize);
+  const gap = firstGap(baseline, end, size);
   const exists = async (segment: bigint) => {
+    if (segment >= gap) return false;
     const until = lsn((segment + 1n) * size);
     const range = { from: maxLsn(end, lsn(until - TAIL_BYTES)), until };
     const digest = await client.walDigest(timeline, range, limits.probeTimeoutMs, signal);
@@ -109,6 +111,13 @@ export async function findRemoteWal(
     signal.throwIfAborted();
     return undefined;
   }
+}
+
+/** The segment behind `end` in which the timeline has begun again. It has zeros before that start, which no pageserver gets past. */
+function firstGap(history: History | undefined, end: Lsn, segmentBytes: bigint): bigint | number {
+  const { startLsn = INVALID_LSN } = history ?? {};
+  const hasZeros = startLsn > end + PAGE_HEADER_BYTES_MAX && startLsn % segmentBytes > PAGE_HEADER_BYTES_MAX;
+  return hasZeros ? startLsn / segmentBytes : Infinity;
 }
 
 /** See `RescueInput.isNextRecordCut`. False while the pageserver advances, and when the relay does not say. */
