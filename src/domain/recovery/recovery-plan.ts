@@ -51,7 +51,7 @@ import {
   waitForWitnesses,
   withoutWal,
 } from './recovery-rules.ts';
-import { stillHollow } from '../replicas/refill.ts';
+import { stillHollow, stillHollowWithoutWitness } from '../replicas/refill.ts';
 import { findReturned } from '../members/replacement.ts';
 import { isWitness, judgeReplicas, type Replica, type ReplicaStateKind } from '../replicas/replica-state.ts';
 import { describeLifting, describeSeals, planSealed, planSealedBesideSurvivor } from '../replicas/sealed-replica.ts';
@@ -385,5 +385,6 @@ function planUnsureMembers(input: PlanInput, members: Members, replicas: readonl
 
 function judgeAll(input: PlanInput): readonly Replica[] {
   const ids = [...input.observation.keys()].sort((a, b) => (a < b ? -1 : 1));
-  return judgeByBaseline(input.baseline, judgeReplicas(ids, input.observation, input.recorded, input.evidence), []);
+  const byPeers = judgeReplicas(ids, input.observation, input.recorded, input.evidence);
+  return judgeByBaseline(input.baseline, stillHollowWithoutWitness(input, byPeers), []);
 }

@@ -28,6 +28,13 @@ export function stillHollow(input: PlanInput, replicas: readonly Replica[]): rea
   });
 }
 
+/** Unknown members have no record of their history. If all of them went back, passing their old positions shows nothing. */
+export function stillHollowWithoutWitness({ recorded }: PlanInput, replicas: readonly Replica[]): readonly Replica[] {
+  if (witnessesOf(replicas).some(({ id }) => recorded.get(id)?.isHollow !== true)) return replicas;
+  const message = 'it has lost WAL, and no intact replica shows that it has the same again';
+  return replicas.map((replica) => (isWitness(replica) ? { ...replica, state: 'Hollow', message } : replica));
+}
+
 /**
  * Whether a hollow replica lacks the timeline's generation. Its safekeeper then refuses votes and WAL, until somebody gives
  * it the configuration.
