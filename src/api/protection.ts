@@ -314,3 +314,12 @@ export function groupOf(memberFacts: MemberFacts): Omit<TimelineGroup, 'names'> 
     hasGeneration: isConfigured || undefined,
   };
 }
+
+export function isUnderWay(repair: Repair | undefined): boolean {
+  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true);
+}
+
+/** While a safekeeper that was never seen lacks its pod, nothing is safe and no other may stop. */
+export function findMissingPod(protection: ProtectionStatus | undefined): Finding | undefined {
+  return protection?.findings.find(({ reason }) => reason === 'PodMissing');
+}

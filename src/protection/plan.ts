@@ -1,11 +1,11 @@
-import type { Finding, ProtectionStatus } from '../api/protection.ts';
+import { type Finding, isUnderWay, type ProtectionStatus } from '../api/protection.ts';
 import { planAdoption } from './disruptions/adoption-plan.ts';
 import { type BudgetPlan, planBudget } from './disruptions/budget-plan.ts';
 import { exceptFutile, failureOf, type NextImage } from './disruptions/futile-repairs.ts';
 import type { Blocker } from './disruptions/blocker.ts';
 import { blockersOf } from './disruptions/gate.ts';
 import { type Marks, marksFor } from './disruptions/marks.ts';
-import { isUnderWay, podToRepair } from './disruptions/may-go.ts';
+import { podToRepair } from './disruptions/may-go.ts';
 import { exceptOnProbation } from './disruptions/probation.ts';
 import { CRASHING, planRepair, type Repairs } from './disruptions/repair-plan.ts';
 import { gated, type Restart } from './disruptions/restart.ts';

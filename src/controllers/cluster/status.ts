@@ -44,7 +44,7 @@ export function buildClusterStatus(
   const stored = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
   const { safekeepers = [], maintenance } = maintenanceOf(cluster, census);
   const isRefilling = safekeepers.some(({ waiting }) => waiting === true);
-  const verdict = judgeCluster(cluster, census, object.status?.protection?.outages);
+  const verdict = judgeCluster(cluster, census, object.status?.protection);
   const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);
   const { generation } = object.metadata;
   const found = noticesOf(cluster, census);

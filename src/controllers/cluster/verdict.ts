@@ -1,4 +1,5 @@
 import type { Outage } from '../../api/outages.ts';
+import { findMissingPod, type ProtectionStatus } from '../../api/protection.ts';
 import { countOf, nameAll } from '../../base/text.ts';
 import type { Verdict } from '../../domain/conditions/conditions.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
@@ -13,8 +14,11 @@ import { type Action, commandOf, describeAdvice, MAKE_OBJECTS } from '../../doma
 import { findForgottenSeals } from './forgotten-seals.ts';
 
 /** What the status of a scanned cluster says first. */
-export function judgeCluster(cluster: ClusterRuntime, census: Census, outages: readonly Outage[] = []): Verdict {
-  const verdict = unlessPlanned(judgeFaults(cluster, census, outages), cluster, census);
+export function judgeCluster(cluster: ClusterRuntime, census: Census, protection?: ProtectionStatus): Verdict {
+  const verdict = unlessMissing(
+    unlessPlanned(judgeFaults(cluster, census, protection?.outages ?? []), cluster, census),
+    protection,
+  );
   const { undecidedCount, rescuingCount, retiredCount, counts } = census;
   const { reason } = verdict.ready;
   // Without these nothing is known for sure, and no rescue runs.
@@ -44,6 +48,17 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, outages: r
         stalled: undefined,
         message: `At risk: ${message}`,
       };
+}
+
+function unlessMissing(verdict: Verdict, protection: ProtectionStatus | undefined): Verdict {
+  const missing = findMissingPod(protection);
+  if (missing === undefined || verdict.ready.status !== 'True') return verdict;
+  return {
+    ready: { status: 'False', reason: 'ReplicaUnreachable' },
+    reconciling: 'WaitingForWitnesses',
+    stalled: undefined,
+    message: `At risk: ${missing.message}`,
+  };
 }
 
 /** Nothing is wrong but that one safekeeper is being restarted on purpose. It is still not ready, and no other may stop. */

@@ -1,9 +1,8 @@
-import { POD_EVENTS_MAX, type PodEvent } from '../../api/protection.ts';
+import { isUnderWay, POD_EVENTS_MAX, type PodEvent } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { type ClusterView, idOf, isVerified, podAfter } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
-import { isUnderWay } from './may-go.ts';
 
 /** The history with the results that have shown since. */
 export function withResults(view: ClusterView): PodEvent[] {

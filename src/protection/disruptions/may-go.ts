@@ -1,6 +1,6 @@
 import { cut } from '../../api/bounds.ts';
 import { describeMaintenanceBlockers, type Maintenance } from '../../api/maintenance.ts';
-import type { Repair } from '../../api/protection.ts';
+import { findMissingPod, isUnderWay } from '../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import {
@@ -72,6 +72,7 @@ function objection(view: ClusterView, id: number | undefined, awaitsVerification
   const { maintenance } = view.status;
   const [absent] = absentIds(view, id);
   if (absent !== undefined) return `safekeeper ${absent} has no ready pod that the operator has read`;
+  if (findMissingPod(view.status.protection) !== undefined) return 'a safekeeper that was never seen has no pod';
   if (maintenance === undefined) return 'the operator has not read the timelines';
   if (!maintenance.allowed && (id === undefined || maintenance.needed?.includes(id) !== false))
     return describeMaintenanceBlockers(maintenance);
@@ -94,10 +95,6 @@ function othersWithout(view: ClusterView, id: number | undefined, fits: (pod: Po
   return neededIds(view).filter(
     (other) => other !== id && !view.pods.some((pod) => idOf(view, pod) === other && fits(pod)),
   );
-}
-
-export function isUnderWay(repair: Repair | undefined): boolean {
-  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true);
 }
 
 /** The pod of the recorded repair, until it is restarted. */

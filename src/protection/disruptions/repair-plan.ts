@@ -1,6 +1,7 @@
 import { bounds } from '../../api/bounds.ts';
 import {
   BAD_REPLICAS_MAX,
+  isUnderWay,
   type ProtectionStatus,
   type Repair,
   REPAIR_TIMELINES_MAX,
@@ -11,7 +12,7 @@ import { type ClusterView, entryOf, idOf, isVerified, neededIds, podAfter } from
 import { findSafekeeper } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
 import { blockersOf, type GateView } from './gate.ts';
-import { absentIds, isUnderWay, podToRepair } from './may-go.ts';
+import { absentIds, podToRepair } from './may-go.ts';
 import type { Trouble, WantedRepairs } from '../scanned-cluster.ts';
 
 const FIRST_PAUSE_MS = 60_000;

@@ -9,8 +9,9 @@ import { idOf, isReplaced, memberSetsOf, neededIds, needsPermission } from '../p
 import { layoutOf } from '../pods/identities.ts';
 import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreReport, showsCommand } from '../pods/layout.ts';
 import { isTerminating, namePods, type Pod } from '../pods/pod.ts';
+import { rehearsalOf } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
-import { applyManifests, finding, findingFor, isAccepted, restartOne, setting } from './finding.ts';
+import { applyManifests, command, finding, findingFor, isAccepted, restartOne, setting } from './finding.ts';
 import { checkNextPods } from './next-pods.ts';
 import { checkLedger } from './ledger.ts';
 import { checkOrderedStart } from './ordered-start.ts';
@@ -94,12 +95,26 @@ function checkIds(evidence: Evidence): Finding[] {
   const count = Math.max(pods.length, identities.length);
   if (count === 0 || count >= USUAL_MEMBER_COUNT) return [];
   return [
+    ...checkMissingPod(evidence, count),
     finding(
       'TooFewSafekeepers',
       `With only ${count} of 3 safekeepers, one lost disk breaks the quorum.`,
       'Run three safekeepers.',
     ),
   ];
+}
+
+/** An operator that was installed while a pod cannot be created has never seen that safekeeper. */
+function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
+  const isRefused = (pod: Pod) => rehearsalOf(evidence, pod)?.admission?.kind === 'PodRefused';
+  const short = evidence.pods
+    .filter(isRefused)
+    .map((pod) => evidence.owners?.get(pod)?.workload)
+    .find((workload) => (workload?.spec.replicas ?? 1) > knownCount);
+  if (short === undefined) return [];
+  const message = `Workload ${short.metadata.name} has only ${knownCount} of ${short.spec.replicas} pods, so timelines may have a member that was never seen.`;
+  const fix = `See why the next pod is refused: ${command(evidence, { kind: 'ListRefusals' })}.`;
+  return [finding('PodMissing', message, fix)];
 }
 
 function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Finding[] {

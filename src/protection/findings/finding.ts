@@ -16,6 +16,7 @@ export const FINDING_REASONS = [
   'NetworkPolicyMissing',
   'WebhookUnavailable',
   'PodRefused',
+  'PodMissing',
   'PodWouldNotStart',
   'RestoreRefused',
   'ImageNotPullable',

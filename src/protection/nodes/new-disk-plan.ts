@@ -1,8 +1,9 @@
+import { isUnderWay } from '../../api/protection.ts';
 import { EMPTY_CLAIM_LENGTH_MAX, type NewDisk } from '../../api/outages.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import type { Claim } from '../../kube/core-objects.ts';
 import { blockersOf } from '../disruptions/gate.ts';
-import { isUnderWay, objectionTo, whyDiskStays } from '../disruptions/may-go.ts';
+import { objectionTo, whyDiskStays } from '../disruptions/may-go.ts';
 import { type ClusterView, entryOf, idOf, isReplaced } from '../pods/cluster-view.ts';
 import { isUp, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import { hasTemplate, isReady, isTerminating, type Pod } from '../pods/pod.ts';

@@ -1,3 +1,4 @@
+import { isUnderWay } from '../../api/protection.ts';
 import type { SafekeeperCluster, SafekeeperTimeline } from '../../api/resources.ts';
 import { nameSafekeepers } from './words.ts';
 
@@ -18,7 +19,5 @@ export function describeAbsent({ status }: SafekeeperTimeline, ids: readonly num
 /** The safekeeper whose pod the operator is restarting. Nobody is asked to give that one up. */
 export function restartedIn({ status }: SafekeeperCluster): number | undefined {
   const { repair } = status?.protection ?? {};
-  return repair !== undefined && (repair.timelines.length > 0 || repair.isCrashing === true)
-    ? repair.safekeeper
-    : undefined;
+  return isUnderWay(repair) ? repair?.safekeeper : undefined;
 }

@@ -154,7 +154,7 @@ function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], cont
 
 function unidentifiedSteps({ status }: SafekeeperCluster): Note[] {
   return (status?.protection?.findings ?? []).flatMap(({ reason, fix }) =>
-    reason === 'PodUnidentified' ? { text: fix } : [],
+    reason === 'PodUnidentified' || reason === 'PodMissing' ? { text: fix } : [],
   );
 }
 
