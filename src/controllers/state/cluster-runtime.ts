@@ -215,6 +215,11 @@ export class ClusterRuntime {
     return sealed.isManaged && restartsPod ? 'Managed' : 'Unmanaged';
   }
 
+  /** Whether the operator can restart its pod behind `restore`, without a person. */
+  mayRepair(id: SafekeeperId): boolean {
+    return this.spec.protection?.injectRestore === true && this.repairOutlooks.of(id).obstacles.length === 0;
+  }
+
   /** Whether its container has restarted, which runs no init container. */
   hasSkippedRestore(id: SafekeeperId): boolean {
     return this.spec.protection?.injectRestore === true && (this.podOf(id)?.restarts ?? 0) > 0;

@@ -14,6 +14,8 @@ export interface Loss {
   readonly reportedSinceMs: number;
   /** Set after that process has refused a copy, because it could not load a directory: monotonic time of the next attempt. */
   readonly unloadableUntilMs?: number | undefined;
+  /** Set after a directory has kept that process from creating a seed. A pod that has started without `restore` reports no seals. */
+  readonly hasUnreportedSeal?: true;
 }
 
 export type Losses = ReadonlyMap<SafekeeperId, Loss>;

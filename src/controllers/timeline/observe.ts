@@ -84,14 +84,19 @@ function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested
   const { rescue } = status;
   const read = cluster.pageservers?.positions.ingested(timeline);
   const lsn = parseLsn(rescue?.pageserverLsn ?? '');
-  const isOpen = rescue?.phase === 'Planned' || (rescue?.phase === 'Uploading' && rescue.isReplayed !== true);
   if (cluster.pageservers === undefined || rescue === undefined || lsn === undefined) return read;
   const absent = rescue.absent.map(toSafekeeperId);
-  if (!isOpen) return isReseeding(status) ? withOpenShortfall(read, lsn, absent) : read;
+  if (!isOpen(rescue)) return isReseeding(status) ? withOpenShortfall(read, lsn, absent) : read;
   const leftLsn = rescue.walLostBytes > 0 ? parseLsn(rescue.lsn) : undefined;
   const ingested = { ...(read ?? { lowestLsn: lsn, highestLsn: lsn }), leftLsn };
   if (rescue.survivor !== undefined) return ingested;
   return { ...ingested, shortfall: { lsn, absent, source: sourceOf(rescue) } };
+}
+
+/** Whether the pageserver still stands before the plan's replicas. To retire the timeline does not make it take their WAL. */
+function isOpen({ phase, isReplayed, refusal }: RescueEntry): boolean {
+  if (phase === 'Retired') return refusal === 'WalBehindGap';
+  return phase === 'Planned' || (phase === 'Uploading' && isReplayed !== true);
 }
 
 function sourceOf({ source, lsn: end }: RescueEntry): Shortfall['source'] {
@@ -191,7 +196,7 @@ async function followLosses(
         ? await readProcess(cluster.safekeepers.get(id), signal)
         : cluster.inventory.views.get(id)?.process;
     const loss = withCorrectedDate(isUnbroken ? known : reportedLoss(known, await process(), clock), clock);
-    const seal = cluster.sealOf(id, timeline);
+    const seal = cluster.sealOf(id, timeline) ?? unreportedSeal(cluster, id, loss);
     const unloadableUntilMs = nextPullAtMs(loss, seal !== undefined, clock.monotonicMs());
     const isUnloadable = unloadableUntilMs !== undefined;
     losses.set(id, { ...loss, unloadableUntilMs });
@@ -203,6 +208,10 @@ async function followLosses(
   signal.throwIfAborted();
   record.learn({ losses });
   return observation;
+}
+
+function unreportedSeal(cluster: ClusterRuntime, id: SafekeeperId, loss: Loss): 'Managed' | undefined {
+  return loss.hasUnreportedSeal === true && cluster.mayRepair(id) ? 'Managed' : undefined;
 }
 
 /** The table knows better since when a replica is lost, and the scans since when a safekeeper is down. */

@@ -146,12 +146,15 @@ function phase(step: (scene: Scene) => RescueStep) {
 
 /**
  * A waiting compute is elected by any majority. So replicas go first, which would make one with the first seed. Next is the
- * furthest snapshot under a seal, which `restore` then puts back while no other member can vote.
+ * furthest snapshot under a seal, which `restore` then puts back while no other member can vote. Then come the disks that may hide one.
  */
 function inPlantingOrder(input: RescueInput, rescue: Rescue): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
   const endOf = ({ id }: Present) => maxLsn(input.quarantined?.get(id) ?? INVALID_LSN, rescue.lsn);
-  return presentOf(input, rescue).sort((a, b) => votes(b) - votes(a) || Number(endOf(b) - endOf(a)));
+  const mayHide = ({ id, status }: Present) => Number(status === undefined && input.uninspected?.includes(id) === true);
+  return presentOf(input, rescue).sort(
+    (a, b) => votes(b) - votes(a) || Number(endOf(b) - endOf(a)) || mayHide(b) - mayHide(a),
+  );
 }
 
 /** Before each phase that plants seeds. One replica is no majority, so no compute starts while only `first` has one. */

@@ -101,8 +101,9 @@ export class RescueChecks {
   /** A person has given it up, and the pageserver can really not go on from its replicas. */
   private isCutOffByGap(timeline: Timeline): boolean {
     const { world, pageserver } = this;
-    const starts = timeline.members.map((id) => world.neon.safekeeper(id).replica(timeline)?.start ?? 0);
-    const hasGap = Math.max(...starts) > pageserver.of(timeline).memory;
+    const hasGap = timeline.members
+      .flatMap((id) => world.neon.safekeeper(id).replica(timeline) ?? [])
+      .some((each) => (each.start ?? 0) > pageserver.of(timeline).memory || pageserver.contradicts(timeline, each));
     return rescueOf(world, timeline)?.refusal === 'WalBehindGap' && hasGap && !this.hasQuorum(timeline);
   }
 

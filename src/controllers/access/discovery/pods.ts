@@ -27,6 +27,7 @@ export interface SafekeeperPod {
   readonly waitingId?: number | undefined;
   /** By a person's annotation. */
   readonly statedId?: number | undefined;
+  readonly hasRestore?: boolean;
   /** What its `restore` container has sealed. Over HTTP a seal looks like a missing replica. */
   readonly sealed?: RestoreReport['sealed'];
   /** Where its seals can be lifted, if it has any. */
@@ -74,6 +75,7 @@ export async function listPods(
         trouble: restoreTrouble(pod) ?? podTrouble(pod),
         waitingId: waitingIdOf(pod),
         statedId: statedId(pod),
+        hasRestore: pod.spec !== undefined && findRestore(pod) !== undefined,
         ...sealsOf(pod),
         storageReader: pod.spec?.containers === undefined ? undefined : storageReaderOf(pod),
       });

@@ -69,6 +69,7 @@ export async function gatherInput(
     unrestartable: managed.filter((id) => cluster.repairOutlooks.strandingOf(id) !== undefined),
     readers: findReaders(observed, managed, hasLastingTombstones),
     quarantined: new Map(managed.map((id) => [id, findQuarantinedEnd(observed, id)])),
+    uninspected: managed.filter((id) => cluster.podOf(id)?.hasRestore === false),
     hasLastingTombstones,
     emptyRecords,
     isNextRecordCut,

@@ -38,6 +38,7 @@ import {
   describeUnreadStorage,
   describeDisabled,
 } from './wording.ts';
+import type { SafekeeperId } from '../../../domain/ids.ts';
 
 export interface RescuerOptions {
   readonly veto: (observed: Observed) => Veto | undefined;
@@ -250,6 +251,15 @@ async function attempt(
       return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
     const isInTheWay =
       (step.kind === 'Create' || step.kind === 'Exclude') && /not empty|already exists/i.test(error.message);
-    return { step, rescue, obstacle: isInTheWay ? describeMoveAway(observed, step.id) : { problem } };
+    if (!isInTheWay) return { step, rescue, obstacle: { problem } };
+    if (!observed.cluster.mayRepair(step.id)) return { step, rescue, obstacle: describeMoveAway(observed, step.id) };
+    learnSeal(observed, step.id);
+    return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
   }
+}
+
+function learnSeal({ record }: Observed, id: SafekeeperId): void {
+  const loss = record.losses.get(id);
+  if (loss !== undefined)
+    record.learn({ losses: new Map(record.losses).set(id, { ...loss, hasUnreportedSeal: true }) });
 }
