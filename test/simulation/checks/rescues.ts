@@ -101,9 +101,15 @@ export class RescueChecks {
   /** A person has given it up, and the pageserver can really not go on from its replicas. */
   private isCutOffByGap(timeline: Timeline): boolean {
     const { world, pageserver } = this;
+    // Elsewhere seeds can take the place of another history.
+    const takesNoSeeds = world.setup.oldSafekeepers && world.protection === undefined;
     const hasGap = timeline.members
       .flatMap((id) => world.neon.safekeeper(id).replica(timeline) ?? [])
-      .some((each) => (each.start ?? 0) > pageserver.of(timeline).memory || pageserver.contradicts(timeline, each));
+      .some(
+        (each) =>
+          (each.start ?? 0) > pageserver.of(timeline).memory ||
+          (takesNoSeeds && pageserver.contradicts(timeline, each)),
+      );
     return rescueOf(world, timeline)?.refusal === 'WalBehindGap' && hasGap && !this.hasQuorum(timeline);
   }
 
