@@ -84,7 +84,7 @@ function cutByPerson(
 
 /** Where a compute has gone on with another history. */
 function cutByNeon(
-  { rescue, status }: Observed,
+  { rescue, status, ingested }: Observed,
   { planned, rescuing }: Acted,
   before: Baseline | undefined,
 ): Lsn | undefined {
@@ -94,8 +94,11 @@ function cutByNeon(
   const { phase, lostBranches, pageserverLsn = '' } = status.rescue ?? {};
   const ingestedLsn = parseLsn(pageserverLsn);
   if (phase !== 'Planned' || ingestedLsn === undefined) return replacedLsn;
-  // A repeated term is noticed before the pageserver takes any of it.
-  if (replacedLsn !== undefined) return baseline.term > before.term ? replacedLsn : maxLsn(replacedLsn, ingestedLsn);
+  if (replacedLsn !== undefined) {
+    const isRepeated = baseline.term <= before.term && baseline.startLsn <= before.startLsn;
+    // A pageserver that still stands where the plan saw it has taken nothing of a repeated term.
+    return isRepeated && ingested?.highestLsn === ingestedLsn ? maxLsn(replacedLsn, ingestedLsn) : replacedLsn;
+  }
   if (rescuing?.stage !== undefined)
     return forkOfPageserver(
       before,
