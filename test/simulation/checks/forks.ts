@@ -5,6 +5,7 @@ import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import type { Knowledge } from './knowledge.ts';
 import { ROUND_S } from './record.ts';
+import { rescueOf } from './truth.ts';
 
 // A compute that was elected on old disks commits a second history. Until a person decides, both are owed.
 
@@ -27,13 +28,20 @@ export function* checkForks(world: World, knowledge: Knowledge): Generator<Findi
   }
 }
 
-export function* checkCopyOverFork({ by, timeline, donor, recipient, replica }: Copy): Generator<Finding> {
+export function* checkCopyOverFork(
+  world: World,
+  { by, timeline, donor, recipient, replica }: Copy,
+): Generator<Finding> {
   const sealed = recipient.seals.has(timeline) ? marksOf(recipient.disk).quarantine.get(timeline) : undefined;
   const old = recipient.replica(timeline) ?? sealed;
   if (old === undefined || old.isCorrupt || timeline.replaced.length === 0) return;
   const [own, other] = [committedOf(old), committedOf(replica)];
   const isOwed = [timeline.acknowledged, ...timeline.replaced].some((log) => commonLength(log, own) === own.end);
   if (!isOwed || !differ(own, other, commonLength)) return;
+  const { phase, foreignTerm } = rescueOf(world, timeline) ?? {};
+  const hasForeignTerm = ({ history }: Log) => history.some(({ term }) => term === Number(foreignTerm));
+  // The person has given this side up, whichever compute continues it.
+  if (phase === 'Copying' && hasForeignTerm(own) && !hasForeignTerm(other)) return;
   yield {
     kind: 'one of two committed histories is replaced without a person',
     detail: `${by} copies ${timeline.name} from ${donor.id} to ${recipient.id}`,

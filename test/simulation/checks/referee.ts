@@ -105,7 +105,7 @@ export class Referee {
     neon.on('copy', (copy) => {
       counts.copies++;
       findings.add(safety.ofCopy(copy));
-      findings.add(checkCopyOverFork(copy));
+      findings.add(checkCopyOverFork(this.world, copy));
     });
     neon.on('exclusion', (timeline, safekeeper) =>
       findings.add(

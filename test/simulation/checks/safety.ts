@@ -181,8 +181,14 @@ export class Safety {
   *ofLostCommits(timeline: Timeline, voters: readonly number[]): Generator<Finding> {
     const { world } = this;
     if (timeline.hasLostCommits || timeline.isGivenUp) return;
+    const hasOtherCommits = (id: number) => {
+      const replica = world.neon.safekeeper(id).replica(timeline);
+      return replica !== undefined && timeline.heldIn(replica.log) < Math.floor(replica.commit);
+    };
+    // A decision changes no disk. The majority that has lost these commits before it needs no help to elect again.
+    const isOutvoted = isUnderWay(rescueOf(world, timeline)) && isQuorum(timeline.membership, hasOtherCommits);
     const premises = voters
-      .filter((id) => !world.isIntact(timeline, id))
+      .filter((id) => !world.isIntact(timeline, id) || (isOutvoted && hasOtherCommits(id)))
       .map((id): Premises => {
         const { disk } = world.neon.safekeeper(id);
         const start = this.ordered.has(disk) ? undefined : this.starts.get(disk);
