@@ -20,8 +20,9 @@ export function packPositions({ baseline, replicas }: Positions): string {
     else if (at.commitLsn !== undefined) parts.push(pack(id, at.commitLsn));
   }
   // Earlier releases skip parts that have a name.
-  const { conflict, decidedLsn } = baseline ?? {};
+  const { conflict, decidedLsn, replacedEndLsn } = baseline ?? {};
   if (decidedLsn !== undefined) parts.push(`d=${pack(decidedLsn)}`);
+  if (replacedEndLsn !== undefined) parts.push(`r=${pack(replacedEndLsn)}`);
   if (conflict !== undefined) parts.push(`f=${pack(...conflict.flatMap((side) => [side.term, side.lsn]))}`);
   return parts.join(' ');
 }
@@ -50,9 +51,10 @@ export function unpackPositions(line: string): Positions {
 
 function unpackNamed(parts: readonly string[]): Partial<Baseline> {
   const named = (name: string) => numbersOf(parts.find((part) => part.startsWith(name))?.slice(name.length) ?? '');
-  const [[decided], sides] = [named('d='), named('f=')];
+  const [[decided], [replacedEnd], sides] = [named('d='), named('r='), named('f=')];
   return {
     decidedLsn: decided === undefined ? undefined : lsn(decided),
+    replacedEndLsn: replacedEnd === undefined ? undefined : lsn(replacedEnd),
     conflict: sides.length === 4 ? termsOf(sides) : undefined,
   };
 }

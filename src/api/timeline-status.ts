@@ -109,6 +109,7 @@ const baselineSchema = z.object({
     .describe('Set while nobody has chosen between two committed histories that follow highestCommitLsn.')
     .optional(),
   decidedLsn: lsn().describe('Where a rescue or force-donor has last chosen the history.').optional(),
+  replacedEndLsn: lsn().describe('End of a replaced history whose segments remote storage may still have.').optional(),
   replacedBytes: count()
     .describe(
       'Set while nobody has accepted that Neon went on in this history by itself: the known commits that it replaced.',

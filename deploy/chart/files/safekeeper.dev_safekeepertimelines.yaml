@@ -294,6 +294,11 @@ spec:
                       maximum: 9007199254740991
                       minimum: 0
                       type: integer
+                    replacedEndLsn:
+                      description: End of a replaced history whose segments remote storage may still have.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
                     rescue:
                       description: Id of the last rescue, which has chosen this history.
                       maxLength: 64

@@ -70,7 +70,7 @@ export function factEntries(
 }
 
 function baselineEntry(baseline: Baseline): BaselineEntry {
-  const { terms, readAtMs, rescue, replacedBytes, conflict, decidedLsn } = baseline;
+  const { terms, readAtMs, rescue, replacedBytes, conflict, decidedLsn, replacedEndLsn } = baseline;
   const termEntry = ({ term, lsn }: TermLsn) => ({ term: String(term), lsn: formatLsn(lsn) });
   return {
     startLsn: formatLsn(baseline.startLsn),
@@ -81,6 +81,7 @@ function baselineEntry(baseline: Baseline): BaselineEntry {
     terms: terms.length === 0 ? undefined : terms.map(termEntry),
     conflict: conflict?.map(termEntry),
     decidedLsn: decidedLsn === undefined ? undefined : formatLsn(decidedLsn),
+    replacedEndLsn: replacedEndLsn === undefined ? undefined : formatLsn(replacedEndLsn),
     readAt: readAtMs === 0 ? undefined : formatTimestamp(readAtMs),
     rescue,
     replacedBytes: replacedBytes === undefined ? undefined : toCount(replacedBytes),
@@ -128,6 +129,7 @@ export function parseBaseline(entry: Partial<BaselineEntry>, replicas: Iterable<
     terms: terms.map(parseTermLsn),
     conflict: conflict?.map(parseTermLsn),
     decidedLsn: parseLsn(decidedLsn),
+    replacedEndLsn: parseLsn(entry.replacedEndLsn ?? ''),
     readAtMs: Date.parse(readAt) || 0,
     rescue,
     replacedBytes: replacedBytes === undefined ? undefined : BigInt(replacedBytes),

@@ -32,6 +32,8 @@ export interface Baseline extends History {
   readonly rescue?: string | undefined;
   /** Set from when Neon has gone on in this history by itself until that is accepted: the known commits that it has replaced. */
   readonly replacedBytes?: bigint | undefined;
+  /** The last known commit of a replaced history, until this one has filled that segment and so overwrites its upload. */
+  readonly replacedEndLsn?: Lsn | undefined;
   /** Set while two committed histories follow `endLsn`: the first term of each, and the end of its commits. */
   readonly conflict?: readonly TermLsn[] | undefined;
   /** Where a person has last chosen the history. What has left it up to here is given up. */

@@ -10,6 +10,7 @@ import { isSurvivorDecision } from '../recovery/proposal.ts';
 import { witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import type { Ingested } from '../rescue/pageserver.ts';
+import { withReplacedEnd } from '../rescue/remote-history.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
 import { INITIAL_TERM, maxTerm, termAbove } from '../term.ts';
 
@@ -121,7 +122,8 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
   const kept = forcedLog(planned);
-  const baseline = kept === undefined ? planned.baseline : acceptLog(planned.baseline, kept, wallTimeMs);
+  const next = kept === undefined ? planned.baseline : acceptLog(planned.baseline, kept, wallTimeMs);
+  const baseline = next === undefined ? undefined : withReplacedEnd(before.baseline, next);
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
     // Nobody expects of a member what was given up.

@@ -15,6 +15,7 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
 import { awaitsPageserver, hasFed, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import { type LastCommit, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond, isRelay, isSeed, SEGMENT_BYTES } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
@@ -31,6 +32,8 @@ export interface RescueInput
   /** As the ordinary plan has judged them. */
   readonly replicas: readonly Replica[];
   readonly pageserver: PageserverAnswer;
+  /** As the stored plan has it. */
+  readonly lastCommit?: LastCommit | undefined;
   /** Time in ms for which the pageserver's position has been the same. */
   readonly positionUnmovedMs: number;
   /** End of the whole segments in remote storage behind every replica; 0 without any. Undefined when no replica could look. */
@@ -180,9 +183,10 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   return { ...plan, ...identify(input, bound, salt, earlier), refusal };
 }
 
-/** Whole segments name no term. Once one history has replaced commits of another, remote storage may have either. */
 function withoutMixedStorage(input: RescueInput): RescueInput {
-  return (input.baseline?.replacedBytes ?? 0n) > 0n ? { ...input, remoteLsn: INVALID_LSN, readers: undefined } : input;
+  return mayStorageDiffer(input.baseline, input.lastCommit)
+    ? { ...input, remoteLsn: INVALID_LSN, readers: undefined }
+    : input;
 }
 
 type Draft = Omit<RescuePlan, 'id' | 'keepLsn' | 'refusal'>;

@@ -17,7 +17,7 @@ interface Position {
   log: Log;
   /** For each record up to `memory`, the first at index 1. */
   readonly authors: Array<object | undefined>;
-  /** When each of them was first taken. */
+  /** When each of them was committed. */
   readonly timesMs: number[];
 }
 
@@ -38,6 +38,8 @@ export class Pageserver {
   readonly deleted = new Set<Timeline>();
   /** Branches that it has offloaded. */
   readonly archived = new Set<Timeline>();
+  /** When an author has committed each position. That is in the record, however late it is taken. */
+  private readonly commitTimesMs = new WeakMap<object, number[]>();
   private startedMs: number;
   private readonly neon: Neon;
   private readonly positions = new Map<Timeline, Position>();
@@ -47,7 +49,10 @@ export class Pageserver {
     this.neon = neon;
     this.startedMs = neon.time.wallMs;
     neon.pageserver = this;
-    neon.time.every(500, () => this.ingest());
+    neon.time.every(500, () => {
+      for (const { acknowledged } of neon.liveTimelines) this.stamp(acknowledged);
+      this.ingest();
+    });
     neon.time.every(HOUSEKEEPING_MS, () => !this.isDown && this.checkpointTimeout?.startsWith('1s') && this.upload());
   }
 
@@ -136,6 +141,16 @@ export class Pageserver {
     return [...all].filter((each) => !each.isDeleted && !this.deleted.has(each) && !this.archived.has(each));
   }
 
+  private stamp(log: Log): void {
+    for (let at = Math.floor(log.end); at > (log.history[0]?.start ?? at); at--) {
+      const author = authorAt(log, at)!;
+      const timesMs = this.commitTimesMs.get(author) ?? [];
+      if (timesMs[at] !== undefined) return;
+      timesMs[at] = this.neon.time.wallMs;
+      this.commitTimesMs.set(author, timesMs);
+    }
+  }
+
   private timeOf(timeline: Timeline) {
     const { timesMs, memory } = this.of(timeline);
     const headers = {
@@ -200,7 +215,8 @@ export class Pageserver {
     position.log = log;
     while (position.memory + 1 <= commit) {
       const author = authorAt(log, ++position.memory);
-      if (authors[position.memory] !== author) position.timesMs[position.memory] = this.neon.time.wallMs;
+      if (authors[position.memory] !== author)
+        position.timesMs[position.memory] = this.commitTimesMs.get(author!)?.[position.memory] ?? this.neon.time.wallMs;
       authors[position.memory] = author;
     }
   }

@@ -62,6 +62,7 @@ export async function gatherInput(
     replicas: planned.replicas,
     baseline: historyFor(observed, planned, pageserver),
     pageserver,
+    lastCommit: lastCommitOf(observed),
     positionUnmovedMs: unmovedMs,
     remoteLsn,
     membership,
@@ -76,6 +77,12 @@ export async function gatherInput(
     ancestry: ancestryOf(observed),
     decision: given === undefined ? undefined : parseDecision(given),
   };
+}
+
+function lastCommitOf({ status }: Observed): RescueInput['lastCommit'] {
+  const { pageserverLsn = '', times } = status.rescue ?? {};
+  const lsn = parseLsn(pageserverLsn);
+  return lsn === undefined || times?.lastKept === undefined ? undefined : { lsn, atMs: Date.parse(times.lastKept) };
 }
 
 /** Only a plan may choose between two histories: a rescue that is under way was decided without the second. */

@@ -1,0 +1,37 @@
+import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import type { Baseline } from '../replicas/baseline.ts';
+import { SEGMENT_BYTES } from './seed.ts';
+
+// Whole segments name no term, and neither does a pageserver. So only the record can show that remote storage may not continue
+// the pageserver's history ("A rescue" in docs/internals/safety.md).
+
+/** The pageserver's position, and the time of its last commit by the compute's clock. */
+export interface LastCommit {
+  readonly lsn: Lsn;
+  readonly atMs: number;
+}
+
+/** How far a compute's clock may be ahead of the operator's. */
+const CLOCK_LEAD_MS_MAX = 30_000;
+
+/** Whether remote storage and the pageserver may have different histories. */
+export function mayStorageDiffer(baseline: Baseline | undefined, last: LastCommit | undefined): boolean {
+  if (baseline === undefined) return false;
+  const { replacedBytes = 0n, replacedEndLsn, commitLsn, readAtMs } = baseline;
+  if (replacedBytes > 0n || replacedEndLsn !== undefined) return true;
+  // No commit of the recorded history is younger than the record.
+  return last !== undefined && readAtMs > 0 && last.lsn <= commitLsn && last.atMs > readAtMs + CLOCK_LEAD_MS_MAX;
+}
+
+/** The next record with its `replacedEndLsn`. No decision resets that, because none deletes a segment. */
+export function withReplacedEnd(before: Baseline | undefined, next: Baseline): Baseline {
+  if (before === undefined) return next;
+  const hasLeft =
+    (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
+    (before.conflict !== undefined && next.conflict === undefined);
+  const ends = hasLeft ? [before.endLsn, ...(before.conflict ?? []).map(({ lsn }) => lsn)] : [];
+  const endLsn = ends.reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
+  if (endLsn === INVALID_LSN) return next;
+  const size = BigInt(SEGMENT_BYTES);
+  return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
+}
