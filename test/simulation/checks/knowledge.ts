@@ -236,6 +236,8 @@ export class Knowledge {
     const logOf = (id: number) => (neon.isReachable(id) ? neon.safekeeper(id).replica(timeline)?.log : undefined);
     const end = Math.max(...members.map((id) => logOf(id)?.end ?? 0));
     if (pageserver === undefined || end >= acknowledged.end || end < pageserver.of(timeline).memory) return;
+    const isExposed = (id: number) => logOf(id) && neon.safekeeper(id).replica(timeline)!.horizon > end;
+    if (!this.world.operator.isRunning || members.some(isExposed)) return;
     const seemsSound = (id: number) => Boolean(logOf(id)?.end) && !exposes(known.commits.read, id, logOf(id)!);
     if (isMajority(members, seemsSound)) known.seeming = { end, acknowledged };
   }
