@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
+import { LOST_BRANCHES_MAX } from '../../src/domain/rescue/branches.ts';
 import { type Hour, hour, TYPICAL } from './hour.ts';
 import { NO_MEMBERSHIP } from './neon/membership.ts';
 import { Postgres } from './neon/postgres.ts';
@@ -287,4 +288,42 @@ test('a branch is not retired because a crashed pageserver has lacked it while t
     await world.pass(10);
     sound.start();
     await answer(it, sound.timeline, 'keep-branch');
+  }));
+
+test.each(['retire', 'keep-branch'] as const)('a branch of a lost ancestor that no safekeeper has listed: %s', (word) =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    await it.stopComputes();
+    const ancestor = branchOf(it, mainOf(it)).timeline;
+    const position = Object.assign(pageserver.of(ancestor), { memory: 50 });
+    const branch = branchOf(it, ancestor);
+    branch.start();
+    await world.pass(320);
+    expect(world.resources.saysSafe).toBe(true);
+    pageserver.crash();
+    expect(await world.within(375, () => !world.resources.saysSafe)).toBe(true);
+    await until(it, () => world.resources.describe(branch.timeline).includes('WAL that the pageserver has lost'));
+    // That may be the WAL of a new compute.
+    if (word === 'keep-branch') position.memory = 60;
+    await restartWithoutObjects(it);
+    await answer(it, branch.timeline, word);
+    await (word === 'retire' ? expectRetired(it, 1) : until(it, () => world.resources.saysSafe));
+  }),
+);
+
+test('lost branches that were deleted do not fill the list, which would stand for all', () =>
+  hour(ONE, async (it) => {
+    const sound = branchOf(it, mainOf(it));
+    const archived = await exposedBranch(it);
+    it.pageserver.archived.add(archived.timeline);
+    for (let round = 0; round < 2; round++) {
+      const lost = Array.from({ length: LOST_BRANCHES_MAX / 2 }, () => branchOf(it, mainOf(it)));
+      await crash(it);
+      await rescue(it);
+      for (const { timeline } of lost) it.pageserver.deleted.add(timeline);
+      await writeOn(it);
+    }
+    it.pageserver.archived.clear();
+    for (const each of [sound, archived]) each.start();
+    await expectRetired(it, 1);
   }));

@@ -39,6 +39,17 @@ export function withLost(facts: BranchFacts, ids: readonly TimelineId[], cause: 
     : { ...withoutDoubts(facts, added), lost: new Map([...facts.lost, ...added.map((id) => [id, cause] as const)]) };
 }
 
+/** A full list stays as it is, because it stands for branches that it does not name. */
+export function withoutDeleted(facts: BranchFacts, isDeleted: (id: TimelineId) => boolean): BranchFacts {
+  if (facts.lost.size >= LOST_BRANCHES_MAX) return facts;
+  return { ...facts, lost: new Map([...facts.lost].filter(([id]) => !isDeleted(id))) };
+}
+
+/** The id of a doubt that arises now. */
+export function doubtAt(wallTimeMs: number): string {
+  return Math.floor(wallTimeMs).toString(16).padStart(NO_RESCUE.length, '0');
+}
+
 /** A later doubt replaces an earlier one. More than can be stored count as lost. */
 export function withDoubts(facts: BranchFacts, ids: readonly TimelineId[], doubt: string): BranchFacts {
   const added = ids.filter((id) => !facts.lost.has(id));

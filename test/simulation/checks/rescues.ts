@@ -73,14 +73,15 @@ export class RescueChecks {
         yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
       timeline.isGivenUp = isRetired;
       const isClaimed = resources.saysSafe && !isRetired && !pageserver.isDown && !pageserver.takesNoWal;
-      if (knowledge.watched(`${name} is safe without its past`, isClaimed && isDead) > ROUND_S)
+      const isSeen = (each: Timeline) => knowledge.of(each).exists || neon.holdersOf(each).length > 0;
+      // Only the pageserver shows an ancestor that no safekeeper has.
+      const noticeS = pageserver.lineOf(timeline).every(isSeen) ? ROUND_S : SWEEP_S;
+      if (knowledge.watched(`${name} is safe without its past`, isClaimed && isDead) > noticeS)
         yield {
           kind: '"Safe" though a branch is built on WAL that was given up',
           detail: resources.describe(timeline),
           assuming: {
-            'A timeline was seen': pageserver
-              .lineOf(timeline)
-              .every((each) => knowledge.of(each).exists || neon.holdersOf(each).length > 0),
+            'A timeline was seen': isSeen(timeline),
             'A rollback shows': !pageserver.lineOf(timeline).some((each) => each.hasLostCommits),
           },
         };

@@ -110,10 +110,11 @@ export function isUnderWay(entry: RescueEntry | undefined): boolean {
   return entry !== undefined && !['Planned', 'Done', 'Abandoned', 'Retired'].includes(entry.phase);
 }
 
-/** The operator asks which history a branch has, and an ancestor has really had two. */
+/** The operator asks which history a branch has, and an ancestor has really had two, or has no replica. */
 export function asksAboutBranch({ neon, pageserver, resources }: World): boolean {
   const ancestors = neon.liveTimelines.flatMap((each) => pageserver?.lineOf(each).slice(1) ?? []);
   return (
-    resources.status.state === 'BranchInDoubt' && ancestors.some((each) => each.hasEverForked || each.hasAcceptedLoss)
+    resources.status.state === 'BranchInDoubt' &&
+    ancestors.some((each) => each.hasEverForked || each.hasAcceptedLoss || neon.holdersOf(each).length === 0)
   );
 }

@@ -1,8 +1,8 @@
 import { annotations } from '../../../api/names.ts';
 import type { Outcome } from '../../../domain/conditions/conditions.ts';
-import type { TimelineId } from '../../../domain/ids.ts';
+import { formatTenantTimelineId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { blocked } from '../../../domain/recovery/plan.ts';
-import { NO_RESCUE, withLost, withoutDoubts } from '../../../domain/rescue/branch-facts.ts';
+import { doubtAt, NO_RESCUE, withDoubts, withLost, withoutDoubts } from '../../../domain/rescue/branch-facts.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
 import { annotationOf } from '../decisions.ts';
 import type { ReconcileContext } from '../steps.ts';
@@ -10,16 +10,23 @@ import { DEPTH_MAX, learnBranchFacts, withDescendants } from './ancestry.ts';
 
 // "Branches" in docs/internals/safety.md. Neon does not say when a branch was created, so only a person knows which history it has.
 
+/** A pageserver that has restarted finds a timeline's safekeepers within this time. */
+const CATCH_UP_MS = 60_000;
+
 /** Undefined unless the timeline or one of its ancestors is a branch in doubt. Carries out a person's decision about that. */
 export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   const doubt = findDoubt(context);
-  if (doubt === undefined) return undefined;
+  if (doubt === undefined) return judgeUnseenAncestor(context);
   const { cluster, object, record, timeline } = context;
   const { owner, branch, id } = doubt;
   // The id fits no later doubt, so the annotation also counts for an operator that finds an older ledger.
   const decision = parseDecision(annotationOf(object, annotations.rescue) ?? '');
   if (decision.id !== id || (decision.order !== 'KeepBranch' && decision.order !== 'Retire'))
-    return askAbout(branch === timeline.timelineId ? 'It' : `Its ancestor ${branch}`, id);
+    return askAbout(
+      branch === timeline.timelineId ? 'It' : `Its ancestor ${branch}`,
+      id,
+      owner.name.timelineId === branch,
+    );
   const facts =
     decision.order === 'Retire'
       ? withLost(owner.branches, withDescendants(context, [timeline.timelineId]), NO_RESCUE)
@@ -27,6 +34,34 @@ export function judgeDoubt(context: ReconcileContext): Outcome | undefined {
   learnBranchFacts(context, owner, facts);
   for (const each of [owner, record]) cluster.enqueue(each, 'user');
   return { kind: 'Observing', message: 'The decision about its branch point is carried out.' };
+}
+
+/** An ancestor that no safekeeper has listed has no record to note its loss, so its branch keeps the doubt. */
+function judgeUnseenAncestor(context: ReconcileContext): Outcome | undefined {
+  const { cluster, record, timeline, clock } = context;
+  const ancestor = findShortAncestor(context);
+  if (ancestor === undefined) return undefined;
+  if ((cluster.pageservers?.positions.read(ancestor)?.unmovedMs ?? 0) >= CATCH_UP_MS) {
+    const ids = withDescendants(context, [timeline.timelineId]);
+    learnBranchFacts(context, record, withDoubts(record.branches, ids, doubtAt(clock.wallTimeMs())));
+  }
+  return {
+    kind: 'Observing',
+    message: `Waiting for the pageserver to reach the branch point in ${ancestor.timelineId}.`,
+  };
+}
+
+/** The ancestor without a record that ends before its branch point on the pageserver. */
+function findShortAncestor({ cluster, timeline }: ReconcileContext): TenantTimelineId | undefined {
+  const positions = cluster.pageservers?.positions;
+  let point = positions?.ancestorOf(timeline);
+  for (let depth = 0; point !== undefined && depth < DEPTH_MAX; depth++) {
+    const ancestor = { tenantId: timeline.tenantId, timelineId: point.timelineId };
+    if (cluster.timelines.get(formatTenantTimelineId(ancestor)) !== undefined) break;
+    if ((positions?.ingested(ancestor)?.highestLsn ?? point.lsn) < point.lsn) return ancestor;
+    point = positions?.ancestorOf(ancestor);
+  }
+  return undefined;
 }
 
 function findDoubt(context: ReconcileContext) {
@@ -49,14 +84,25 @@ function lineOf({ cluster, timeline: { tenantId, timelineId } }: ReconcileContex
   return line;
 }
 
-function askAbout(subject: string, id: string): Outcome {
+function askAbout(subject: string, id: string, isAncestorUnseen: boolean): Outcome {
+  const action = { kind: 'AnnotateTimeline', key: annotations.rescue, value: `${id} keep-branch` } as const;
+  if (isAncestorUnseen)
+    return blocked(
+      'BranchInDoubt',
+      `${subject} branches off WAL that the pageserver has lost, of a timeline that no safekeeper of this cluster had listed.`,
+      undefined,
+      {
+        text: 'If no disk and no remote storage has that WAL, give the branch up with "retire" in place of "keep-branch". Once the pageserver has the same WAL again, keep it',
+        action,
+      },
+    );
   return blocked(
     'BranchInDoubt',
     `${subject} branches off where its parent has had two histories. If the pageserver has changed from one to the other since that branch was created, a compute on it reads rows of both.`,
     undefined,
     {
       text: 'If the branch is older than the pageserver\'s restart in that incident, give it up with "retire" in place of "keep-branch". If it is newer, or the pageserver did not restart, keep it',
-      action: { kind: 'AnnotateTimeline', key: annotations.rescue, value: `${id} keep-branch` },
+      action,
     },
   );
 }

@@ -1,5 +1,5 @@
 import type { RescueEntry } from '../../../api/rescue.ts';
-import type { TimelineId } from '../../../domain/ids.ts';
+import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
 import type { Baseline } from '../../../domain/replicas/baseline.ts';
@@ -8,6 +8,7 @@ import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';
 import {
   type BranchFacts,
   causeOfLoss,
+  doubtAt,
   forkOfPageserver,
   NO_RESCUE,
   replacedFrom,
@@ -15,8 +16,10 @@ import {
   withDoubts,
   withLost,
   withMissingBranchPoint,
+  withoutDeleted,
   withoutLossesOf,
 } from '../../../domain/rescue/branch-facts.ts';
+import { LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
 import type { Acted, Observed } from '../steps.ts';
 import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 
@@ -30,10 +33,24 @@ export function learnLostBranches(observed: Observed, acted: Acted, before: Base
   const { record, clock } = observed;
   const known = record.branches;
   const cutLsn = findCut(observed, acted, before);
-  const rescued = withResult(observed, known, acted.rescuing?.entry);
   if (cutLsn !== undefined && known.cutLsn === undefined) record.noteCut(clock.monotonicMs());
-  const facts = withListedBranches(observed, cutLsn === undefined ? rescued : withCut(rescued, cutLsn));
+  const extend = (facts: BranchFacts) => {
+    const rescued = withResult(observed, facts, acted.rescuing?.entry);
+    return withListedBranches(observed, cutLsn === undefined ? rescued : withCut(rescued, cutLsn));
+  };
+  let facts = extend(known);
+  if (facts.lost.size >= LOST_BRANCHES_MAX) facts = extend(withoutDeleted(known, (id) => isDeleted(observed, id)));
   if (facts !== known) learnBranchFacts(observed, record, facts);
+}
+
+/** No safekeeper has the branch, and the pageserver does not list it, not even as an archived one. */
+function isDeleted({ cluster, timeline: { tenantId } }: Observed, timelineId: TimelineId): boolean {
+  const [branch, positions] = [{ tenantId, timelineId }, cluster.pageservers?.positions];
+  return (
+    cluster.timelines.get(formatTenantTimelineId(branch)) === undefined &&
+    positions?.ancestorOf(branch) === undefined &&
+    positions?.read(branch)?.answer.kind === 'NoTimeline'
+  );
 }
 
 /** Whether a timeline that seems to lack nothing lacks a branch point. Its record then has that, for the next reconcile. */
@@ -147,6 +164,6 @@ function withListedBranches(observed: Observed, facts: BranchFacts): BranchFacts
   const planned = observed.status.rescue?.lostBranches ?? [];
   const lost = beyond.filter(({ timelineId, lsn }) => lsn > reachedLsn || planned.includes(timelineId));
   const proven = withLost(facts, idsOf(lost), NO_RESCUE);
-  const doubt = Math.floor(clock.wallTimeMs()).toString(16).padStart(NO_RESCUE.length, '0');
+  const doubt = doubtAt(clock.wallTimeMs());
   return isListed ? withDoubts({ ...proven, cutLsn: undefined }, idsOf(beyond), doubt) : proven;
 }
