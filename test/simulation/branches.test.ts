@@ -327,3 +327,26 @@ test('lost branches that were deleted do not fill the list, which would stand fo
     for (const each of [sound, archived]) each.start();
     await expectRetired(it, 1);
   }));
+
+test('an old disk shows that the ancestor of a branch has begun again before its first record', () =>
+  hour(UNPROTECTED, async (it) => {
+    const { world, pageserver } = it;
+    world.operator.kill();
+    const ancestor = branchOf(it, mainOf(it));
+    ancestor.start();
+    await it.restartComputes(10);
+    pageserver.upload();
+    await world.pass(20);
+    const lost = branchOf(it, ancestor.timeline);
+    await it.stopComputes();
+    world.deletePod(world.neon.safekeeper(1));
+    for (const id of [2, 3]) world.neon.safekeeper(id).disk.delete(ancestor.timeline);
+    pageserver.crash();
+    await it.restartComputes(90);
+    await it.stopComputes();
+    world.restart(world.neon.safekeeper(1));
+    lost.start();
+    world.operator.start();
+    await answer(it, lost.timeline, 'retire');
+    await until(it, () => it.entryOf(lost.timeline)?.phase === 'Retired');
+  }));

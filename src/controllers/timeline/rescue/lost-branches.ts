@@ -3,7 +3,7 @@ import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts'
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
 import type { Baseline } from '../../../domain/replicas/baseline.ts';
-import { relate, soundEnd } from '../../../domain/replicas/history.ts';
+import { beginsEarlier, relate, soundEnd } from '../../../domain/replicas/history.ts';
 import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';
 import {
   type BranchFacts,
@@ -76,7 +76,15 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
   // After each crash the pageserver may have taken either of two histories, whichever it has now.
   if (before?.conflict !== undefined)
     return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
-  return cutByPerson(observed, acted, before) ?? cutByNeon(observed, acted, before);
+  return cutBeforeRecord(acted, before) ?? cutByPerson(observed, acted, before) ?? cutByNeon(observed, acted, before);
+}
+
+/** Where the timeline has begun again before its first record, once an old disk shows that. */
+function cutBeforeRecord({ planned: { baseline, replicas } }: Acted, before: Baseline | undefined): Lsn | undefined {
+  if (baseline?.replacedBytes === undefined || (before?.replacedBytes ?? before?.decidedLsn) !== undefined)
+    return undefined;
+  const isShown = replicas.some(({ status }) => status !== undefined && beginsEarlier(status, baseline));
+  return isShown && (before ?? baseline).startLsn === baseline.startLsn ? baseline.startLsn : undefined;
 }
 
 /** The end of what a person has chosen to keep, unless a rescue's plan has listed the branches behind it. */
