@@ -133,6 +133,20 @@ test('a pageserver that does not respond delays no recovery, and is reported', a
   });
 });
 
+test('a pageserver that takes no WAL is reported until it does, but not one that has nothing to take', async () => {
+  await hour({ ...TYPICAL, timelines: 1 }, async (it) => {
+    const { world, pageserver } = it;
+    const isReported = () => world.resources.condition('PageserverStuck') === 'True';
+    pageserver.takesNoWal = true;
+    expect(await world.within(240, isReported)).toBe(false);
+    expect(await world.within(480, isReported)).toBe(true);
+    pageserver.takesNoWal = false;
+    await it.stopComputes();
+    expect(await world.within(330, () => !isReported())).toBe(true);
+    expect(await world.within(630, isReported)).toBe(false);
+  });
+});
+
 test('a healthy cluster costs the pageserver three requests in five minutes', async () => {
   await hour({ timelines: 3 }, async ({ world }) => {
     const methods: string[] = [];

@@ -17,6 +17,7 @@ export const NOTICE_REASONS = [
   'LeftoverSeals',
   'ObjectsRefused',
   'PageserverSilent',
+  'PageserverStuck',
   'RecordsIncomplete',
   'StorageControllerSilent',
   'TermAheadOfClock',
@@ -73,6 +74,7 @@ export function noticesOf(
   { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,
 ): Notice[] {
   const { creations, ownership, pageservers } = cluster;
+  const [stuck] = pageservers?.positions.stuck() ?? [];
   const when = (detail: string | number | undefined, reason: NoticeReason, text: string) =>
     detail === undefined ? [] : [notice(reason, cut(`${text}: ${detail}`))];
   return [
@@ -87,6 +89,11 @@ export function noticesOf(
       'The storage controller gives no usable response, so no lost replica is restored',
     ),
     ...when(pageservers?.positions.lastingProblem, 'PageserverSilent', REASONS.PageserverSilent.slice(0, -1)),
+    ...when(
+      stuck,
+      'PageserverStuck',
+      `${REASONS.PageserverStuck} Read its log, and do not restart it. The first such timeline`,
+    ),
     ...when(
       aheadOfClock,
       'TermAheadOfClock',

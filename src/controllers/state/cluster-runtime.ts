@@ -33,6 +33,7 @@ import { Migrations } from '../recoveries/migrations.ts';
 import { Brake } from './brake.ts';
 import { RepairOutlooks } from './repair-outlooks.ts';
 import { isGoneForGood } from './replacements.ts';
+import { quorumOf } from '../../domain/maintenance/timeline-verdict.ts';
 
 export interface ClusterRuntimeOptions {
   readonly client: Pick<KubeClient, 'list'>;
@@ -279,9 +280,15 @@ export class ClusterRuntime {
       const record = timelines.get(key);
       if (record !== undefined && !isExplained(record.positions, ingested)) this.schedule.prioritize([record]);
     };
+    const offeredLsn = (key: string) => {
+      const record = timelines.get(key);
+      return quorumOf(record?.verdict) === 'True' ? record?.positions.baseline?.endLsn : undefined;
+    };
     const place = { connection, controllerUrl: storageController?.url, namespace: this.namespace };
     this.named =
-      settings === undefined ? undefined : new Pageservers({ ...options, ...place, settings, tenants, onMoved });
+      settings === undefined
+        ? undefined
+        : new Pageservers({ ...options, ...place, settings, tenants, onMoved, offeredLsn });
   }
 
   private useController({ storageController }: ClusterSpec): void {

@@ -214,6 +214,10 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     todo: 'Check that the pageservers run, and that `spec.pageservers` has the addresses of all of them and a token with the scope `pageserverapi`. Recoveries go on meanwhile, but a rescue waits.',
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.pageservers}'"],
   },
+  PageserverStuck: {
+    todo: 'Read the log of the pageserver. If it does not reach the broker or the safekeepers, mend that. If it cannot decode their WAL, volumes may have gone back unseen: the pageserver then has the only copy of the earlier commits, and the safekeepers that of the later ones. Keep both, and do not restart the pageserver.',
+    commands: ['kubectl logs POD --tail=50'],
+  },
   ObjectsRefused: {
     todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response. Until then the cluster’s status and events report on its timelines.',
     commands: ['kubectl describe skc CLUSTER', 'kubectl get resourcequota'],

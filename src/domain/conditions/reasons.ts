@@ -66,6 +66,7 @@ export const REASONS = {
   ObjectsRefused: 'The API server refuses objects for timelines; they are healed without one.',
   StorageControllerSilent: 'The storage controller gives no usable response, so no lost replica is restored.',
   PageserverSilent: 'A pageserver gives no usable response, so replicas are not compared with its position.',
+  PageserverStuck: 'A pageserver has taken no committed WAL for minutes, so the replicas may have another history.',
   TermAheadOfClock:
     "A timeline's term is ahead of the operator's clock, which then cannot order concurrent recoveries.",
   LeftoverReplicas: 'Safekeepers still have replicas of deleted timelines.',

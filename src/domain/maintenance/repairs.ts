@@ -1,7 +1,7 @@
 import type { Reason } from '../conditions/reasons.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import type { Seed } from '../rescue/seed.ts';
-import { dependsOn, type JudgedTimeline, soundMembers, type TimelineVerdict } from './timeline-verdict.ts';
+import { dependsOn, type JudgedTimeline, quorumOf, soundMembers, type TimelineVerdict } from './timeline-verdict.ts';
 
 /** A repair that a person has allowed although it gives something up. */
 export interface AcceptedRepair {
@@ -86,10 +86,6 @@ function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boo
 
 function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {
   return !isStale && quorumOf(verdict) === 'False';
-}
-
-function quorumOf(verdict: TimelineVerdict | undefined) {
-  return verdict?.conditions.find(({ type }) => type === 'QuorumIntact')?.status;
 }
 
 /** Whether the safekeeper's repair waits for a timeline that nothing will heal before it. */

@@ -95,3 +95,7 @@ export function dependsOn(record: JudgedTimeline, id: SafekeeperId, isUp: (id: S
   const others = sound.filter((other) => other !== id);
   return sets.length === 0 ? others.length < quorumSize(memberCount) : !areMajority(others, sets);
 }
+
+export function quorumOf(verdict: TimelineVerdict | undefined) {
+  return verdict?.conditions.find(({ type }) => type === 'QuorumIntact')?.status;
+}

@@ -20,6 +20,8 @@ export function answerPageservers({ spec, status }: SafekeeperCluster): Answer {
     return answer('yellow', 'Not named', 'A rescue needs spec.pageservers when all replicas are lost.');
   const silent = findCondition(status?.conditions, 'PageserverSilent');
   if (silent?.status === 'True') return answer('yellow', 'Not read', silent.message);
+  const stuck = findCondition(status?.conditions, 'PageserverStuck');
+  if (stuck?.status === 'True') return answer('red', 'Stuck', stuck.message);
   const { urls, pods, autoRescue } = spec.pageservers;
   const which =
     urls?.join(', ') ??

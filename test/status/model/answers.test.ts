@@ -291,6 +291,9 @@ test('the pageservers are named, not named, or not read', () => {
   expect(ask('pageservers', naming(healthy(1)))).toBe('green Named: http://pageserver:9898.');
   const silent = claiming({ PageserverSilent: ['True', 'PageserverSilent'] }, { PageserverSilent: 'It is away.' });
   expect(ask('pageservers', naming(silent))).toBe('yellow Not read: It is away.');
+  const stuck = claiming({ PageserverStuck: ['True', 'PageserverStuck'] }, { PageserverStuck: 'It takes no WAL.' });
+  expect(ask('pageservers', naming(stuck))).toBe('red Stuck: It takes no WAL.');
+  expect(ask('todo', naming(stuck))).toBe('yellow 1 step: It takes no WAL.');
 });
 
 describe('what needs nobody', () => {

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/clock.ts';
 import { Semaphore } from '../../../base/concurrency.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
 import { formatTenantTimelineId, type TenantId, type TenantTimelineId, type TimelineId } from '../../../domain/ids.ts';
-import { INVALID_LSN, maxLsn, minLsn } from '../../../domain/lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../../domain/lsn.ts';
 import type { BranchPoint, Ingested, PageserverAnswer, PageserverPosition } from '../../../domain/rescue/pageserver.ts';
 import type { Lineage, ShardTimeline } from '../../../safekeeper/pageserver.ts';
 import { LASTING_MS, type ShardDirectory } from './shard-directory.ts';
@@ -13,6 +13,8 @@ export interface PositionsOptions {
   readonly tenants: () => Iterable<TenantId>;
   /** Called when a timeline's position is another than before. */
   readonly onMoved: (key: string, position: Ingested) => void;
+  /** The end of the commits that intact replicas offer the pageserver. */
+  readonly offeredLsn?: (key: string) => Lsn | undefined;
   /** Called when a tenant was read for the first time. */
   readonly onFound: (tenant: TenantId) => void;
   readonly clock: Clock;
@@ -29,6 +31,8 @@ export interface PageserverReading {
 
 interface Known extends PageserverPosition {
   readonly movedAtMs: number;
+  /** The first reading of this position at which more WAL was offered. */
+  readonly behindSinceMs: number | undefined;
 }
 
 interface TenantReading {
@@ -54,6 +58,9 @@ const LOOK_AGAIN_MS = 10_000;
 const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
+/** Commits can end within a record, for whose rest a pageserver waits. */
+const BEHIND_BYTES = 1024n * 1024n;
+const STUCK_MS = 4 * 60_000;
 
 /** How far the pageservers have got with each timeline. It is read in the background, so that nobody waits for them. */
 export class Positions {
@@ -77,6 +84,16 @@ export class Positions {
     if (first === undefined) return this.options.directory.lastingProblem;
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
     return `no pageserver of spec.pageservers has tenant ${first[0]}${more}`;
+  }
+
+  /** The timelines of which a pageserver that responds takes no WAL, as `tenant/timeline`. */
+  *stuck(): Generator<string> {
+    for (const [tenantId, { timelines, readAtMs, problem }] of this.tenants) {
+      if (problem !== undefined) continue;
+      for (const [timelineId, known] of timelines)
+        if (known !== 'Inactive' && readAtMs - (known.behindSinceMs ?? readAtMs) >= STUCK_MS)
+          yield formatTenantTimelineId({ tenantId, timelineId });
+    }
   }
 
   /** The last position that was read, however long ago: what was committed then, a majority must still have. */
@@ -221,25 +238,28 @@ export class Positions {
     lists: readonly (readonly ShardTimeline[])[],
     family: Family | undefined,
   ): void {
-    const { onMoved } = this.options;
+    const { onMoved, offeredLsn } = this.options;
     const before = this.tenants.get(tenantId);
     const timelines = new Map<TimelineId, Known | 'Inactive'>();
     this.tenants.set(tenantId, { readAtMs, timelines, family, problem: undefined });
     for (const [timelineId, shards] of byTimeline(lists)) {
       const position = shards.length === lists.length ? sumUp(shards, family?.branches.get(timelineId)) : undefined;
-      const last = before?.timelines.get(timelineId);
-      const unmoved =
-        typeof last === 'object' && last.lowestLsn === position?.lowestLsn && last.highestLsn === position.highestLsn
-          ? last
-          : undefined;
-      timelines.set(
-        timelineId,
-        position === undefined ? 'Inactive' : { ...position, movedAtMs: unmoved?.movedAtMs ?? readAtMs },
-      );
-      if (position !== undefined && hasChanged(position, unmoved))
-        onMoved(formatTenantTimelineId({ tenantId, timelineId }), position);
+      if (position === undefined) {
+        timelines.set(timelineId, 'Inactive');
+        continue;
+      }
+      const key = formatTenantTimelineId({ tenantId, timelineId });
+      const unmoved = ifUnmoved(before?.timelines.get(timelineId), position);
+      const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.highestLsn + BEHIND_BYTES;
+      const { movedAtMs = readAtMs, behindSinceMs = readAtMs } = unmoved ?? {};
+      timelines.set(timelineId, { ...position, movedAtMs, behindSinceMs: isBehind ? behindSinceMs : undefined });
+      if (hasChanged(position, unmoved)) onMoved(key, position);
     }
   }
+}
+
+function ifUnmoved(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: Ingested): Known | undefined {
+  return typeof last === 'object' && last.lowestLsn === lowestLsn && last.highestLsn === highestLsn ? last : undefined;
 }
 
 /** A crash can take the pageserver back to the position of the last reading, and leave only a branch behind it. */
