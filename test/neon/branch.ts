@@ -10,6 +10,7 @@ import { POSTGRES } from './programs.ts';
 
 const COMMIT_INTERVAL_S = 0.1;
 const START_TIMEOUT_S = 60;
+const ROWS_A_PAGE = 35;
 
 let lastRow = 0;
 
@@ -93,6 +94,11 @@ export class Branch {
   async commits(count = 5, limitS = 120): Promise<boolean> {
     const goal = this.acknowledgedAtS.length + count;
     return (await within(limitS, () => this.acknowledgedAtS.length >= goal)) === true;
+  }
+
+  /** A new compute reads the table's free space map when the first page is full. Until then its commits need the pageserver. */
+  async warmUp(): Promise<void> {
+    await this.commits(2 * ROWS_A_PAGE);
   }
 
   /** The longest time without an acknowledgement since then. */

@@ -159,7 +159,7 @@ export const HISTORIES: Readonly<Record<string, History>> = {
       await third!.start();
       const branch = await site.branch('newer');
       await branch.start();
-      await branch.commits();
+      await branch.warmUp();
       await site.untilWhole();
       await site.neon.killPageserver();
       second!.cutFromComputes();
