@@ -225,6 +225,36 @@ spec:
                       description: The command for that, if there is one.
                       maxLength: 2048
                       type: string
+                    invocation:
+                      description: The command as a value, if it goes to the API server.
+                      properties:
+                        args:
+                          description: Its arguments.
+                          items:
+                            maxLength: 2048
+                            type: string
+                          maxItems: 64
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        containerArgs:
+                          description: What follows `--`.
+                          items:
+                            maxLength: 2048
+                            type: string
+                          maxItems: 64
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        program:
+                          description: "`kubectl`, or `kubectl safekeepers`."
+                          enum:
+                            - Kubectl
+                            - Plugin
+                          type: string
+                      required:
+                        - program
+                        - args
+                      type: object
+                      x-kubernetes-map-type: atomic
                     text:
                       description: What to do.
                       maxLength: 2048
@@ -913,6 +943,36 @@ spec:
                       description: "Identifies the plan: its timeline, its source, the least that it keeps, and all that it gives up."
                       maxLength: 64
                       type: string
+                    invocation:
+                      description: The command as a value, if it goes to the API server.
+                      properties:
+                        args:
+                          description: Its arguments.
+                          items:
+                            maxLength: 2048
+                            type: string
+                          maxItems: 64
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        containerArgs:
+                          description: What follows `--`.
+                          items:
+                            maxLength: 2048
+                            type: string
+                          maxItems: 64
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        program:
+                          description: "`kubectl`, or `kubectl safekeepers`."
+                          enum:
+                            - Kubectl
+                            - Plugin
+                          type: string
+                      required:
+                        - program
+                        - args
+                      type: object
+                      x-kubernetes-map-type: atomic
                     isReplayed:
                       description: Set once the pageserver has all that remote storage could give it.
                       type: boolean

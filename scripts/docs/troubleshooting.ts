@@ -35,9 +35,9 @@ export function troubleshootingPage(): string {
 }
 
 function reasonSection(reason: Reason): string[] {
-  const { todo, commands = [] } = REASON_GUIDES[reason];
+  const { todo = '', more, commands = [] } = REASON_GUIDES[reason];
   const block = commands.length === 0 ? [] : ['```sh', ...commands.map(withNamespace), '```', ''];
-  return [`## ${reason}`, '', REASONS[reason], '', todo ?? '', '', ...block];
+  return [`## ${reason}`, '', REASONS[reason], '', more === undefined ? todo : `${todo} ${more}`, '', ...block];
 }
 
 function withNamespace(command: string): string {

@@ -23,6 +23,7 @@ import {
   whole,
 } from './fields.ts';
 import { atomicList } from './lists.ts';
+import { invocationSchema } from './command.ts';
 
 // A rescue as the status stores it, and a seed as the roster names it.
 
@@ -149,6 +150,7 @@ export const rescueSchema = z
     refusal: choice(REFUSALS).describe('Why it cannot go on.').optional(),
     problem: message().describe('What keeps it from going on without a person, in one sentence.').optional(),
     command: message().describe('The command for that.').optional(),
+    invocation: invocationSchema().optional(),
     checkpointTimeout: z
       .string()
       .max(bounds.handledValueLengthMax)

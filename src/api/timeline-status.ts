@@ -21,6 +21,7 @@ import {
 } from './fields.ts';
 import { atomicList } from './lists.ts';
 import { rescueNotesSchema, rescueSchema } from './rescue.ts';
+import { invocationSchema } from './command.ts';
 
 const REPLICA_STATES = [
   'Present',
@@ -223,6 +224,7 @@ export const timelineStatusSchema = z
       .object({
         text: message().describe('What to do.'),
         command: message().describe('The command for that, if there is one.').optional(),
+        invocation: invocationSchema().optional(),
       })
       .describe('The advice of the message. Absent without any.')
       .optional(),

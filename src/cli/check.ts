@@ -132,7 +132,7 @@ async function patchesOf(
     client,
     view,
     image,
-    kubectl: `kubectl${connectionArguments(flags)}`,
+    connectionArguments: connectionArguments(flags),
     signal,
   });
   return commands.map((command) => `${command}\n`);
@@ -144,7 +144,7 @@ async function outdatedOf(
   flags: CheckFlags,
 ): Promise<string[]> {
   if (image === undefined || view === undefined) return [];
-  return await describeOutdated({ client, view, image, kubectl: `kubectl${connectionArguments(flags)}`, signal });
+  return await describeOutdated({ client, view, image, connectionArguments: connectionArguments(flags), signal });
 }
 
 /** Nothing is known to be wrong: a check has no result, or the set-up has not begun. */

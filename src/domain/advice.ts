@@ -48,6 +48,7 @@ type OtherAction =
   | { readonly kind: 'DeleteVolume'; readonly volume: string }
   | { readonly kind: 'Exec'; readonly pod: string; readonly container: string; readonly words: readonly string[] }
   | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
+  | { readonly kind: 'PatchWorkload'; readonly type: string; readonly name: string; readonly patch: readonly object[] }
   /** In the data directory of a stopped safekeeper. */
   | { readonly kind: 'Quarantine'; readonly timeline: TenantTimelineId }
   | { readonly kind: 'Get'; readonly url: string }
@@ -55,8 +56,23 @@ type OtherAction =
   /** To Neon's API, below the path of the timeline. The advice's text says who gets it. */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 
-/** What a command is about, and how its reader reaches the API server. */
-export interface Address {
+/** A call of kubectl, without what only its {@link Reader} knows. */
+export interface Invocation {
+  readonly program: 'Kubectl' | 'Plugin';
+  readonly args: string[];
+  readonly containerArgs?: string[] | undefined;
+}
+
+/** How the reader of a command reaches the API server. */
+export interface Reader {
+  /** By default `kubectl safekeepers`. */
+  readonly program?: string | undefined;
+  /** ` --context prod` */
+  readonly connectionArguments?: string | undefined;
+}
+
+/** What a command is about. */
+export interface Address extends Reader {
   /** Undefined for the namespace of the reader's context. */
   readonly namespace: string | undefined;
   /** Name of the SafekeeperCluster. */
@@ -64,10 +80,6 @@ export interface Address {
   /** Name of the SafekeeperTimeline. */
   readonly object?: string | undefined;
   readonly timeline?: TenantTimelineId | undefined;
-  /** By default `kubectl safekeepers`. */
-  readonly program?: string | undefined;
-  /** ` --context prod` */
-  readonly connectionArguments?: string | undefined;
 }
 
 /** For programs that know nothing of Kubernetes: the library, `restore` and `inspect`. */
@@ -82,12 +94,27 @@ export function describeAdvice({ text, action, note = '' }: Advice, address: Add
 }
 
 /** One line for a shell. */
-// oxlint-disable-next-line complexity
 export function commandOf(action: Action, address: Address): string {
-  const { namespace, cluster, object, timeline, program = 'kubectl safekeepers', connectionArguments = '' } = address;
-  const line = (start: string, words: Words) => `${start} ${quote(words)}${connectionArguments}`;
-  const own = (...words: Words) => line(program, words);
-  const kubectl = (...words: Words) => line('kubectl', words);
+  const command = compose(action, address);
+  return typeof command === 'string' ? command : lineOf(command, address);
+}
+
+/** Undefined for anything but a single call of kubectl. */
+export function invocationOf(action: Action, address: Address): Invocation | undefined {
+  const command = compose(action, address);
+  return typeof command === 'string' ? undefined : command;
+}
+
+export function lineOf({ program, args, containerArgs }: Invocation, reader: Reader): string {
+  const start = program === 'Kubectl' ? 'kubectl' : (reader.program ?? 'kubectl safekeepers');
+  const end = containerArgs === undefined ? '' : ` -- ${quote(containerArgs)}`;
+  return `${start} ${quote(args)}${reader.connectionArguments ?? ''}${end}`;
+}
+
+// oxlint-disable-next-line complexity
+function compose(action: Action, address: Address): Invocation | string {
+  const { namespace, cluster, object, timeline } = address;
+  const line = (invocation: Invocation) => lineOf(invocation, address);
   const inNamespace = flag('-n', namespace);
   const inCluster = [...inNamespace, ...flag('--cluster', cluster)];
   const patch = (spec: object) => [...inNamespace, '--type=merge', '-p', JSON.stringify({ spec })];
@@ -130,7 +157,7 @@ export function commandOf(action: Action, address: Address): string {
     case 'PrintPatches':
       return own('check', ...inNamespace, '--patch');
     case 'Protect':
-      return `${own('check', ...inNamespace)} | ${kubectl('apply', '-f', '-')}`;
+      return `${line(own('check', ...inNamespace))} | ${line(kubectl('apply', '-f', '-'))}`;
     case 'SetCluster':
       return kubectl('patch', 'skc', cluster, ...patch(action.spec));
     case 'SetTimeline':
@@ -160,7 +187,10 @@ export function commandOf(action: Action, address: Address): string {
     case 'Logs':
       return kubectl('logs', action.pod, ...flag('-c', action.container), ...inNamespace);
     case 'Exec':
-      return `${kubectl('exec', ...inNamespace, action.pod, '-c', action.container)} -- ${quote(action.words)}`;
+      return {
+        ...kubectl('exec', ...inNamespace, action.pod, '-c', action.container),
+        containerArgs: [...action.words],
+      };
     case 'Uncordon':
       return kubectl('uncordon', ...action.nodes);
     case 'TaintOutOfService':
@@ -169,19 +199,17 @@ export function commandOf(action: Action, address: Address): string {
       return kubectl('delete', 'pv', action.volume);
     case 'CreateToken':
       return kubectl('create', 'secret', 'generic', action.secret, ...inNamespace, '--from-file=token');
-    case 'CopyPullSecret':
-      return [
-        kubectl('get', 'secret', action.secret, '-n', action.from, '-o', 'jsonpath={.data.\\.dockerconfigjson}'),
-        'base64 -d',
-        kubectl(
-          'create',
-          'secret',
-          'docker-registry',
-          action.secret,
-          ...inNamespace,
-          '--from-file=.dockerconfigjson=/dev/stdin',
-        ),
-      ].join(' | ');
+    case 'CopyPullSecret': {
+      const { secret, from } = action;
+      const read = kubectl('get', 'secret', secret, '-n', from, '-o', 'jsonpath={.data.\\.dockerconfigjson}');
+      const source = '--from-file=.dockerconfigjson=/dev/stdin';
+      const create = kubectl('create', 'secret', 'docker-registry', secret, ...inNamespace, source);
+      return `${line(read)} | base64 -d | ${line(create)}`;
+    }
+    case 'PatchWorkload': {
+      const call = kubectl('patch', action.type, action.name, ...inNamespace, '--type=json');
+      return `${line(call)} --patch=${shellWord(JSON.stringify(action.patch))}`;
+    }
     case 'Quarantine': {
       const { tenantId, timelineId } = action.timeline;
       return `mkdir -p quarantine && mv ${formatTenantTimelineId(action.timeline)} quarantine/${tenantId}_${timelineId}_$(date +%s)`;
@@ -197,12 +225,6 @@ export function commandOf(action: Action, address: Address): string {
   }
 }
 
-/** A stored command, for a reader with these arguments. All that follows `--` goes to the container. */
-export function forConnection(command: string, connectionArguments: string): string {
-  const [own = '', ...passed] = command.split(' -- ');
-  return command.startsWith('kubectl ') ? [own + connectionArguments, ...passed].join(' -- ') : command;
-}
-
 /** The flags of `rescue` by which a person gives up members and outdated replicas. */
 export function consentFlags(gone: readonly number[], deletesOutdated: boolean): string[] {
   return [...(gone.length > 0 ? ['--gone', gone.join()] : []), ...(deletesOutdated ? ['--delete-outdated'] : [])];
@@ -210,8 +232,16 @@ export function consentFlags(gone: readonly number[], deletesOutdated: boolean):
 
 type Words = ReadonlyArray<string | number | undefined>;
 
-function quote(words: Words): string {
-  return words.flatMap((word) => (word === undefined ? [] : shellWord(String(word)))).join(' ');
+function kubectl(...words: Words): Invocation {
+  return { program: 'Kubectl', args: words.flatMap((word) => (word === undefined ? [] : String(word))) };
+}
+
+function own(...words: Words): Invocation {
+  return { ...kubectl(...words), program: 'Plugin' };
+}
+
+function quote(words: readonly string[]): string {
+  return words.map(shellWord).join(' ');
 }
 
 function flag(name: string, value: string | undefined): string[] {

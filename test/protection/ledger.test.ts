@@ -31,7 +31,7 @@ test("a large cluster is protected only once the template's container reads the 
   expect([reasons(before, 500), reasons(before, 501)]).toEqual([[], ['RecordsIncomplete']]);
 
   const set = { spec: { template: before } };
-  const patching = { client: { get: async () => set }, view: viewOf([before]), image: 'new', kubectl: 'kubectl' };
+  const patching = { client: { get: async () => set }, view: viewOf([before]), image: 'new' };
   const [command] = await patchCommands(patching as never);
   const after = jsonPatch.applyPatch(set, JSON.parse(/'(.*)'$/.exec(command!)![1]!)).newDocument.spec.template;
   expect(reasons(after, 501)).toEqual([]);

@@ -20,6 +20,7 @@ import {
 } from './survey.ts';
 import { commandOf, consentFlags } from '../../domain/advice.ts';
 import { describeAbsent, NO_QUARANTINE } from '../../status/model/consent.ts';
+import { readCommand } from '../../api/command.ts';
 
 export interface RescueOptions extends Choice {
   /** Safekeepers that the person has given up. */
@@ -59,7 +60,7 @@ export async function rescue(session: Session, options: RescueOptions): Promise<
   };
   const { timelines, notes, restarting, automatic } = await survey(session, options, order !== 'Cancel');
   let cases = timelines.flatMap((timeline) =>
-    order === 'Begin' ? caseOf(timeline, options, restarting) : (caseToEnd(timeline, order, automatic) ?? []),
+    order === 'Begin' ? caseOf(session, timeline, options, restarting) : (caseToEnd(timeline, order, automatic) ?? []),
   );
   say(
     cases.length + notes.length === 0
@@ -102,6 +103,7 @@ function caseToEnd(
 }
 
 function caseOf(
+  session: Session,
   timeline: SafekeeperTimeline,
   { gone, deleteOutdated, commandLine }: RescueOptions,
   restarting: Survey['restarting'],
@@ -115,9 +117,9 @@ function caseOf(
   if (entry === undefined || entry.phase === 'Done' || entry.phase === 'Abandoned')
     return refuse(`The operator has made no plan. ${message}`);
   const paused = findCondition(conditions, 'Paused');
-  if (paused?.status === 'True') return refuse(paused.message, resumeCommand(timeline));
+  if (paused?.status === 'True') return refuse(paused.message, resumeCommand(session, timeline));
   if (entry.phase !== 'Planned') return { timeline, result: 'UnderWay' };
-  if (entry.decision === undefined) return refuse(entry.problem ?? message, entry.command);
+  if (entry.decision === undefined) return refuse(entry.problem ?? message, readCommand(entry, session));
   const again = (ids: readonly number[], deletes: boolean) => [commandLine, ...consentFlags(ids, deletes)].join(' ');
   const absent = entry.absent.filter((id) => !gone.includes(id));
   const awaited = absent.filter((id) => restarting.get(timeline.spec.clusterRef.name) === id);
@@ -131,9 +133,9 @@ function caseOf(
   return { timeline, result: 'Ready' };
 }
 
-function resumeCommand({ metadata, spec }: SafekeeperTimeline): string {
+function resumeCommand(session: Session, { metadata, spec }: SafekeeperTimeline): string {
   const isOwn = spec.paused === true || metadata.annotations?.[annotations.pausedUntil] !== undefined;
-  const address = { namespace: metadata.namespace, cluster: spec.clusterRef.name, object: metadata.name };
+  const address = { ...session, cluster: spec.clusterRef.name, object: metadata.name };
   return commandOf({ kind: 'Resume', of: isOwn ? 'Timeline' : 'Cluster' }, address);
 }
 
@@ -180,7 +182,7 @@ async function follow(
     const nowMs = clock.monotonicMs();
     const cases = decided.map((before): Case => {
       if (before.result === 'Refused') return before;
-      const now = progressOf(before.timeline, current.get(before.timeline.metadata.name));
+      const now = progressOf(session, before.timeline, current.get(before.timeline.metadata.name));
       if (order === 'Cancel' && isCancelled(before, now)) return { ...now, result: 'Cancelled' };
       if (now.note === undefined) problemsSinceMs.delete(before);
       else if (!problemsSinceMs.has(before)) problemsSinceMs.set(before, nowMs);
@@ -204,7 +206,7 @@ function isCancelled(before: Case, now: Case): boolean {
   return now.result === 'Changed' || (now.result !== 'Healed' && isAtRest);
 }
 
-function progressOf(decided: SafekeeperTimeline, timeline: SafekeeperTimeline | undefined): Case {
+function progressOf(session: Session, decided: SafekeeperTimeline, timeline: SafekeeperTimeline | undefined): Case {
   if (timeline === undefined) return { timeline: decided, result: 'Changed' };
   const { rescue: entry, conditions } = timeline.status ?? {};
   if (entry?.phase === 'Retired') return { timeline, result: 'Retired' };
@@ -218,15 +220,15 @@ function progressOf(decided: SafekeeperTimeline, timeline: SafekeeperTimeline | 
   }
   const isAtRest = findCondition(conditions, 'Reconciling')?.reason !== 'Rescuing';
   if (entry.phase === 'Done' && isAtRest) return { timeline, result: 'Rescued' };
-  return { timeline, result: 'UnderWay', note: problemOf(timeline) };
+  return { timeline, result: 'UnderWay', note: problemOf(session, timeline) };
 }
 
 /** The ordinary plan copies a survivor, and reports its own obstacles. */
-function problemOf({ status }: SafekeeperTimeline): Note | undefined {
+function problemOf(session: Session, { status }: SafekeeperTimeline): Note | undefined {
   const { rescue: entry, conditions, message } = status ?? {};
   const isStalled = entry?.phase === 'Copying' && findCondition(conditions, 'Stalled')?.status === 'True';
   const problem = entry?.problem ?? (isStalled ? message : undefined);
-  return problem === undefined ? undefined : { problem, command: entry?.command };
+  return problem === undefined ? undefined : { problem, command: readCommand(entry, session) };
 }
 
 function jsonOf({ timeline: { metadata, spec, status }, result, note }: Case) {

@@ -88,7 +88,11 @@ export function noticesOf(
       'StorageControllerSilent',
       'The storage controller gives no usable response, so no lost replica is restored',
     ),
-    ...when(pageservers?.positions.lastingProblem, 'PageserverSilent', REASONS.PageserverSilent.slice(0, -1)),
+    ...when(
+      pageservers?.positions.lastingProblem,
+      'PageserverSilent',
+      'A pageserver gives no usable response, so replicas are not compared with its position',
+    ),
     ...when(
       stuck,
       'PageserverStuck',

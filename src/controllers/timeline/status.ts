@@ -32,7 +32,8 @@ import { type FailedRecovery, fenceEntry } from '../state/tracking.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { replacementEntry } from './replacement.ts';
 import type { Judged, ReconcileContext } from './steps.ts';
-import { type Address, commandOf } from '../../domain/advice.ts';
+import { storeCommand } from '../../api/command.ts';
+import type { Address } from '../../domain/advice.ts';
 import { addressOf, addressOfObject } from './advise.ts';
 
 /** The whole status for server-side apply, which removes missing fields. */
@@ -107,7 +108,7 @@ export function buildUnreadStatus(
 function adviceEntry(outcome: Outcome, address: Address): SafekeeperTimelineStatus['advice'] {
   if (!('advice' in outcome) || outcome.advice === undefined) return undefined;
   const { text, action } = outcome.advice;
-  return { text: cut(`${text}.`), command: action === undefined ? undefined : commandOf(action, address) };
+  return { text: cut(`${text}.`), ...storeCommand(action, address) };
 }
 
 function outcomeEntries(
@@ -218,7 +219,8 @@ function significantFields(status: SafekeeperTimelineStatus, isTransientProgress
 function sorted(entry: object = {}): unknown {
   return Object.entries(entry)
     .filter(([, value]) => value !== undefined)
-    .toSorted(([a], [b]) => (a < b ? -1 : 1));
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(([key, value]: [string, unknown]) => [key, value instanceof Object ? sorted(value) : value]);
 }
 
 const OUTCOMES = {

@@ -2,11 +2,12 @@ import type { Reason } from './reasons.ts';
 
 /**
  * What a person should do about a reason. Together with the meanings in `reasons.ts` it becomes
- * docs/runbooks/troubleshooting.md. The status shows only the first sentence.
+ * docs/runbooks/troubleshooting.md.
  */
 export interface ReasonGuide {
-  /** Undefined when there is nothing to do. */
+  /** The first step, which the status shows. Undefined when there is nothing to do. */
   readonly todo: string | undefined;
+  readonly more?: string;
   /** Shell commands. NAME stands for the object's name, CLUSTER for its cluster's. */
   readonly commands?: readonly string[];
 }
@@ -16,7 +17,8 @@ const DETAILS = ['kubectl safekeepers NAME'];
 
 export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   Observing: {
-    todo: 'Nothing for some seconds. If it stays, no operator is running: check its pods and their log.',
+    todo: 'Nothing for some seconds.',
+    more: 'If it stays, no operator is running: check its pods and their log.',
     commands: [
       'kubectl -n safekeeper-operator get pods',
       'kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator',
@@ -31,16 +33,19 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   Recovered: { todo: undefined },
   Resumed: { todo: undefined },
   ReplicaLost: {
-    todo: 'Nothing, if Stalled is False: the operator restores the replica. Leave the other safekeepers alone until it has; another lost disk may lose commits.',
+    todo: 'Nothing, if Stalled is False: the operator restores the replica.',
+    more: 'Leave the other safekeepers alone until it has; another lost disk may lose commits.',
     commands: WATCH,
   },
   ReplicaUnreachable: {
-    todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate. Nothing is restored in its place, because its disk may be intact. If it is gone for good, [give it a new disk](../guides/dead-nodes.md).',
+    todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate.',
+    more: 'Nothing is restored in its place, because its disk may be intact. If it is gone for good, [give it a new disk](../guides/dead-nodes.md).',
     commands: DETAILS,
   },
   GracePeriod: { todo: undefined, commands: WATCH },
   WaitingForWitnesses: {
-    todo: 'Bring back the members that the message names. Without them the copy might lack acknowledged commits.',
+    todo: 'Bring back the members that the message names.',
+    more: 'Without them the copy might lack acknowledged commits.',
     commands: DETAILS,
   },
   WaitingForCompute: {
@@ -48,81 +53,100 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: WATCH,
   },
   ReplicaDetached: {
-    todo: 'Nothing for a minute after a pod has returned: computes may have cached its old address. If it stays, check that `neon.safekeepers` of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.',
+    todo: 'Nothing for a minute after a pod has returned: computes may have cached its old address.',
+    more: 'If it stays, check that `neon.safekeepers` of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.',
   },
   Repairing: {
-    todo: "Nothing. The cluster's `status.protection.history` has [each restart and its result](../guides/protection.md#repairs).",
+    todo: 'Nothing.',
+    more: "The cluster's `status.protection.history` has [each restart and its result](../guides/protection.md#repairs).",
     commands: WATCH,
   },
   Restarting: {
-    todo: 'Nothing, but stop no other safekeeper. After two minutes it counts as unreachable, and gets a warning.',
+    todo: 'Nothing, but stop no other safekeeper.',
+    more: 'After two minutes it counts as unreachable, and gets a warning.',
   },
   Queued: {
-    todo: 'Nothing. `spec.recovery.maxConcurrent`, `maxPerRecipient`, `maxPerDonor` and `maxRate` of the cluster limit the copies.',
+    todo: 'Nothing.',
+    more: '`spec.recovery.maxConcurrent`, `maxPerRecipient`, `maxPerDonor` and `maxRate` of the cluster limit the copies.',
   },
   Migrating: {
-    todo: 'Nothing. If it lasts, the message has the last response of the storage controller; until a migration ends, every commit needs a majority of both the old and the new safekeepers.',
+    todo: 'Nothing.',
+    more: 'If it lasts, the message has the last response of the storage controller; until a migration ends, every commit needs a majority of both the old and the new safekeepers.',
     commands: DETAILS,
   },
   Pulling: { todo: undefined, commands: WATCH },
   Verifying: { todo: undefined },
   RetryBackoff: { todo: 'Nothing yet; the message has the error of the last attempt.', commands: DETAILS },
   CommitsWaiting: {
-    todo: 'Nothing, if Stalled is False: after the grace period this timeline is restored before all others, whatever `spec.recovery.maxRate` says. Otherwise remove what stalls it. Then find out why the other member lags: its disk, or its connection to the compute.',
+    todo: 'Nothing, if Stalled is False: after the grace period this timeline is restored before all others, whatever `spec.recovery.maxRate` says.',
+    more: 'Otherwise remove what stalls it. Then find out why the other member lags: its disk, or its connection to the compute.',
     commands: DETAILS,
   },
   RecoveryStarted: { todo: undefined },
   RecoveryFailed: {
-    todo: 'Read the message. The operator tries again, and waits longer each time.',
+    todo: 'Read the message.',
+    more: 'The operator tries again, and waits longer each time.',
     commands: DETAILS,
   },
   RecoveryKeepsFailing: {
-    todo: 'Remove the cause that the message names. The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. A change of this annotation starts the next attempt at once.',
+    todo: 'Remove the cause that the message names.',
+    more: 'The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. A change of this annotation starts the next attempt at once.',
     commands: ['kubectl annotate skt NAME --overwrite safekeeper.dev/reconcile-at="$(date)"'],
   },
   RecoveryProposed: { todo: 'Approve it if you agree.', commands: ['kubectl safekeepers approve NAME'] },
   ApprovalNeeded: {
-    todo: 'Approve the proposal. The timeline’s message names the donor and the recipient.',
+    todo: 'Approve the proposal.',
+    more: 'The timeline’s message names the donor and the recipient.',
     commands: ['kubectl safekeepers approve NAME'],
   },
   QuorumLost: {
-    todo: 'Keep computes and pageservers running: they may have the last copy of commits. Bring a lost disk back if you can. Otherwise [rescue the timeline](lost-timelines.md): the command says what is left and what is lost, and asks before it acts.',
+    todo: 'Keep computes and pageservers running: they may have the last copy of commits.',
+    more: 'Bring a lost disk back if you can. Otherwise [rescue the timeline](lost-timelines.md): the command says what is left and what is lost, and asks before it acts.',
     commands: ['kubectl safekeepers rescue'],
   },
   Rescuing: {
-    todo: 'Keep computes and pageservers running. If the timeline is stalled, `status.rescue` has the problem and the next command, and [Lost timelines](lost-timelines.md#refusals) explains them.',
+    todo: 'Keep computes and pageservers running.',
+    more: 'If the timeline is stalled, `status.rescue` has the problem and the next command, and [Lost timelines](lost-timelines.md#refusals) explains them.',
     commands: ['kubectl safekeepers rescue'],
   },
   NoMajorityReachable: {
-    todo: 'Bring the unreachable safekeepers back, with their disks. No commit is known to be lost unless `QuorumIntact` is False, so do not force a donor. If computes still commit, check the network between the operator and the safekeepers.',
+    todo: 'Bring the unreachable safekeepers back, with their disks.',
+    more: 'No commit is known to be lost unless `QuorumIntact` is False, so do not force a donor. If computes still commit, check the network between the operator and the safekeepers.',
     commands: ['kubectl safekeepers status', 'kubectl get pods -o wide'],
   },
   AllReplicasLost: {
-    todo: 'Keep computes and pageservers running: they have all that is left. Bring the disks back if you can. Otherwise [rescue the timeline](lost-timelines.md), which then goes on from the pageserver under its old id.',
+    todo: 'Keep computes and pageservers running: they have all that is left.',
+    more: 'Bring the disks back if you can. Otherwise [rescue the timeline](lost-timelines.md), which then goes on from the pageserver under its old id.',
     commands: ['kubectl safekeepers rescue'],
   },
   Retired: {
-    todo: 'Start no compute on it. `status.rescue` says [why it was given up](lost-timelines.md#retired-timelines). Keep this object until the timeline is deleted in Neon: except for a lost branch, it is the only record of the retirement.',
+    todo: 'Start no compute on it.',
+    more: '`status.rescue` says [why it was given up](lost-timelines.md#retired-timelines). Keep this object until the timeline is deleted in Neon: except for a lost branch, it is the only record of the retirement.',
     commands: ['kubectl get skt NAME -o jsonpath={.status.rescue}'],
   },
   TimelineDeleted: {
-    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline. The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
+    todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline.',
+    more: 'The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
     commands: ['kubectl delete skt NAME'],
   },
   BranchInDoubt: {
-    todo: 'Find out when the branch was created, and keep or retire it with the annotation in its message. See [branches in doubt](lost-timelines.md#branches-in-doubt).',
+    todo: 'Find out when the branch was created, and keep or retire it with the annotation in its message.',
+    more: 'See [branches in doubt](lost-timelines.md#branches-in-doubt).',
     commands: DETAILS,
   },
   ReplicaHollow: {
-    todo: '[Repair the replica](../guides/restore.md#repairs) soon, unless the message says that a compute refills it. With `injectRestore` the operator restarts the pod to do that. Until then it may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
+    todo: '[Repair the replica](../guides/restore.md#repairs) soon, unless the message says that a compute refills it.',
+    more: 'With `injectRestore` the operator restarts the pod to do that. Until then it may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
     commands: ['kubectl safekeepers repair ID'],
   },
   ReplicaDamaged: {
-    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`). The restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a healthy member’s file or an earlier version.',
+    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`).',
+    more: 'The restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a healthy member’s file or an earlier version.',
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   ReplicaCorrupt: {
-    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`). The restore container fetches a good copy and keeps this one in quarantine. If only a copy was interrupted, any restart of the safekeeper loads it.',
+    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`).',
+    more: 'The restore container fetches a good copy and keeps this one in quarantine. If only a copy was interrupted, any restart of the safekeeper loads it.',
     commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   GenerationConflict: {
@@ -130,18 +154,21 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: DETAILS,
   },
   ReplacedSafekeeperRuns: {
-    todo: 'Stop that safekeeper now, and make sure that nothing starts it again. If it should come back instead, remove its entry from `spec.replace` of the cluster, as long as the timelines have not been copied yet.',
+    todo: 'Stop that safekeeper now, and make sure that nothing starts it again.',
+    more: 'If it should come back instead, remove its entry from `spec.replace` of the cluster, as long as the timelines have not been copied yet.',
     commands: ['kubectl get skc CLUSTER -o jsonpath="{.spec.replace}"'],
   },
   RecipientDiskFull: {
-    todo: 'Free space on the recipient’s disk or enlarge its volume. A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for [leftovers](../guides/operations.md#what-grows-over-time) in `quarantine/` and `tmp/` of its data directory.',
+    todo: 'Free space on the recipient’s disk or enlarge its volume.',
+    more: 'A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for [leftovers](../guides/operations.md#what-grows-over-time) in `quarantine/` and `tmp/` of its data directory.',
   },
   DonorAtSegmentBoundary: {
     todo: 'Have the compute write one more WAL record; the next attempt succeeds.',
     commands: ["psql -c 'SELECT pg_logical_emit_message(false, $$note$$, $$one more record$$)'"],
   },
   Duplicate: {
-    todo: 'Delete the object that you do not want to keep; the message names the other one. No timeline is deleted.',
+    todo: 'Delete the object that you do not want to keep; the message names the other one.',
+    more: 'No timeline is deleted.',
     commands: ['kubectl get skt -A | grep TIMELINE', 'kubectl get skc -A'],
   },
   InvalidSpec: {
@@ -149,84 +176,104 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
     commands: ['kubectl explain skt.spec', 'kubectl explain skc.spec'],
   },
   ClusterNotFound: {
-    todo: 'Create the SafekeeperCluster, in the same namespace. `spec.clusterRef` is immutable: if it is wrong, delete this object and create it again.',
+    todo: 'Create the SafekeeperCluster, in the same namespace.',
+    more: '`spec.clusterRef` is immutable: if it is wrong, delete this object and create it again.',
     commands: ['kubectl get skc'],
   },
   MembersUnknown: {
-    todo: 'Name the safekeepers of the timeline in `spec.members`, also one that has lost its replica: without it the loss is not noticed. A wrong list may lose commits, so the operator does not guess.',
+    todo: 'Name the safekeepers of the timeline in `spec.members`, also one that has lost its replica: without it the loss is not noticed.',
+    more: 'A wrong list may lose commits, so the operator does not guess.',
     commands: ['kubectl patch skt NAME --type=merge -p \'{"spec":{"members":[1,2,3]}}\''],
   },
   TimelineNotFound: {
-    todo: 'Compare `spec.tenantId` and `spec.timelineId` with what was meant. They cannot be changed: delete the object and create it again.',
+    todo: 'Compare `spec.tenantId` and `spec.timelineId` with what was meant.',
+    more: 'They cannot be changed: delete the object and create it again.',
     commands: ['kubectl delete skt NAME'],
   },
   SafekeeperNotFound: {
-    todo: 'Add the safekeeper that the message names to the cluster. If it is gone for good, [replace it](../guides/replacing.md) then. Name other members in `spec.members` only if the compute uses them already: a safekeeper that is still in use would have commits that they lack.',
+    todo: 'Add the safekeeper that the message names to the cluster.',
+    more: 'If it is gone for good, [replace it](../guides/replacing.md) then. Name other members in `spec.members` only if the compute uses them already: a safekeeper that is still in use would have commits that they lack.',
     commands: ['kubectl edit skc CLUSTER', 'kubectl patch skt NAME --type=merge -p \'{"spec":{"members":[1,2,3]}}\''],
   },
   SafekeeperIdConflict: {
-    todo: 'Give every safekeeper its own id, and its own disk. The message names the addresses that respond with the same one.',
+    todo: 'Give every safekeeper its own id, and its own disk.',
+    more: 'The message names the addresses that respond with the same one.',
     commands: ['kubectl safekeepers skc/CLUSTER'],
   },
   CredentialsInvalid: {
-    todo: 'Correct the Secret or ConfigMap that the message names; it is read again within 10 s. The token needs the scope `safekeeperdata`.',
+    todo: 'Correct the Secret or ConfigMap that the message names; it is read again within 10 s.',
+    more: 'The token needs the scope `safekeeperdata`.',
   },
   StormBrake: {
-    todo: 'Find out what took several disks at once before anything is copied: a wrong volume, a restored backup, a network that hides safekeepers. Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set `maxLost` back afterwards (5% by default). Timelines that have lost their quorum need [a rescue](lost-timelines.md) instead, which the brake does not hold back.',
+    todo: 'Find out what took several disks at once before anything is copied: a wrong volume, a restored backup, a network that hides safekeepers.',
+    more: 'Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set `maxLost` back afterwards (5% by default). Timelines that have lost their quorum need [a rescue](lost-timelines.md) instead, which the brake does not hold back.',
     commands: [
       'kubectl safekeepers skc/CLUSTER',
       `kubectl patch skc CLUSTER --type merge -p '{"spec":{"recovery":{"maxLost":"100%"}}}'`,
     ],
   },
   DefinitionsOutdated: {
-    todo: 'Apply the CRDs (`crds/`) of the version that the operator has. Timelines are healed without them, but statuses have fewer fields.',
+    todo: 'Apply the CRDs (`crds/`) of the version that the operator has.',
+    more: 'Timelines are healed without them, but statuses have fewer fields.',
     commands: ['kubectl apply --server-side -k crds/'],
   },
   BeingDeleted: {
-    todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer. Until then a timeline is healed as if it had no object, and in a cluster nothing is restored. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
+    todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer.',
+    more: 'Until then a timeline is healed as if it had no object, and in a cluster nothing is restored. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
     commands: ['kubectl get skc,skt -o custom-columns="NAME:.metadata.name,FINALIZERS:.metadata.finalizers"'],
   },
   LeftoverReplicas: {
-    todo: 'Nothing is urgent: they only take space. Without generations Neon leaves them after every deletion. To remove one, send `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true` to each safekeeper that still has it. Its object goes by itself then, and comes back if you delete it earlier.',
+    todo: 'Nothing is urgent: they only take space.',
+    more: 'Without generations Neon leaves them after every deletion. To remove one, send `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true` to each safekeeper that still has it. Its object goes by itself then, and comes back if you delete it earlier.',
     commands: ['kubectl get skt'],
   },
   LeftoverSeals: {
-    todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message. The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead. The operator learns of seals only when a pod starts, so the condition stays until the timeline exists again or the pods are restarted.',
+    todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
+    more: 'The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead. The operator learns of seals only when a pod starts, so the condition stays until the timeline exists again or the pods are restarted.',
     commands: ["kubectl exec POD -- find /data -name lost+found -prune -o -name '*.sealed' -exec cat {} +"],
   },
   ReplicaRecreated: {
-    todo: 'Give the pods `restore` with `kubectl safekeepers check`, so that the next lost disk is refilled before its safekeeper starts. If no compute was started meanwhile, no commit is lost.',
+    todo: 'Give the pods `restore` with `kubectl safekeepers check`, so that the next lost disk is refilled before its safekeeper starts.',
+    more: 'If no compute was started meanwhile, no commit is lost.',
     commands: ['kubectl safekeepers check'],
   },
   ReplicaSealed: {
-    todo: 'If its message says why `restore` has failed, remove that cause; then restart the safekeeper with `restore`, which replaces the seal. With `protection.injectRestore` the operator restarts the pod, unless the message says that it does not.',
+    todo: 'If its message says why `restore` has failed, remove that cause; then restart the safekeeper with `restore`, which replaces the seal.',
+    more: 'With `protection.injectRestore` the operator restarts the pod, unless the message says that it does not.',
     commands: ['kubectl safekeepers repair ID'],
   },
   ReplicaStuck: {
-    todo: 'Look at the log and the disk of that safekeeper, and restart it: after a full disk it writes nothing until then. Leave the others alone meanwhile, because every commit needs them.',
+    todo: 'Look at the log and the disk of that safekeeper, and restart it: after a full disk it writes nothing until then.',
+    more: 'Leave the others alone meanwhile, because every commit needs them.',
     commands: ['kubectl logs POD --tail=50', 'kubectl safekeepers repair ID'],
   },
   StorageControllerSilent: {
-    todo: 'Compare `spec.storageController.url` with the address of the storage controller, and check that it runs and that the operator reaches it. If there is none any more, remove `spec.storageController`.',
+    todo: 'Compare `spec.storageController.url` with the address of the storage controller, and check that it runs and that the operator reaches it.',
+    more: 'If there is none any more, remove `spec.storageController`.',
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.storageController.url}'"],
   },
   PageserverSilent: {
-    todo: 'Check that the pageservers run, and that `spec.pageservers` has the addresses of all of them and a token with the scope `pageserverapi`. Recoveries go on meanwhile, but a rescue waits.',
+    todo: 'Check that the pageservers run, and that `spec.pageservers` has the addresses of all of them and a token with the scope `pageserverapi`.',
+    more: 'Recoveries go on meanwhile, but a rescue waits.',
     commands: ["kubectl get skc NAME -o jsonpath='{.spec.pageservers}'"],
   },
   PageserverStuck: {
-    todo: 'Read the log of the pageserver. If it does not reach the broker or the safekeepers, mend that. If it cannot decode their WAL, volumes may have gone back unseen: the pageserver then has the only copy of the earlier commits, and the safekeepers that of the later ones. Keep both, and do not restart the pageserver.',
+    todo: 'Read the log of the pageserver.',
+    more: 'If it does not reach the broker or the safekeepers, mend that. If it cannot decode their WAL, volumes may have gone back unseen: the pageserver then has the only copy of the earlier commits, and the safekeepers that of the later ones. Keep both, and do not restart the pageserver.',
     commands: ['kubectl logs POD --tail=50'],
   },
   ObjectsRefused: {
-    todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response. Until then the cluster’s status and events report on its timelines.',
+    todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response.',
+    more: 'Until then the cluster’s status and events report on its timelines.',
     commands: ['kubectl describe skc CLUSTER', 'kubectl get resourcequota'],
   },
   TermAheadOfClock: {
-    todo: 'Check the clocks of the nodes that run the operator and `restore`. Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run `restore` or `install` by hand.',
+    todo: 'Check the clocks of the nodes that run the operator and `restore`.',
+    more: 'Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run `restore` or `install` by hand.',
   },
   RecordsIncomplete: {
-    todo: 'The operator cannot write the ConfigMaps of its [ledger](../reference/inventory.md#the-ledger), and the message says why. Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and `restore` may know only old positions, and miss a rollback.',
+    todo: 'The operator cannot write the ConfigMaps of its [ledger](../reference/inventory.md#the-ledger), and the message says why.',
+    more: 'Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and `restore` may know only old positions, and miss a rollback.',
   },
   AnotherOperator: {
     todo: 'Stop one of the two operators, or limit it to other namespaces with `--namespace`.',
@@ -234,14 +281,17 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   RecoveryDisabled: { todo: 'Set `spec.recovery.mode` to `Automatic` or `Propose`, or restore the replica by hand.' },
   Paused: {
-    todo: 'Resume when your work is done. Until then nothing is restored.',
+    todo: 'Resume when your work is done.',
+    more: 'Until then nothing is restored.',
     commands: ['kubectl safekeepers resume NAME'],
   },
   InternalError: {
-    todo: 'Please report this error of the operator, with the message and its log. Other objects are not affected.',
+    todo: 'Please report this error of the operator, with the message and its log.',
+    more: 'Other objects are not affected.',
     commands: ['kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator'],
   },
   SafekeeperIdZero: {
-    todo: 'Nothing now: the timelines are healed like any others. [Replace it](../guides/replacing.md) by one with another id before you turn membership generations on. Never change the id of a safekeeper.',
+    todo: 'Nothing now: the timelines are healed like any others.',
+    more: '[Replace it](../guides/replacing.md) by one with another id before you turn membership generations on. Never change the id of a safekeeper.',
   },
 };

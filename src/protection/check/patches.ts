@@ -1,6 +1,6 @@
 import { Failure } from '../../base/failure.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
-import { shellWord } from '../../base/text.ts';
+import { commandOf, type Reader } from '../../domain/advice.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore, findSafekeeper, hasPulled, mountsLedger, readsRoster, rosterVolume } from '../pods/layout.ts';
@@ -11,13 +11,11 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { isOutdated } from './earlier-releases.ts';
 import { applyPatches } from '../findings/finding.ts';
 
-export interface Patching {
+export interface Patching extends Reader {
   readonly client: Pick<KubeClient, 'get'>;
   readonly view: ClusterView;
   /** The operator's. */
   readonly image: string;
-  /** How a command begins. */
-  readonly kubectl: string;
   readonly signal: AbortSignal;
 }
 
@@ -26,6 +24,7 @@ interface Source {
   readonly spec: Pod['spec'];
   /** JSON Pointer to the object that has `spec`. */
   readonly root: string;
+  /** A sentence instead, for a pod without a workload. */
   readonly commandFor: (patch: readonly object[]) => string;
 }
 
@@ -36,15 +35,16 @@ export async function patchCommands(patching: Patching): Promise<string[]> {
   for (const pod of view.pods) {
     const source = await sourceOf(patching, pod);
     const { spec, root, commandFor } = source;
+    const add = (line: string) => commands.add(root === '' ? `# ${line}` : line);
     if (findRestore({ ...pod, spec }) !== undefined) {
       const update = updateCommand(pod, source, image);
-      if (update !== undefined) commands.add(update);
+      if (update !== undefined) add(update);
       continue;
     }
     const injection = injectionFor(view, { ...pod, spec }, image);
     if (!injection.ok)
       throw new Failure(injection.error.reason, `pod ${pod.metadata.name}: ${injection.error.message}`);
-    commands.add(commandFor(injectionPatch(spec, injection.value, root)));
+    add(commandFor(injectionPatch(spec, injection.value, root)));
   }
   return [...commands];
 }
@@ -82,9 +82,7 @@ async function remedyFor(patching: Patching, pod: Pod): Promise<string> {
   if (next.image === image) return `Create the pods again, one at a time, on nodes that have the current ${image}.`;
   const command = updateCommand(pod, source, image);
   if (command === undefined || imagePatch(pod, source, image).length === 0) return byHand;
-  return source.root === ''
-    ? command.replace(/^# /, '')
-    : `This restarts the pods with the current one: \`${command}\`.`;
+  return source.root === '' ? command : `This restarts the pods with the current one: \`${command}\`.`;
 }
 
 function updateCommand(pod: Pod, source: Source, image: string): string | undefined {
@@ -137,19 +135,22 @@ function imagePatch(pod: Pod, { spec, root }: Source, image: string): object[] {
   ];
 }
 
-async function sourceOf({ client, view: { namespace }, kubectl, signal }: Patching, pod: Pod): Promise<Source> {
+async function sourceOf(
+  { client, view: { namespace }, connectionArguments, signal }: Patching,
+  pod: Pod,
+): Promise<Source> {
   const { kind, name } = workloadOf(pod) ?? { kind: 'Pod', name: pod.metadata.name };
   if (kind !== 'StatefulSet' && kind !== 'Deployment')
     return {
       spec: pod.spec,
       root: '',
       commandFor: (patch) =>
-        `# Apply this JSON Patch where pod ${pod.metadata.name} is defined: ${JSON.stringify(patch)}`,
+        `Apply this JSON Patch where pod ${pod.metadata.name} is defined: ${JSON.stringify(patch)}`,
     };
   return {
     spec: (await client.get(workloadType(kind), { namespace, name }, signal)).spec.template.spec,
     root: '/spec/template',
     commandFor: (patch) =>
-      `${kubectl} patch ${kind.toLowerCase()} ${name} -n ${namespace} --type=json --patch=${shellWord(JSON.stringify(patch))}`,
+      commandOf({ kind: 'PatchWorkload', type: kind.toLowerCase(), name, patch }, { namespace, connectionArguments }),
   };
 }

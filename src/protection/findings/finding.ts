@@ -1,7 +1,7 @@
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import { type Finding, PROTECTED, type ProtectionStatus } from '../../api/protection.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
-import { cut } from '../../api/bounds.ts';
+import { bounds, cut } from '../../api/bounds.ts';
 import { type Action, type Advice, commandOf, describeAdvice } from '../../domain/advice.ts';
 import type { GateView } from '../disruptions/gate.ts';
 import { adviseRestart } from '../disruptions/restart-advice.ts';
@@ -97,7 +97,8 @@ export function protectedCondition(
     accepted.length === 0 ? '' : ` Accepted: ${[...new Set(accepted.map(({ reason }) => reason))].join(', ')}.`;
   if (first === undefined)
     return { type: PROTECTED, status: 'True', reason: 'LossWouldHeal', message: `A lost disk would be healed.${note}` };
-  const message = cut(`${findings.map((each) => each.message).join(' ')} Run ${command(cluster, { kind: 'Check' })}.`);
+  const advice = ` Run ${command(cluster, { kind: 'Check' })}.`;
+  const message = cut(findings.map((each) => each.message).join(' '), bounds.messageLengthMax - advice.length) + advice;
   return {
     type: PROTECTED,
     status: first.reason === 'Undetermined' ? 'Unknown' : 'False',

@@ -6,8 +6,9 @@ import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { describePosition, storyOf } from './rescue-story.ts';
 import type { ViewContext } from './view-context.ts';
-import { type Action, commandOf, forConnection } from '../../domain/advice.ts';
+import { type Action, commandOf } from '../../domain/advice.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
+import { readCommand, type StoredCommand } from '../../api/command.ts';
 
 /** A sentence, a command, or a sentence and the command that follows from it. */
 export interface Advice {
@@ -52,10 +53,10 @@ export function isPaused({ status }: SafekeeperTimeline): boolean {
 
 /** Pauses, and safekeepers that are away, have their own advice. */
 export function obstacleToRescue({ status }: SafekeeperTimeline, context: ViewContext) {
-  const { phase, problem, command, refusal } = status?.rescue ?? {};
+  const { phase, problem, refusal } = status?.rescue ?? {};
   if (problem === undefined || refusal === 'TooFewSafekeepers') return [];
   const text = phase === 'Planned' ? `A rescue cannot begin yet. ${problem}` : problem;
-  return [{ text, ...withConnection(command, context) }];
+  return [{ text, ...withConnection(status?.rescue, context) }];
 }
 
 /** The plan of a rescue that waits or runs. The timeline's message says how far it is. */
@@ -85,11 +86,12 @@ export function commandFor(
 
 /** The command that the operator advises for a timeline. It goes to the API server that the status came from. */
 export function advisedCommand({ status }: SafekeeperTimeline, context: ViewContext): Advice {
-  return withConnection(status?.advice?.command, context);
+  return withConnection(status?.advice, context);
 }
 
-function withConnection(command: string | undefined, { connectionArguments }: ViewContext): Advice {
-  return command === undefined ? {} : { command: forConnection(command, connectionArguments) };
+function withConnection(stored: StoredCommand | undefined, context: ViewContext): Advice {
+  const command = readCommand(stored, context);
+  return command === undefined ? {} : { command };
 }
 
 /** Whether the object itself is paused. A timeline may also be paused by its cluster. */

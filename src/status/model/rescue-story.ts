@@ -39,12 +39,12 @@ export function describePosition(entry: RescueEntry, nowMs: number): string {
     times?.lastKept === undefined
       ? ''
       : `, ${isExact ? 'last commit' : 'commits to at least'} ${clockOf(times.lastKept, nowMs)}`;
-  const seen = times?.lastSeen === undefined ? '' : ` at about ${clockOf(times.lastSeen, nowMs)}`;
+  const seen = times?.lastSeen === undefined ? '' : `about ${clockOf(times.lastSeen, nowMs)}`;
   const lost =
     walLostBytes > 0
-      ? `; without ${formatBytes(walLostBytes)} of committed WAL${seen === '' ? '' : `, last seen${seen}`}`
+      ? `; without ${formatBytes(walLostBytes)} of committed WAL${seen === '' ? '' : `, last seen at ${seen}`}`
       : isPlan && seen !== '' && hasForgotten(entry)
-        ? `; nothing was read since${seen.replace(' at', '')}`
+        ? `; nothing was read since ${seen}`
         : '';
   const branches =
     lostBranches.length === 0

@@ -3,14 +3,13 @@ import { PROTECTED } from '../../api/protection.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { type Answer, answer } from './answer.ts';
-import { firstSentence } from './words.ts';
 
 /** Would the next lost disk be healed? */
 export function answerProtection({ status }: SafekeeperCluster): Answer {
   const condition = findCondition(status?.conditions, PROTECTED);
   if (condition === undefined) return answer('dim', 'Unknown', 'The operator has not checked that yet.');
   if (condition.status === 'True') return answer('green', 'Yes', condition.message);
-  const first = firstSentence(condition.message);
+  const first = status?.protection?.findings[0]?.message ?? condition.message;
   return condition.status === 'False' ? answer('yellow', 'No', first) : answer('dim', 'Unknown', first);
 }
 

@@ -19,7 +19,7 @@ import type { ViewContext } from './view-context.ts';
 import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, waitingIds } from './answer.ts';
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { needsNewList } from './timeline.ts';
-import { firstSentence, nameSafekeepers } from './words.ts';
+import { nameSafekeepers } from './words.ts';
 import { MAKE_OBJECTS } from '../../domain/advice.ts';
 import { RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
 import { isDecidable } from '../../api/rescue.ts';
@@ -208,6 +208,8 @@ function stepOf(group: TimelineGroup, context: ViewContext): Note {
       command: commandFor(example, count === 1 ? { kind: 'Approve' } : { kind: 'ApproveAll', selector }, context),
     };
   }
+  const [obstacle] = reason === 'Rescuing' ? obstacleToRescue(example, context) : [];
+  if (obstacle !== undefined) return { ...obstacle, text: `${reason} of ${who}: ${obstacle.text}` };
   // To delete an object or to name its members is right only in the cases that its message names.
   const advice = ['DeleteObject', 'NameMembers'].includes(example.status?.remedy ?? '')
     ? undefined
@@ -219,11 +221,11 @@ function stepOf(group: TimelineGroup, context: ViewContext): Note {
   };
 }
 
-/** The first sentence of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
+/** The first step of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
 function firstStep(reason: string): string {
   const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
   const plain = todo?.replaceAll(/\]\(.*?\)|[[`]/g, '') ?? 'Read its message.';
-  return `${firstSentence(plain)} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
+  return `${plain} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
 }
 
 /** A forced recovery that is running needs nobody, although its quorum is lost. */

@@ -7,10 +7,6 @@ export function nameSafekeepers(ids: readonly number[]): string {
   return nameAll('safekeeper', ids);
 }
 
-export function firstSentence(text: string): string {
-  return text.split(/(?<=\.)\s/, 1)[0] ?? '';
-}
-
 /** A running operator reads a new object within seconds. */
 const FIRST_STATUS_TIMEOUT_MS = 60_000;
 

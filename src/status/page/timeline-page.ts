@@ -61,9 +61,10 @@ export function timelinePage(
 
 /** The advice of the troubleshooting page, without its Markdown. */
 function guideOf(reason: string): Array<{ readonly text: string }> {
-  const todo = Object.entries(REASON_GUIDES).find(([known]) => known === reason)?.[1].todo;
+  const { todo, more } = Object.entries(REASON_GUIDES).find(([known]) => known === reason)?.[1] ?? {};
   if (todo === undefined) return [];
-  return [{ text: todo.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1 (in the manual)').replaceAll('`', '') }];
+  const markdown = more === undefined ? todo : `${todo} ${more}`;
+  return [{ text: markdown.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1 (in the manual)').replaceAll('`', '') }];
 }
 
 function replicaCard(

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { SafekeeperTimelineStatus } from '../../../src/api/timeline-status.ts';
 import { needsStatusUpdate } from '../../../src/controllers/timeline/status.ts';
+import type { Invocation } from '../../../src/domain/advice.ts';
 
 function status(reconciling: string, change: Partial<SafekeeperTimelineStatus> = {}): SafekeeperTimelineStatus {
   const condition = (type: string, reason: string) => ({
@@ -67,4 +68,20 @@ test('where the WAL begins is news, how far it was committed is not', () => {
   expect(needsStatusUpdate(status('Idle'), since('0/0', '0/0'))).toBe(true);
   expect(needsStatusUpdate(since('0/0', '0/0'), since('0/1000000', '0/1000000'))).toBe(true);
   expect(needsStatusUpdate(since('0/1000000', '0/1000000'), since('0/1000000', '0/2000000'))).toBe(false);
+});
+
+test('the order in which the API server returns nested fields is no change', () => {
+  const plan = {
+    id: 'a',
+    lsn: '0/0',
+    committedLsn: '0/0',
+    walLostBytes: 0,
+    hasCompute: false,
+    absent: [],
+    deletes: [],
+  };
+  const advising = (invocation: Invocation) => ({ rescue: { ...plan, phase: 'Planned' as const, invocation } });
+  const stored = advising({ args: ['a', 'b'], program: 'Plugin' });
+  expect(needsStatusUpdate(stored, advising({ program: 'Plugin', args: ['a', 'b'] }))).toBe(false);
+  expect(needsStatusUpdate(stored, advising({ program: 'Plugin', args: ['b', 'a'] }))).toBe(true);
 });

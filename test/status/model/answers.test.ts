@@ -28,6 +28,7 @@ import {
   waitingStatus,
   withStatus,
 } from '../../support/status/scenes.ts';
+import { NOTHING_YET } from '../../../src/protection/observe.ts';
 
 const viewOf = (scene: Scene) => viewCluster(scene.cluster, dataOf(scene).overview, viewContext());
 const withoutObjects = (scene: Scene) => ({ ...scene, timelines: [] });
@@ -277,7 +278,9 @@ test.each([
 
 test('an unprotected cluster says what its first finding is', () => {
   const scene = claiming({ Protected: ['False', 'MajorityInOneZone'] }, { Protected: 'All in one zone. Spread them.' });
-  expect(ask('protection', scene)).toBe('yellow No: All in one zone.');
+  const findings = [{ reason: 'MajorityInOneZone', message: 'All in one zone.', fix: 'Spread them.' }];
+  const protection = { ...NOTHING_YET, findings };
+  expect(ask('protection', withStatus(scene, { protection }))).toBe('yellow No: All in one zone.');
   expect(ask('todo', scene)).toMatch(/^yellow 1 step: See what keeps .* kubectl safekeepers check/);
   expect(ask('protection', healthy(1))).toMatch(/^dim Unknown:/);
 });

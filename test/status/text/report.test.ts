@@ -24,6 +24,8 @@ import {
   timelineObject,
   viewContext,
 } from '../../support/status/objects.ts';
+import { storeCommand } from '../../../src/api/command.ts';
+import type { Action } from '../../../src/domain/advice.ts';
 
 function textOf(line: Line): string {
   return line.map(({ text }) => text).join('');
@@ -106,6 +108,20 @@ describe('the report', () => {
     const [name, place] = ['neon-7c1f0e8a-4f2a9b1c7d3e8056a1b94c0e62d7f385', ['-n', 'neon']];
     const connection = ['--kubeconfig', '/my files/a', '--context', 'prod'];
     expect(words.trimEnd().split('\n')).toEqual(['kubectl', 'safekeepers', 'approve', name, ...place, ...connection]);
+  });
+
+  test.each<[Action, string]>([
+    [{ kind: 'Repair', safekeeper: 2 }, 'kubectl safekeepers repair 2 -n neon --context prod'],
+    [{ kind: 'Exec', pod: 'p', container: 'c', words: ['ls'] }, 'kubectl exec -n neon p -c c --context prod -- ls'],
+    [
+      { kind: 'AnnotatePod', pod: 'p', key: 'k', value: 'a -- b' },
+      "kubectl annotate --overwrite pod p -n neon 'k=a -- b' --context prod",
+    ],
+    [{ kind: 'Get', url: 'http://a.invalid' }, 'curl http://a.invalid'],
+  ])("writes the operator's command for the reader's context: %j", (action, line) => {
+    const advice = { text: 'Do it.', ...storeCommand(action, { namespace: 'neon' }) };
+    const seen = overview([], [timelineObject('a', { ...quorumLostStatus(), advice })]);
+    expect(report(seen, { width: 159, connectionArguments: ' --context prod' })).toContain(`       → ${line}`);
   });
 
   test('suggests commands that can be copied, with their cost', () => {

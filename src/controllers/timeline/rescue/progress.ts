@@ -20,6 +20,7 @@ import { withIgnored, describeLoss, describeRetirement, describeStep, type Obsta
 import { commandOf } from '../../../domain/advice.ts';
 import { adviseRescue } from '../../../domain/recovery/quorum-lost.ts';
 import { addressOf } from '../advise.ts';
+import { NO_COMMAND, storeCommand } from '../../../api/command.ts';
 
 // How a rescue shows in a reconcile's result: planned, in progress, ended or retired.
 
@@ -51,10 +52,10 @@ const RESCUE_MS_MAX = 15 * 60_000;
 const COMPUTE_POLL_MS = 3_000;
 const WAITS: ReadonlySet<RescueStep['kind']> = new Set(['Wait', 'Restart', 'ForceUpload', 'SetCommit']);
 
-export function planned(acted: Acted, input: RescueInput, plan: RescuePlan, offer: Offer): Acted {
+export function planned(observed: Observed, acted: Acted, input: RescueInput, plan: RescuePlan, offer: Offer): Acted {
   const { decision, obstacle, ignored, handled } = offer;
   const rescuing = {
-    entry: { ...offer.entry, ...(obstacle === undefined ? { decision } : stored(obstacle)) },
+    entry: { ...offer.entry, ...(obstacle === undefined ? { decision } : stored(observed, obstacle)) },
     handled,
   };
   const ordinary = acted.planned.plan;
@@ -96,13 +97,13 @@ export function inProgress(
     ready: 'ReplicaLost',
     stalled: problem === undefined ? undefined : 'Rescuing',
     untilMs: input.nowMs + pauseMsAfter(observed, { step, rescue }, problem !== undefined),
-    message: describeProblem(obstacle, late) ?? `${doing}. Keep computes and pageservers running.`,
+    message: describeProblem(observed, obstacle, late) ?? `${doing}. Keep computes and pageservers running.`,
     ...(step.kind === 'Restart' ? { repair: { id: step.id, acceptedLoss: acceptanceOf(rescue) } } : {}),
   };
   return {
     planned: { ...ordinary, plan, donor: undefined, missed: undefined },
     rescuing: {
-      entry: { ...entry, ...(problem === undefined ? {} : stored(problem)) },
+      entry: { ...entry, ...(problem === undefined ? {} : stored(observed, problem)) },
       notes: rescueNotes(rescue),
       stage: problem === undefined && !isLate && isPreparing(step, rescue) ? 'Preparing' : 'Running',
       restarting: problem === undefined ? awaitedRestart(observed, step) : undefined,
@@ -138,7 +139,7 @@ export function retired(
   from: RescueEntry,
 ): Acted & { readonly rescuing: Rescuing } {
   const since = from.phase === 'Retired' ? from.since : undefined;
-  const cleared = { decision: undefined, problem: undefined, command: undefined };
+  const cleared = { decision: undefined, problem: undefined, ...NO_COMMAND };
   const entry = {
     ...from,
     ...cleared,
@@ -216,10 +217,14 @@ function isPreparing(step: RescueStep, { phase }: Rescue): boolean {
   return !isHeld && ['Uploading', 'Feeding', 'Probing', 'Seeding'].includes(phase);
 }
 
-function describeProblem(obstacle: Obstacle | undefined, late: Obstacle | undefined): string | undefined {
-  const { problem, command } = obstacle ?? late ?? {};
+function describeProblem(
+  observed: Observed,
+  obstacle: Obstacle | undefined,
+  late: Obstacle | undefined,
+): string | undefined {
+  const { problem, action } = obstacle ?? late ?? {};
   if (problem === undefined) return undefined;
-  return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem}${command === undefined ? '' : ` Run \`${command}\`.`}`;
+  return `${obstacle === undefined ? '' : 'The rescue cannot go on. '}${problem}${action === undefined ? '' : ` Run \`${commandOf(action, addressOf(observed))}\`.`}`;
 }
 
 function describeLate(observed: Observed, step: RescueStep, doing: string): Obstacle {
@@ -230,10 +235,10 @@ function describeLate(observed: Observed, step: RescueStep, doing: string): Obst
   const { text, action } = blocker.advice ?? {};
   return {
     problem: `${doing}, which the operator does not do because ${blocker.message}.${text === undefined ? '' : ` ${text}.`}`,
-    command: action === undefined ? undefined : commandOf(action, addressOf(observed)),
+    action,
   };
 }
 
-function stored({ refusal, problem, command }: Obstacle): Pick<RescueEntry, 'refusal' | 'problem' | 'command'> {
-  return { refusal, problem: cut(problem), command: command === undefined ? undefined : cut(command) };
+function stored(observed: Observed, { refusal, problem, action }: Obstacle) {
+  return { refusal, problem: cut(problem), ...storeCommand(action, addressOf(observed)) };
 }

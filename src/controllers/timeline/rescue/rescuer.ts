@@ -39,6 +39,7 @@ import {
   describeDisabled,
 } from './wording.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
+import { NO_COMMAND } from '../../../api/command.ts';
 
 export interface RescuerOptions {
   readonly veto: (observed: Observed) => Veto | undefined;
@@ -122,7 +123,7 @@ export class Rescuer {
     const obstacle = plan.refusal === undefined ? disabled : describeRefusal(observed, input, plan.refusal);
     const ignored = verdict === 'Decided' ? undefined : annotationOf(object, annotations.rescue);
     const decision = decisionFor(input.timeline, plan);
-    return planned(acted, input, plan, { entry, decision, obstacle, ignored, handled });
+    return planned(observed, acted, input, plan, { entry, decision, obstacle, ignored, handled });
   }
 
   private async take(
@@ -135,7 +136,7 @@ export class Rescuer {
     const veto = this.options.veto(observed);
     const isDisputed = mayObject(input.decision) && isUnderWay(rescue) && mayCancel(rescue) && next.kind !== 'Reopen';
     const step = veto === undefined && !isDisputed ? next : allowedUnder(veto, rescue, next);
-    if (isDisputed && step.kind === 'Wait') return { step, rescue, obstacle: describeObjection(observed, rescue) };
+    if (isDisputed && step.kind === 'Wait') return { step, rescue, obstacle: describeObjection(rescue) };
     switch (step.kind) {
       case 'SaveState':
         if (step.rescue.phase !== rescue.phase)
@@ -150,7 +151,7 @@ export class Rescuer {
         return { step, rescue };
       case 'Restart':
       case 'CannotProbe':
-        return { step, rescue, obstacle: describeUnreadStorage(observed, input, rescue, step) };
+        return { step, rescue, obstacle: describeUnreadStorage(input, rescue, step) };
       case 'Refuse':
         return { step, rescue, obstacle: describeRefusal(observed, input, step.refusal) };
       case 'MoveAway':
@@ -165,7 +166,7 @@ export class Rescuer {
 
 /** While the ordinary plan copies, that says what is in the way. */
 function withoutObstacle(entry: RescueEntry | undefined): RescueEntry | undefined {
-  return entry?.phase === 'Copying' ? { ...entry, problem: undefined, command: undefined } : entry;
+  return entry?.phase === 'Copying' ? { ...entry, problem: undefined, ...NO_COMMAND } : entry;
 }
 
 /** An objection holds for as long as it is on the object, also one that Git has restored. */

@@ -8,20 +8,20 @@ import { successorOf } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
 import type { Rescue, RescueStep, RescueWait } from '../../../domain/rescue/rescue.ts';
 import type { Observed } from '../steps.ts';
-import { type Action, type Advice, commandOf } from '../../../domain/advice.ts';
-import { addressOf, setRecovery } from '../advise.ts';
+import type { Action, Advice } from '../../../domain/advice.ts';
+import { setRecovery } from '../advise.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
 import { hasWal, relate } from '../../../domain/replicas/history.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
 import { byPerson } from '../repair-outcome.ts';
 
 /** What a person has to do. */
-export type Obstacle = Pick<RescueEntry, 'refusal' | 'command'> & { readonly problem: string };
+export type Obstacle = Pick<RescueEntry, 'refusal'> & Pick<Advice, 'action'> & { readonly problem: string };
 
 export function describeDisabled(observed: Observed): Obstacle {
   return {
     problem: 'spec.recovery.mode is Disabled. Set it to Propose, with which nothing else is done without you.',
-    command: commandOf(setRecovery(observed, 'mode', 'Propose'), addressOf(observed)),
+    action: setRecovery(observed, 'mode', 'Propose'),
   };
 }
 
@@ -44,11 +44,7 @@ export function describeLoss({ replicas }: RescueInput, plan: RescuePlan): strin
 export function describeRefusal(observed: Observed, input: RescueInput, refusal: RescueRefusal): Obstacle {
   const { cluster, timeline } = observed;
   const { pageserver } = input;
-  const refuse = (problem: string, action: Action) => ({
-    refusal,
-    problem,
-    command: commandOf(action, addressOf(observed)),
-  });
+  const refuse = (problem: string, action: Action) => ({ refusal, problem, action });
   const branch = (why: string) =>
     refuse(
       `${why} Dump the data of a running compute, and go on in a branch, which retires this timeline.`,
@@ -126,7 +122,7 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
   if (lifting !== undefined)
     return {
       problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on within a minute.`,
-      command: commandOf(lifting, addressOf(observed)),
+      action: lifting,
     };
   return {
     problem:
@@ -134,7 +130,7 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
       `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
       'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
       `${cluster.spec.source.kind === 'pods' && cluster.spec.protection?.injectRestore !== true ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
-    command: commandOf({ kind: 'Quarantine', timeline }, addressOf(observed)),
+    action: { kind: 'Quarantine', timeline },
   };
 }
 
@@ -145,13 +141,12 @@ export function describeReopen(observed: Observed, id: SafekeeperId): Obstacle {
     byPerson(observed, id, { advice, restart }, 'Restart its pod before you run rescue again') ?? advice;
   return {
     problem: `Safekeeper ${id} refuses the timeline, which the rescue has taken from it. ${text}.`,
-    command: action === undefined ? undefined : commandOf(action, addressOf(observed)),
+    action,
   };
 }
 
 /** Undefined unless a probe has failed. The restart is tried again meanwhile. */
 export function describeUnreadStorage(
-  observed: Observed,
   { readers }: RescueInput,
   rescue: Rescue,
   step: Extract<RescueStep, { kind: 'Restart' | 'CannotProbe' }>,
@@ -161,17 +156,14 @@ export function describeUnreadStorage(
   if (why === undefined) return undefined;
   return {
     problem: `Safekeeper ${step.id} cannot look for partial segments in remote storage. Correct that, or give up their commits with the command. ${why}`,
-    command: commandOf(
-      { kind: 'AnnotateTimeline', key: 'safekeeper.dev/rescue', value: `${rescue.id} skip-partial-segments` },
-      addressOf(observed),
-    ),
+    action: { kind: 'AnnotateTimeline', key: 'safekeeper.dev/rescue', value: `${rescue.id} skip-partial-segments` },
   };
 }
 
-export function describeObjection(observed: Observed, { id }: Rescue): Obstacle {
+export function describeObjection({ id }: Rescue): Obstacle {
   return {
     problem: `The rescue waits, because the annotation safekeeper.dev/rescue may be meant to end it. Write "${id} cancel" for that, or remove the annotation to go on.`,
-    command: commandOf({ kind: 'CancelRescue' }, addressOf(observed)),
+    action: { kind: 'CancelRescue' },
   };
 }
 
