@@ -334,7 +334,7 @@ export class ClusterRuntime {
     const expected =
       this.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(this.spec, view));
     const voided = this.timelines.follow(now, expected, this.ownership);
-    this.trackings.followScan(voided.contradicted.length, this.admission.isBusy);
+    this.trackings.followScan([...voided.contradicted, ...voided.stillContradicted], this.admission.isBusy);
     // Not every safekeeper reports the start of its process.
     const renewed = this.podWatch.finishScan(this.discovery, this.search?.pods ?? []);
     for (const record of renewed.length === 0 ? [] : this.timelines.values())

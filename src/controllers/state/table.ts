@@ -23,6 +23,8 @@ import { factsOf } from './stored-facts.ts';
 export interface Invalidated {
   /** A list contradicts the verdict, so a replica may be lost. */
   readonly contradicted: readonly TimelineRecord[];
+  /** Contradicted by an earlier scan, and not read since. */
+  readonly stillContradicted: readonly TimelineRecord[];
   /** They are on a safekeeper with a new process, whose files may have changed. */
   readonly restarted: readonly TimelineRecord[];
 }
@@ -250,6 +252,7 @@ export class TimelineTable {
     }
     const { changed, restarted } = compareScans(before, now);
     const unread: TimelineRecord[] = [];
+    const stillContradicted: TimelineRecord[] = [];
     for (const record of this.records.values()) {
       const isUnlisted = (id: SafekeeperId) => {
         const view = now.views.get(id);
@@ -262,6 +265,8 @@ export class TimelineTable {
       const isLost = verdict === undefined ? seemsLost() : isOlder(record) && verdict.having.some(isUnlisted);
       if (isLost) contradicted.add(record);
       else if (changed.some((id) => record.involves(id) || !before.views.has(id))) unread.push(record);
+      if (record.isStale && !contradicted.has(record) && verdict?.having.some(isUnlisted) === true)
+        stillContradicted.push(record);
     }
     const nowMs = this.clock.monotonicMs();
     for (const record of [...contradicted, ...unread]) record.invalidateVerdict(nowMs);
@@ -278,6 +283,7 @@ export class TimelineTable {
     this.names.keepOnly(this.records);
     return {
       contradicted: [...contradicted],
+      stillContradicted,
       restarted: unread.filter((record) => restarted.some((id) => record.involves(id))),
     };
   }

@@ -172,9 +172,9 @@ export class Trackings {
   }
 
   /** The safekeepers' lists show a mass loss before any timeline is read. It lasts until its recoveries have ended. */
-  followScan(contradictedCount: number, areRecoveriesBusy: boolean): void {
-    this.wasMassLossScanned =
-      Math.max(contradictedCount, this.all.size) > ITEMIZED_COUNT_MAX || (this.wasMassLossScanned && areRecoveriesBusy);
+  followScan(suspected: readonly TimelineRecord[], areRecoveriesBusy: boolean): void {
+    const count = this.all.size + suspected.filter((record) => !this.all.has(record)).length;
+    this.wasMassLossScanned = count > ITEMIZED_COUNT_MAX || (this.wasMassLossScanned && areRecoveriesBusy);
   }
 
   has(record: TimelineRecord): boolean {

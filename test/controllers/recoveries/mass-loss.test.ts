@@ -11,7 +11,9 @@ async function ready(timelines: number, spec = {}): Promise<Stage> {
 
 test('a mass loss begins with the scan that shows it, and lasts until its recoveries have ended', () => {
   const trackings = new Trackings();
-  const after = (...scan: Parameters<Trackings['followScan']>) => (trackings.followScan(...scan), trackings.isMassLoss);
+  const after = (length: number, isBusy: boolean) => (
+    trackings.followScan(Array.from({ length }), isBusy), trackings.isMassLoss
+  );
   expect([after(500, true), after(501, false), after(0, true), after(0, false)]).toEqual([false, true, true, false]);
 });
 

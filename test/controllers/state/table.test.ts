@@ -158,3 +158,19 @@ test('the brake follows losses and scans without being told', () => {
   expect(isEngaged()).toBe(true);
   expect(switches).toBe(3);
 });
+
+test('a loss that a list shows counts in every scan until its timeline is read', () => {
+  const table = judged('AllReplicasPresent');
+  const record = table.add(timeline(0));
+  record.judge(record.verdict!, 1);
+  const views = new Map(table.inventory.views);
+  views.set(id(2), { ...views.get(id(2))!, timelines: new Map() });
+  const scanAt = (startedMs: number) => {
+    const found = table.follow({ views, startedMs } as never, [...views.values()], undefined);
+    return [found.contradicted.length, found.stillContradicted.length];
+  };
+  expect(scanAt(2)).toEqual([1, 0]);
+  expect(scanAt(3)).toEqual([0, 1]);
+  record.judge({ ...record.verdict!, having: ids(1, 3) }, Number.MAX_SAFE_INTEGER);
+  expect(scanAt(4)).toEqual([0, 0]);
+});
