@@ -16,6 +16,8 @@ import type { World } from './world.ts';
 
 const [DAYS, DAYS_MIN, DAY_MS] = [365, 60, 86_400_000];
 const BRANCH_DAYS = 5;
+/** More than are written in a branch's life. */
+const KEPT_RECORDS = 5_000;
 const HEALING_S = 480;
 const SETUP = { ...TYPICAL_SETUP, isProtected: true, pageserver: true, timelines: 2, busy: 1 } as const;
 /** None of them ends the operator. */
@@ -50,7 +52,7 @@ export async function playYear(seed: number, minutes: number, print: (line: stri
     for (let day = 1; day <= DAYS && performance.now() < endMs && referee.findings.failures.size === 0; day++) {
       if (day % BRANCH_DAYS === 0) await renewBranch(world, referee);
       const fault = await playDay(world, referee, person, random);
-      samples.push(await measure(world));
+      samples.push(await measure(world, referee));
       print(`day ${day} ${JSON.stringify(samples.at(-1))} ${fault}`);
       world.time.skippedMs = day * DAY_MS - Math.floor(world.time.nowMs);
     }
@@ -105,10 +107,13 @@ async function renewBranch(world: World, referee: Referee): Promise<void> {
   world.backUp();
 }
 
-/** Kubernetes keeps neither events nor old versions for a day. */
-async function measure({ kubernetes, time, operator }: World): Promise<Sample> {
+/** First drops the simulator's own past. Kubernetes, too, keeps neither events nor old versions for a day. */
+async function measure({ kubernetes, neon, pageserver, time, operator }: World, referee: Referee): Promise<Sample> {
   for (const { metadata } of kubernetes.list('events')) kubernetes.delete('events', metadata.name);
   kubernetes.compact();
+  pageserver!.compact(KEPT_RECORDS);
+  for (const timeline of neon.timelines)
+    if (timeline.isDeleted) referee.knowledge.of(timeline).commits.update(undefined);
   return {
     heapKiB: await time.standStill(measureHeapKiB),
     timers: time.timerCount - kubernetes.watchTimeoutCount,

@@ -1,7 +1,7 @@
 import type { CoreV1Event, V1ObjectReference } from '@kubernetes/client-node';
 import { LRUCache } from 'lru-cache';
 import { formatTimestamp } from '../../base/clock.ts';
-import { aborted, untilAborted } from '../../base/deadline.ts';
+import { untilAborted } from '../../base/deadline.ts';
 import { describeError } from '../../base/failure.ts';
 import type { AsJson, With } from '../../base/json.ts';
 import { limits } from '../../base/limits.ts';
@@ -106,13 +106,12 @@ export class EventRecorder {
 
   /** Sends recorded events until the signal is aborted, and drops the rest. Call it once. */
   async run(signal: AbortSignal): Promise<void> {
-    const stopped = aborted(signal);
     while (!signal.aborted) {
       const next = this.backlog.values().next();
       if (next.done === true) {
         for (const resolve of this.idleWaiters.splice(0)) resolve();
         const woken = new Promise<void>((resolve) => (this.wake = resolve));
-        await Promise.race([woken, stopped]);
+        await untilAborted(woken, signal).catch(() => undefined);
         continue;
       }
       this.backlog.delete(next.value.id);

@@ -39,7 +39,7 @@ export class Pageserver {
   /** Branches that it has offloaded. */
   readonly archived = new Set<Timeline>();
   /** When an author has committed each position. That is in the record, however late it is taken. */
-  private readonly commitTimesMs = new WeakMap<object, number[]>();
+  private readonly commitTimesMs = new Map<object, number[]>();
   private startedMs: number;
   private readonly neon: Neon;
   private readonly positions = new Map<Timeline, Position>();
@@ -112,6 +112,18 @@ export class Pageserver {
   crash(): void {
     this.startedMs = this.neon.time.wallMs;
     for (const position of this.positions.values()) position.memory = position.uploaded;
+  }
+
+  /** Drops deleted timelines and all but the last records of the others, so that a long history takes no more memory. */
+  compact(recordCount: number): void {
+    const tail = <Item>(items: Item[]): Item[] =>
+      Object.assign([], Object.fromEntries(Object.entries(items).slice(-recordCount)));
+    for (const [timeline, position] of this.positions) {
+      if (timeline.isDeleted) this.positions.delete(timeline);
+      else Object.assign(position, { authors: tail(position.authors), timesMs: tail(position.timesMs) });
+    }
+    const kept = new Set([...this.positions.values()].flatMap(({ authors }) => authors));
+    for (const author of this.commitTimesMs.keys()) if (!kept.has(author)) this.commitTimesMs.delete(author);
   }
 
   readonly serve: Server = ({ method, path, body = '' }) => {
