@@ -55,7 +55,7 @@ test('of the timelines that the operator names, only those that could be copied 
   await using first = await startPeer(1, [LIVE, OTHER], plain);
   await using second = await startPeer(2, [LIVE, OTHER], plain);
   await using controller = await TestStorageController.start();
-  const [deleted = '', ...lost] = Array.from({ length: 21 }, (_, at) => String(at + 1).padStart(32, '0'));
+  const [deleted = '', ...lost] = Array.from({ length: 201 }, (_, at) => String(at + 1).padStart(32, '0'));
   for (const timeline of [LIVE, ...lost]) controller.add(TENANT, timeline, { generation: 1, members: [1, 2, 3] });
   controller.add(TENANT, OTHER, { generation: 1, members: [1, 2, 4] });
   const timelines = new Map(
@@ -77,5 +77,7 @@ test('of the timelines that the operator names, only those that could be copied 
     isManaged: true,
   } as never);
   expect(summary).toMatchObject({ restored: 1, sealed: lost.length });
+  // A storage controller serves ten a second for each tenant.
+  expect(controller.asked(/./).length).toBeLessThanOrEqual(20);
   expect(new Set(controller.asked(/locate$/).map((path) => path.split('/').at(-2)))).toEqual(new Set([LIVE, OTHER]));
 });
