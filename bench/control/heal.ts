@@ -1,4 +1,5 @@
 import { mkdir, rm } from 'node:fs/promises';
+import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { TenantTimelineId } from '../../src/domain/ids.ts';
 import { type ServerProcess, startAgentProcess } from '../processes.ts';
@@ -55,8 +56,10 @@ export async function benchHeal(cluster: BenchCluster, root: string, ids: readon
     const text = await operator.metrics();
     return sum(text, 'safekeeper_operator_recoveries_total', 'result="Recovered"') >= ids.length;
   };
+  let idleBeforeMs = idleCoreMs();
   while (!arePulled() || !(await areRecovered())) {
     if (Date.now() - returnedMs > TIMEOUT_MS) throw new Error('the timelines do not come back');
+    if (meter.pulls.length === 0) idleBeforeMs = idleCoreMs();
     await pause(POLL_MS);
   }
   await operator.untilTimelines('AllReplicasPresent', ids.length, TIMEOUT_MS);
@@ -68,5 +71,11 @@ export async function benchHeal(cluster: BenchCluster, root: string, ids: readon
     heal_cpu_ms_each: (1_000 * ((await operator.cpuSeconds()) - before.cpu)) / ids.length,
     heal_writes_per_timeline: ((await operator.writes()) - before.writes) / ids.length,
     heal_overhead_fraction: meter.idleFraction(readyMs),
+    heal_idle_cores: (idleCoreMs() - idleBeforeMs) / (readyMs - firstPullMs),
   };
+}
+
+/** Of the whole machine. Without idle cores, more pulls at once would only take longer each. */
+function idleCoreMs(): number {
+  return cpus().reduce((total, { times }) => total + times.idle, 0);
 }
