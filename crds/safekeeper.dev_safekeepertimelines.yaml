@@ -399,7 +399,8 @@ spec:
                           - Unknown
                         type: string
                       type:
-                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available."
+                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available. A cluster also has
+                          Protected, and one for each notice."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string
@@ -849,8 +850,8 @@ spec:
                         type: integer
                       state:
                         description: "Present. Lost: the safekeeper does not have the timeline. Hollow: the replica lacks WAL that it had.
-                          Damaged: WAL files are missing. Corrupt: the safekeeper cannot load the files. Deleted.
-                          Unreachable. Unknown: the response was not understood."
+                          Damaged: WAL files are missing or wrong. Corrupt: the safekeeper cannot load the files.
+                          Deleted. Unreachable. Unknown: the response was not understood."
                         enum:
                           - Present
                           - Lost

@@ -60,7 +60,7 @@ const replicaSchema = z.object({
   safekeeperId: safekeeperId().describe('Id of the safekeeper.'),
   state: choice(REPLICA_STATES).describe(
     'Present. Lost: the safekeeper does not have the timeline. Hollow: the replica lacks WAL that it had. ' +
-      'Damaged: WAL files are missing. Corrupt: the safekeeper cannot load the files. Deleted. Unreachable. ' +
+      'Damaged: WAL files are missing or wrong. Corrupt: the safekeeper cannot load the files. Deleted. Unreachable. ' +
       'Unknown: the response was not understood.',
   ),
   generation: decimal().describe('Generation of its membership configuration.').optional(),

@@ -915,7 +915,8 @@ spec:
                           - Unknown
                         type: string
                       type:
-                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available."
+                        description: "Type of the condition: Ready, Reconciling, Stalled, Paused, QuorumIntact, Available. A cluster also has
+                          Protected, and one for each notice."
                         maxLength: 316
                         pattern: ^[A-Za-z][A-Za-z0-9]*$
                         type: string

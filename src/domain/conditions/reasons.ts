@@ -43,7 +43,7 @@ export const REASONS = {
   Retired: 'The timeline cannot go on under its id, and was given up. It holds no maintenance back.',
   BranchInDoubt: 'The timeline may branch off WAL that was given up. Its replicas are healed as usual.',
   ReplicaHollow: 'A replica exists, but lacks WAL that it had.',
-  ReplicaDamaged: 'A replica lacks WAL files that it should have.',
+  ReplicaDamaged: 'A replica lacks WAL files that it should have, or has wrong bytes in them.',
   ReplicaCorrupt: 'A replica is on its disk, but could not be loaded.',
   ReplicaStuck: 'A replica accepts no WAL, although its safekeeper responds.',
   GenerationConflict: 'Replicas or the spec disagree on the membership.',
