@@ -4,7 +4,7 @@ import { type AcceptedLoss, groupOf, type TimelineGroup } from '../api/protectio
 import { seedOf } from '../api/rescue.ts';
 import type { Roster } from '../api/roster.ts';
 import { parseTypedTimeline, type TenantTimelineId } from '../domain/ids.ts';
-import { laterOf, type MemberFacts } from '../domain/replicas/timeline-facts.ts';
+import { laterOf, type MemberFacts, unlessContinued } from '../domain/replicas/timeline-facts.ts';
 import type { LedgerContent } from './pod/mounted-ledger.ts';
 import type { Told, ToldTimeline } from './restore-options.ts';
 
@@ -54,7 +54,7 @@ function fromLedger(
     if (entry === undefined) continue;
     const common = commons.get(entry.memberFacts) ?? commonOf(groupOf(entry.memberFacts), id);
     commons.set(entry.memberFacts, common);
-    add(timelines, name, common, [common.isDeleted ? '' : entry.packed], accepted.get(name));
+    add(timelines, name, common, ['', common.isDeleted ? '' : entry.packed], accepted.get(name));
   }
   return timelines;
 }
@@ -69,7 +69,7 @@ function add(
   timelines: Map<string, ToldTimeline>,
   name: string,
   common: Common,
-  lines: readonly string[],
+  [inRoster, inLedger]: readonly [string, string],
   accepted: AcceptedLoss | undefined,
 ): void {
   const id = parseName(name);
@@ -77,7 +77,10 @@ function add(
   timelines.set(name, {
     id,
     ...common,
-    positions: () => lines.map(unpackPositions).reduce(laterOf),
+    positions: () => {
+      const stored = unpackPositions(inLedger);
+      return inRoster === '' ? stored : laterOf(unlessContinued(unpackPositions(inRoster), stored), stored);
+    },
     acceptedLoss: accepted?.proposal,
     seed: accepted?.seed === undefined ? undefined : seedOf(accepted.seed),
   });

@@ -5,6 +5,7 @@ import type { JudgedTimeline, TimelineVerdict } from '../../domain/maintenance/t
 import type { Baseline } from '../../domain/replicas/baseline.ts';
 import {
   laterOf,
+  unlessContinued,
   NO_POSITIONS,
   NO_MEMBER_FACTS,
   type Positions,
@@ -161,7 +162,8 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
       this.currentPacked = packed;
       return;
     }
-    const [own, stored] = [this.positions, unpackPositions(packed)];
+    const stored = unpackPositions(packed);
+    const own = unlessContinued(this.positions, stored);
     if (this.currentObject?.isStored === true)
       this.learn({ positions: laterOf(own, stored), branches: { ...branches, cutLsn: this.currentBranches.cutLsn } });
     else this.learn({ positions: laterOf(stored, own), branches });

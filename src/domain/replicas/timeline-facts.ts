@@ -161,6 +161,19 @@ export function laterOf(one: Positions, other: Positions): Positions {
   return (second[at] ?? 0) > (first[at] ?? 0) ? other : one;
 }
 
+/**
+ * Drops a copy of the positions that the ledger continues, whatever their times say: a clock may have been set back, and a
+ * record only grows between two decisions.
+ */
+export function unlessContinued(copy: Positions, { baseline: stored }: Positions): Positions {
+  const { baseline: own } = copy;
+  if (own === undefined || stored === undefined || (own.conflict ?? stored.conflict) !== undefined) return copy;
+  const isSameHistory = (['startLsn', 'rescue', 'decidedLsn', 'replacedBytes'] as const).every(
+    (name) => own[name] === stored[name],
+  );
+  return isSameHistory && stored.term >= own.term && stored.endLsn > own.endLsn ? NO_POSITIONS : copy;
+}
+
 /** The log that `force-donor` keeps. */
 export function forcedLog({ plan, replicas }: Planned): Log | undefined {
   return isForced(plan) ? latestOf(witnessesOf(replicas).map(({ status }) => status)) : undefined;
