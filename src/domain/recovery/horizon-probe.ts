@@ -1,4 +1,4 @@
-import { type Lsn, lsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, lsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 
 // A probe lowers a replica's peer_horizon_lsn by more than a segment. Two things raise it again (Neon's safekeeper/src):
@@ -10,6 +10,7 @@ import type { ReplicaStatus } from '../observation.ts';
 /** Records end at multiples of this, so the remainder of a horizon can mark it. */
 const ALIGNMENT = 8n;
 const PROBE_OFFSET = 3n;
+const VOID_REMAINDER = 2n;
 
 type Horizon = Pick<ReplicaStatus, 'peerHorizonLsn' | 'walSegmentSize'>;
 
@@ -27,12 +28,18 @@ export function loweredHorizon({ peerHorizonLsn, walSegmentSize }: Horizon): Lsn
   return lsn(peerHorizonLsn - BigInt(walSegmentSize) - PROBE_OFFSET);
 }
 
+/** Marks the horizon of a history that was given up. Broker and computes would undo a lower value, but spread a higher one. */
+export function voidedHorizon(horizonLsn: Lsn): Lsn {
+  return lsn(horizonLsn + ((ALIGNMENT + VOID_REMAINDER - (horizonLsn % ALIGNMENT)) % ALIGNMENT));
+}
+
 /**
  * The horizon that a reported one stands for. A dead compute leaves a probe in place, and the horizon must still expose an old
  * disk then. The result is one byte short, which keeps the mark.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;
+  if (peerHorizonLsn > flushLsn && peerHorizonLsn % ALIGNMENT === VOID_REMAINDER) return INVALID_LSN;
   const original = peerHorizonLsn + BigInt(walSegmentSize) + PROBE_OFFSET;
   // A timeline's creator may choose any start, which is also its first horizon.
   const isLowered = original % ALIGNMENT === 0n && original <= flushLsn && peerHorizonLsn !== timelineStartLsn;

@@ -1,5 +1,4 @@
 import { compareLogEnds } from '../log-position.ts';
-import { isConnected } from '../recovery/fence.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { forkBetween, type Log, relate } from '../replicas/history.ts';
@@ -48,11 +47,7 @@ function isBeingRefilled({ memory, nowMs }: RescueInput, { id, state, status }: 
 
 function copyFromQuorum(input: RescueInput, rescue: Rescue, present: readonly Replica[]): RescueStep {
   if (rescue.hadQuorum !== true) return save(rescue, { hadQuorum: true });
-  return (
-    clearBarredRival(input, present) ??
-    clearGivenUp(input, present) ??
-    clearUnloaded(input, present) ?? { kind: 'Copy' }
-  );
+  return clearBarredRival(input, present) ?? clearGivenUp(input, present) ?? { kind: 'Copy' };
 }
 
 /** Only its later generation keeps such a replica out of the witnesses' elections, and the ordinary plan would send them that. */
@@ -74,15 +69,6 @@ function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueSt
     witnessesOf(present).some(({ status }) => forkBetween(status, log) !== undefined);
   const [first, second] = present.filter(({ status }) => status !== undefined && isOther(status));
   return first === undefined || second === undefined || managed.includes(first.id) ? undefined : remove(input, first);
-}
-
-/** Until a compute writes, the witnesses may look hollow to a `restore` that is run by hand, which then only seals the replica again. */
-function clearUnloaded(input: RescueInput, present: readonly Replica[]): RescueStep | undefined {
-  const unloaded = present.find(({ id, state }) => state === 'Corrupt' && !input.managed.includes(id));
-  const hasOtherWork = present.some(({ state }) => state === 'Lost');
-  return unloaded === undefined || hasOtherWork || witnessesOf(present).some(isConnected)
-    ? undefined
-    : remove(input, unloaded);
 }
 
 /** Another history that would win an election against the survivor's copies has to go before the first of them. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Answer } from '../../../src/domain/observation.ts';
-import { effectiveHorizon, loweredHorizon } from '../../../src/domain/recovery/horizon-probe.ts';
+import { effectiveHorizon, loweredHorizon, voidedHorizon } from '../../../src/domain/recovery/horizon-probe.ts';
 import { EMPTY_MEMORY, remember, rememberProbe } from '../../../src/domain/recovery/recovery-memory.ts';
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { id, LOST, observe, planInput, SILENT } from '../../support/domain/observations.ts';
@@ -83,6 +83,13 @@ test('a probe that stays hides one byte of the horizon, and no other horizon is 
   expect(read({ peerHorizonLsn })).toBe(799n);
   expect(read({ peerHorizonLsn, timelineStartLsn: peerHorizonLsn })).toBe(peerHorizonLsn);
   for (const other of [0n, 399n, 400n, 797n]) expect(read({ peerHorizonLsn: other })).toBe(other);
+});
+
+test('a horizon past the end counts until it is voided, which raises it', () => {
+  const given = lsn(SURVIVOR.status.flushLsn + 800n);
+  expect(voidedHorizon(given)).toBe(given + 2n);
+  expect(effectiveHorizon({ ...SURVIVOR.status, peerHorizonLsn: given })).toBe(given);
+  expect(effectiveHorizon({ ...SURVIVOR.status, peerHorizonLsn: voidedHorizon(given) })).toBe(0n);
 });
 
 test('nothing is copied for a compute that dies meanwhile', () => {

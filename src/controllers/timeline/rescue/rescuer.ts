@@ -27,6 +27,7 @@ import {
   READING_AGE_MAX_MS,
   readPageserver,
 } from './input.ts';
+import { voidOldHorizons } from './old-horizons.ts';
 import { type Change, perform } from './perform.ts';
 import { inProgress, keepRetired, planned, retired, type Shown, withResult } from './progress.ts';
 import {
@@ -69,6 +70,8 @@ export class Rescuer {
       return isUnderWay(rescue) && rescue.survivor === undefined
         ? { planned: decision.planned, rescuing: { entry: status.rescue } }
         : undefined;
+    if (this.options.veto(observed) === undefined)
+      await voidOldHorizons(observed, decision.planned, this.options.log, signal);
     const reading = isUnderWay(rescue) ? readPageserver(observed) : NOT_ASKED;
     const isFresh = reading !== undefined && reading.ageMs <= READING_AGE_MAX_MS;
     const input = await gatherInput(observed, decision, members, isFresh ? reading : UNREAD, signal);

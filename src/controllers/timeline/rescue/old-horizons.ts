@@ -1,0 +1,38 @@
+import { describeError } from '../../../base/failure.ts';
+import type { Logger } from '../../../base/log.ts';
+import { voidedHorizon } from '../../../domain/recovery/horizon-probe.ts';
+import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
+import type { Planned } from '../../../domain/recovery/recovery-plan.ts';
+import { statusOf } from '../../../domain/replicas/replica-state.ts';
+import { correlation, type Observed } from '../steps.ts';
+
+/**
+ * Marks each `peer_horizon_lsn` that a rescue has given up. A `restore` without the operator's record would otherwise take all
+ * replicas for hollow, and seal its own. The next reconcile repeats a request that has failed.
+ */
+export async function voidOldHorizons(
+  observed: Observed,
+  planned: Planned,
+  log: Logger,
+  signal: AbortSignal,
+): Promise<void> {
+  const { cluster, timeline, observation } = observed;
+  if (!isAsDecided(observed, planned) || planned.replicas.every(({ id }) => cluster.mayRepair(id))) return;
+  for (const { id, status: judged } of witnessesOf(planned.replicas)) {
+    const { peerHorizonLsn, flushLsn } = statusOf(observation, id) ?? judged;
+    if (peerHorizonLsn <= flushLsn || peerHorizonLsn === judged.peerHorizonLsn) continue;
+    try {
+      await cluster.safekeepers.get(id)?.client.setPeerHorizon(timeline, voidedHorizon(peerHorizonLsn), signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      log.warn({ ...correlation(observed), problem: describeError(error) }, 'Old peer horizon not marked');
+    }
+  }
+}
+
+/** Once the timeline has gone on, a horizon past its end may show a new loss. */
+function isAsDecided({ rescue }: Observed, { baseline }: Planned): boolean {
+  return (
+    rescue?.phase === 'Copying' || (rescue?.phase === 'Done' && baseline !== undefined && baseline.endLsn <= rescue.lsn)
+  );
+}
