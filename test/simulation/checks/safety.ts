@@ -10,7 +10,7 @@ import { GRACE_S, type Knowledge, SCAN_S, showsDeletion } from './knowledge.ts';
 import { exposes } from './record.ts';
 import { Lately, Spells } from './spell.ts';
 import { Storm } from './storm.ts';
-import { describeReplicas, hasAllData, hasGoneBack, isUnderWay, rescueOf } from './truth.ts';
+import { describeReplicas, hasAllData, hasDiskFromBeforeSeeds, hasGoneBack, isUnderWay, rescueOf } from './truth.ts';
 import { parsePosition } from '../neon/wire.ts';
 
 /** From a decision to its effect: a final read and a request, both of which the network may delay. */
@@ -74,7 +74,8 @@ export class Safety {
       }
       const isStuck = spells.track(`${timeline.name} is cut`, Boolean(timeline.compute?.cutOffFrom.length)) >= STUCK_S;
       const isSuspect = this.knowledge.of(timeline).suspects.length > 0 || isUnderWay(rescueOf(world, timeline));
-      spells.track(`${timeline.name} needs no fence`, hasAllData(world, timeline) && !isStuck && !isSuspect);
+      const isComplete = hasAllData(world, timeline) && !hasDiskFromBeforeSeeds(world, timeline);
+      spells.track(`${timeline.name} needs no fence`, isComplete && !isStuck && !isSuspect);
       this.lately.note(`${timeline.name} is nowhere`, !world.inService.some((each) => each.replica(timeline)));
       spells.track(`${timeline.name} shows its deletion`, timeline.isDeleted && showsDeletion(world, timeline));
       if (!hasAllData(world, timeline)) spells.track(`${timeline.name} has ever lacked data`, true);

@@ -170,6 +170,7 @@ export class Safekeeper {
   remove(timeline: Timeline, generation = Infinity): boolean {
     this.process?.tombstones.set(timeline, generation);
     timeline.promises.delete(this.id);
+    timeline.deadConnections.delete(this.id);
     this.seals.delete(timeline);
     return this.disk.delete(timeline);
   }
