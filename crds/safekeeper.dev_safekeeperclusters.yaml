@@ -1830,6 +1830,9 @@ spec:
                                 maxItems: 500
                                 type: array
                                 x-kubernetes-list-type: atomic
+                              needsSeeds:
+                                description: Set if a rescue with seeds is planned or under way.
+                                type: boolean
                               newcomers:
                                 description: "Written by earlier releases only: members that were never seen to have these timelines."
                                 items:
@@ -2014,6 +2017,9 @@ spec:
                             maxItems: 128
                             type: array
                             x-kubernetes-list-type: atomic
+                          needsSeeds:
+                            description: Whether a rescue with seeds is planned or under way.
+                            type: boolean
                           replaced:
                             description: Members that were replaced, or are being replaced.
                             items:

@@ -28,6 +28,7 @@ export const memberFactsSchema = z.object({
   isConfigured: flag().describe('Whether they have a membership configuration.').optional(),
   deletedOn: ids('Members that have responded "deleted".'),
   isDeletedAtController: flag().describe('Whether the storage controller has reported their deletion.').optional(),
+  needsSeeds: flag().describe('Whether a rescue with seeds is planned or under way.').optional(),
   hollow: ids('Members that lack their history.'),
   damaged: ids('Members that lack WAL files.'),
   replaced: ids('Members that were replaced, or are being replaced.'),
@@ -58,7 +59,7 @@ export const recordsSchema = z
   .describe('What a restarted operator has to know of timelines without an object.');
 
 const LISTS = ['members', 'membersWhenWhole', 'holders', 'deletedOn', 'hollow', 'damaged', 'replaced'] as const;
-const FLAGS = ['isConfigured', 'isDeletedAtController', 'hasMoved', 'computeHasList'] as const;
+const FLAGS = ['isConfigured', 'isDeletedAtController', 'needsSeeds', 'hasMoved', 'computeHasList'] as const;
 
 export function memberFactsEntry(memberFacts: MemberFacts): MemberFactsEntry {
   return {

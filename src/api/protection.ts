@@ -139,6 +139,7 @@ export const timelineGroupSchema = z.object({
     .optional(),
   hasGeneration: flag().describe('Set if they have a membership configuration.').optional(),
   isDeleted: flag().describe('Set if their deletion was seen.').optional(),
+  needsSeeds: flag().describe('Set if a rescue with seeds is planned or under way.').optional(),
   names: atomicList(patterned(TIMELINE_FORM), NAMED_TIMELINES_MAX).describe('As tenant/timeline.'),
   positions: atomicList(z.string().max(PACKED_LENGTH_MAX), NAMED_TIMELINES_MAX)
     .describe(
@@ -303,7 +304,7 @@ export const protectionStatusSchema = z
 
 /** What `restore` needs of these facts. */
 export function groupOf(memberFacts: MemberFacts): Omit<TimelineGroup, 'names'> {
-  const { members, holders, replaced, hasMoved, isConfigured, deletedOn } = memberFacts;
+  const { members, holders, replaced, hasMoved, isConfigured, deletedOn, needsSeeds } = memberFacts;
   if (deletedOn.length > 0) return { isDeleted: true };
   const fits = members.length <= bounds.memberCountMax && members.every((id) => Number.isSafeInteger(Number(id)));
   const listed = (ids: readonly SafekeeperId[]) => (fits && ids.length > 0 ? ids.map(Number) : undefined);
@@ -312,6 +313,7 @@ export function groupOf(memberFacts: MemberFacts): Omit<TimelineGroup, 'names'> 
     members: listed(members),
     successors: replaced.length > 0 && !hasMoved && !isConfigured ? lacking : undefined,
     hasGeneration: isConfigured || undefined,
+    needsSeeds: needsSeeds || undefined,
   };
 }
 

@@ -336,3 +336,8 @@ function optionalLsn(value: Lsn | undefined): string | undefined {
 export function isDecidable(entry: RescueEntry | undefined): boolean {
   return entry?.decision !== undefined && entry.absent.length + entry.deletes.length === 0;
 }
+
+/** True from the plan on, so that `restore` knows it before the first exclusion. */
+export function needsSeeds(entry: RescueEntry | undefined): boolean {
+  return entry !== undefined && entry.survivor === undefined && !['Done', 'Abandoned', 'Retired'].includes(entry.phase);
+}

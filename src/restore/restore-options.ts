@@ -25,6 +25,8 @@ export interface ToldTimeline {
   readonly members: readonly SafekeeperId[] | undefined;
   readonly hasGeneration: boolean;
   readonly isDeleted: boolean;
+  /** Whether a rescue may have excluded members, which then respond "deleted". */
+  readonly needsSeeds: boolean;
   /** The record of its history, and what each member had committed. Unpacked on demand: there may be 100,000. */
   readonly positions: () => Positions;
   /** Whether this safekeeper gets its first copy from the operator, which makes sure that the replaced one is gone. */

@@ -71,6 +71,7 @@ export class TimelineRestore implements AsyncDisposable {
       declared: declared ?? toldMembers ?? knownMembers(known, context.memberSets ?? [], peers.everybody),
       baseline: told?.positions().baseline,
       acceptedLoss: told?.acceptedLoss,
+      needsSeeds: told?.needsSeeds,
       sinceMs,
       unknownTimeoutMs,
       fencing,

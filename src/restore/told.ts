@@ -8,7 +8,7 @@ import { laterOf, type MemberFacts, unlessContinued } from '../domain/replicas/t
 import type { LedgerContent } from './pod/mounted-ledger.ts';
 import type { Told, ToldTimeline } from './restore-options.ts';
 
-type Common = Pick<ToldTimeline, 'members' | 'hasGeneration' | 'isDeleted' | 'isSuccessor'>;
+type Common = Pick<ToldTimeline, 'members' | 'hasGeneration' | 'isDeleted' | 'needsSeeds' | 'isSuccessor'>;
 
 /** What roster and ledger say about the timelines of the safekeeper `id`. Either may have the later positions. */
 export function toldBy(roster: Roster, { entries }: LedgerContent, id: number | undefined): Told {
@@ -60,9 +60,9 @@ function fromLedger(
 }
 
 function commonOf(group: Omit<TimelineGroup, 'names'>, id: number | undefined): Common {
-  const { members, successors = [], hasGeneration = false, isDeleted = false } = group;
+  const { members, successors = [], hasGeneration = false, isDeleted = false, needsSeeds = false } = group;
   const isSuccessor = successors.some((each) => each === id);
-  return { members: members?.map(toSafekeeperId), hasGeneration, isDeleted, isSuccessor };
+  return { members: members?.map(toSafekeeperId), hasGeneration, isDeleted, needsSeeds, isSuccessor };
 }
 
 function add(

@@ -2,7 +2,7 @@ import { bounds } from '../../api/bounds.ts';
 import { idEntries, parseIds } from '../../api/cluster-records.ts';
 import { parseTimelineStatus } from '../../api/parse.ts';
 import type { SafekeeperTimeline } from '../../api/resources.ts';
-import { toCount } from '../../api/rescue.ts';
+import { needsSeeds, toCount } from '../../api/rescue.ts';
 import type { BaselineEntry, ReplicaEntry, SafekeeperTimelineStatus } from '../../api/timeline-status.ts';
 import { type Clock, formatTimestamp } from '../../base/clock.ts';
 import type { Baseline } from '../../domain/replicas/baseline.ts';
@@ -35,6 +35,7 @@ export function factsOf(object: SafekeeperTimeline, clock: Clock): Facts | undef
     isConfigured: [...replicas, baseline].some((entry) => (entry?.generation ?? '0') !== '0'),
     deletedOn: parseIds(deletedOn ?? idsOf(({ state }) => state === 'Deleted' && ready?.reason === 'TimelineDeleted')),
     isDeletedAtController: parsed.value.isDeletedAtController ?? false,
+    needsSeeds: needsSeeds(parsed.value.rescue),
     hollow: parseIds(idsOf(({ state, wasHollow }) => state === 'Hollow' || wasHollow === true)),
     damaged: parseIds(idsOf(({ state, wasDamaged }) => state === 'Damaged' || wasDamaged === true)),
     replaced: parseIds(replacement?.safekeepers),

@@ -27,7 +27,7 @@ import { judgeDoubt } from './rescue/doubted-branch.ts';
 import { learnLostBranches, learnMissingBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
-import { isDecidable } from '../../api/rescue.ts';
+import { isDecidable, needsSeeds } from '../../api/rescue.ts';
 
 /** In a larger cluster an object for every idle timeline with unknown members would be too much. */
 const UNKNOWN_SHOWN_MAX = 1_000;
@@ -44,7 +44,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const inherited =
     previous === undefined && record.isInherited && replacement.replaced.length === 0 ? formerHolders(planned) : [];
   const holders = sortedIds([...learned.holders, ...undeclaredHolders(observed, planned), ...inherited]);
-  const memberFacts = { ...learned, holders, ...replacement };
+  const memberFacts = { ...learned, holders, ...replacement, needsSeeds: needsSeeds(rescuing?.entry) };
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
   followRest(observed, planned);
   const { positions } = record;

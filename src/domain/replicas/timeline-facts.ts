@@ -31,6 +31,8 @@ export interface MemberFacts {
   readonly deletedOn: Ids;
   /** Whether the storage controller has reported the deletion. It cannot once the tenant is detached. */
   readonly isDeletedAtController: boolean;
+  /** Whether a rescue with seeds is planned or under way. Its exclusions look like deletions. */
+  readonly needsSeeds: boolean;
   /** Replicas that lacked their history, or WAL files, when that was last known. */
   readonly hollow: Ids;
   readonly damaged: Ids;
@@ -58,6 +60,7 @@ export const NO_MEMBER_FACTS: MemberFacts = {
   isConfigured: false,
   deletedOn: [],
   isDeletedAtController: false,
+  needsSeeds: false,
   hollow: [],
   damaged: [],
   replaced: [],

@@ -296,7 +296,9 @@ function forceUpload(scene: Scene): RescueStep {
   if (input.emptyRecords === undefined) return { kind: 'ForceUpload' };
   // A source would send the dropped records again.
   const source = sourceOf(scene);
-  if (source?.status.flushLsn === rescue.keepLsn && rescue.lostBranches.length === 0)
+  // Only a seed gets past a tombstone.
+  const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
+  if (source?.status.flushLsn === rescue.keepLsn && mayCopy)
     return save(rescue, { survivor: source.id, source: undefined, deletes: [], readsPartialSegments: false });
   if (input.emptyRecords === 'Needed' || source !== undefined)
     return save(rescue, { keepsEmptyRecords: true, lsn: position.lowestLsn });

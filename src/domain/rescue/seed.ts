@@ -103,12 +103,17 @@ export function borrowedBy(id: SafekeeperId): Membership {
   return { generation: generation(1), members, newMembers: null };
 }
 
-/** The reads during a rescue, whose exclusions are no deletions, and whose borrowed generations no configurations. */
+export function isBorrowed({ members }: Membership): boolean {
+  return members[0]?.host === BORROWED_HOST;
+}
+
+/** A response during a rescue, whose exclusions are no deletions, and whose borrowed generations no configurations. */
+export function withoutTrace(answer: Answer): Answer {
+  if (answer.kind === 'Deleted') return { kind: 'NotFound', isExcluded: true };
+  if (answer.kind !== 'Status' || !isBorrowed(answer.status.membership)) return answer;
+  return { kind: 'Status', status: { ...answer.status, membership: NO_MEMBERSHIP, hasBorrowedGeneration: true } };
+}
+
 export function withoutTraces(observation: Observation): Observation {
-  const read = (answer: Answer): Answer => {
-    if (answer.kind === 'Deleted') return { kind: 'NotFound', isExcluded: true };
-    if (answer.kind !== 'Status' || answer.status.membership.members[0]?.host !== BORROWED_HOST) return answer;
-    return { kind: 'Status', status: { ...answer.status, membership: NO_MEMBERSHIP, hasBorrowedGeneration: true } };
-  };
-  return new Map([...observation].map(([id, reading]) => [id, { ...reading, answer: read(reading.answer) }]));
+  return new Map([...observation].map(([id, reading]) => [id, { ...reading, answer: withoutTrace(reading.answer) }]));
 }

@@ -3,6 +3,7 @@ import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
 import type { MemberSources } from '../../domain/members/members.ts';
 import type { Answer, Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
+import { withoutTrace } from '../../domain/rescue/seed.ts';
 import type { TimelineStatus } from '../../safekeeper/http-api/api.ts';
 import type { Peers } from './peers.ts';
 import { readInOrder, readReplicas, type ReplicaSource } from './read-replicas.ts';
@@ -19,6 +20,8 @@ export interface MemberReaderOptions {
   readonly declared: readonly SafekeeperId[] | undefined;
   /** The members that an archive names. They count while no peer has the timeline. */
   readonly archived?: readonly SafekeeperId[];
+  /** Whether a rescue may have excluded members, which then respond "deleted". */
+  readonly needsSeeds?: boolean | undefined;
   readonly clock: Clock;
 }
 
@@ -75,13 +78,14 @@ export class MemberReader {
   }
 
   private async ask(id: SafekeeperId, signal: AbortSignal): Promise<Answer> {
-    const { ownId, peers, timeline } = this.options;
+    const { ownId, peers, timeline, needsSeeds } = this.options;
     if (id === ownId) return { kind: 'NotFound' };
     const peer = peers.get(id);
     if (peer === undefined) {
       const problem = peers.silent.length > 0 ? 'no peer has responded with this id yet' : 'it is not among the peers';
       return { kind: 'Unreachable', problem };
     }
-    return await askReplica(peer, timeline, signal, (status) => this.statuses.set(id, status));
+    const answer = await askReplica(peer, timeline, signal, (status) => this.statuses.set(id, status));
+    return answer.kind === 'Deleted' && needsSeeds !== true ? answer : withoutTrace(answer);
   }
 }

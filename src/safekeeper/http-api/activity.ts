@@ -10,6 +10,7 @@ import { readJsonMember } from '../../http/json-member.ts';
 import { parseLosslessJson } from '../../http/json.ts';
 import { Misfit, optional, record, text } from './decode.ts';
 import { decoders, membership } from './wire.ts';
+import { isBorrowed } from '../../domain/rescue/seed.ts';
 
 /**
  * Activity of a timeline, from one `GET /v1/debug_dump` for all timelines that does not read their files. No recovery
@@ -69,6 +70,7 @@ const activity = record((field): TimelineActivity => {
     tenantId: field('tenant_id', tenantId),
     timelineId: field('timeline_id', timelineId),
     ...stored,
+    membership: isBorrowed(stored.membership) ? NO_MEMBERSHIP : stored.membership,
     peerHorizonLsn: effectiveHorizon({
       peerHorizonLsn: maxLsn(stored.peerHorizonLsn, currentHorizonLsn),
       walSegmentSize: segmentBytes,
