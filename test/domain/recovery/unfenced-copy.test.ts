@@ -5,6 +5,7 @@ import { EMPTY_MEMORY, remember, rememberProbe } from '../../../src/domain/recov
 import { planRecovery } from '../../../src/domain/recovery/recovery-plan.ts';
 import { id, LOST, observe, planInput, SILENT } from '../../support/domain/observations.ts';
 import { changed, recordOf, written } from '../../support/domain/rescues.ts';
+import { lsn } from '../../../src/domain/lsn.ts';
 
 const SURVIVOR = changed(written(1_000, [3, 1]), {
   compute: 'Streaming',

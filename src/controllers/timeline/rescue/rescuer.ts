@@ -160,7 +160,7 @@ export class Rescuer {
       case 'MoveAway':
         return { step, rescue, obstacle: describeMoveAway(observed, step.id) };
       case 'Reopen':
-        return { step, rescue, obstacle: describeReopen(observed, step.id) };
+        return { step, rescue, obstacle: describeReopen(observed, input, step.id) };
       default:
         return await attempt(observed, input, rescue, step, signal);
     }

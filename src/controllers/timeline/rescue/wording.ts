@@ -1,3 +1,4 @@
+import { annotations } from '../../../api/names.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { nameAll } from '../../../base/text.ts';
@@ -134,14 +135,16 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
   };
 }
 
-export function describeReopen(observed: Observed, id: SafekeeperId): Obstacle {
+export function describeReopen(observed: Observed, { decision }: RescueInput, id: SafekeeperId): Obstacle {
   const advice: Advice = { text: 'Restart it, and run rescue again' };
   const restart = { id, needsRestore: false };
-  const { text, action } =
-    byPerson(observed, id, { advice, restart }, 'Restart its pod before you run rescue again') ?? advice;
+  const given = byPerson(observed, id, { advice, restart }, 'Restart its pod before you run rescue again') ?? advice;
+  const problem = `Safekeeper ${id} refuses the timeline, which the rescue has taken from it. ${given.text}.`;
+  if (given === advice || given.action !== undefined || decision?.order !== 'Cancel')
+    return { problem, action: given.action };
   return {
-    problem: `Safekeeper ${id} refuses the timeline, which the rescue has taken from it. ${text}.`,
-    action,
+    problem: `${problem} So the rescue cannot be cancelled now. The command lets it go on, with the loss that its plan names.`,
+    action: { kind: 'AnnotateTimeline', key: annotations.rescue, value: decision.id },
   };
 }
 
