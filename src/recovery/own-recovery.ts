@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { describeError } from '../base/failure.ts';
 import type { Fence } from '../domain/recovery/fence.ts';
+import { isVoided } from '../domain/recovery/horizon-probe.ts';
 import type { LogEnd } from '../domain/log-position.ts';
 import type { Membership } from '../domain/membership.ts';
 import {
@@ -218,6 +219,10 @@ export class OwnRecovery {
     );
     const judged = replicas.find(({ id }) => id === ownId);
     if (judged?.state === 'Hollow') return { kind: 'Hollow', message: judged.message };
+    const statuses = [...observation.keys()].flatMap((id) => this.reader.statusOf(id) ?? []);
+    // Only the record tells a replica that lags from one that went back further than the survivor.
+    if (baseline === undefined && statuses.some((peer) => isVoided(peer) && peer.commitLsn > own.flushLsn))
+      return { kind: 'Hollow', message: 'it may lack commits that a rescue has kept' };
     return isHeard ? { kind: 'Whole' } : { kind: 'Unknown' };
   }
 

@@ -33,13 +33,17 @@ export function voidedHorizon(horizonLsn: Lsn): Lsn {
   return lsn(horizonLsn + ((ALIGNMENT + VOID_REMAINDER - (horizonLsn % ALIGNMENT)) % ALIGNMENT));
 }
 
+export function isVoided({ peerHorizonLsn, flushLsn }: Pick<ReplicaStatus, 'peerHorizonLsn' | 'flushLsn'>): boolean {
+  return peerHorizonLsn > flushLsn && peerHorizonLsn % ALIGNMENT === VOID_REMAINDER;
+}
+
 /**
  * The horizon that a reported one stands for. A dead compute leaves a probe in place, and the horizon must still expose an old
  * disk then. The result is one byte short, which keeps the mark.
  */
 export function effectiveHorizon(reported: Horizon & Pick<ReplicaStatus, 'flushLsn' | 'timelineStartLsn'>): Lsn {
   const { peerHorizonLsn, walSegmentSize, flushLsn, timelineStartLsn } = reported;
-  if (peerHorizonLsn > flushLsn && peerHorizonLsn % ALIGNMENT === VOID_REMAINDER) return INVALID_LSN;
+  if (isVoided(reported)) return INVALID_LSN;
   const original = peerHorizonLsn + BigInt(walSegmentSize) + PROBE_OFFSET;
   // A timeline's creator may choose any start, which is also its first horizon.
   const isLowered = original % ALIGNMENT === 0n && original <= flushLsn && peerHorizonLsn !== timelineStartLsn;

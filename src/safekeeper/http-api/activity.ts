@@ -3,7 +3,7 @@ import { limits } from '../../base/limits.ts';
 import type { TenantTimelineId } from '../../domain/ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../../domain/lsn.ts';
 import { type Membership, NO_MEMBERSHIP } from '../../domain/membership.ts';
-import { effectiveHorizon } from '../../domain/recovery/horizon-probe.ts';
+import { effectiveHorizon, isVoided } from '../../domain/recovery/horizon-probe.ts';
 import { INITIAL_TERM, type Term } from '../../domain/term.ts';
 import { boundedBody, readJsonArray } from '../../http/json-array.ts';
 import { readJsonMember } from '../../http/json-member.ts';
@@ -65,18 +65,20 @@ const memory = record((field) => ({
 const activity = record((field): TimelineActivity => {
   const { horizonLsn, segmentBytes, startLsn, ...stored } = field('control_file', controlFile);
   const { flushLsn, computes, currentHorizonLsn } = field('memory', memory);
+  const reported = {
+    peerHorizonLsn: maxLsn(stored.peerHorizonLsn, currentHorizonLsn),
+    walSegmentSize: segmentBytes,
+    flushLsn,
+    timelineStartLsn: stored.timelineStartLsn,
+  };
   const modifiedMs = Date.parse(field('wal_last_modified', optional(text, '')));
   return {
     tenantId: field('tenant_id', tenantId),
     timelineId: field('timeline_id', timelineId),
     ...stored,
     membership: isBorrowed(stored.membership) ? NO_MEMBERSHIP : stored.membership,
-    peerHorizonLsn: effectiveHorizon({
-      peerHorizonLsn: maxLsn(stored.peerHorizonLsn, currentHorizonLsn),
-      walSegmentSize: segmentBytes,
-      flushLsn,
-      timelineStartLsn: stored.timelineStartLsn,
-    }),
+    // A replica behind the WAL that a rescue has kept is still suspect.
+    peerHorizonLsn: isVoided(reported) ? flushLsn : effectiveHorizon(reported),
     segmentBytes,
     flushLsn,
     computes,
