@@ -54,6 +54,8 @@ export const podMarks = {
   repair: 'safekeeper.dev/repair',
   /** Annotation, by a person: the id of a safekeeper that has been down for as long as the operator has run. */
   id: 'safekeeper.dev/id',
+  /** Annotation, by an advised command: the seals of the pod's report that it has lifted. */
+  lifted: 'safekeeper.dev/lifted',
   /** Annotation, only in dry runs: what the webhook shall do. */
   dryRun: 'safekeeper.dev/dry-run',
 } as const;

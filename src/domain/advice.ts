@@ -1,5 +1,5 @@
 import { shellWord } from '../base/text.ts';
-import { formatTenantTimelineId, type TenantTimelineId } from './ids.ts';
+import type { TenantTimelineId } from './ids.ts';
 
 // Every command that the product advises is written here.
 
@@ -50,7 +50,9 @@ type OtherAction =
   | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
   | { readonly kind: 'PatchWorkload'; readonly type: string; readonly name: string; readonly patch: readonly object[] }
   /** In the data directory of a stopped safekeeper. */
-  | { readonly kind: 'Quarantine'; readonly timeline: TenantTimelineId }
+  | { readonly kind: 'Quarantine' }
+  /** Each step runs only if the one before has succeeded. */
+  | { readonly kind: 'Sequence'; readonly steps: readonly Action[] }
   | { readonly kind: 'Get'; readonly url: string }
   | { readonly kind: 'Send'; readonly method: string; readonly url: string; readonly body: object }
   /** To Neon's API, below the path of the timeline. The advice's text says who gets it. */
@@ -113,7 +115,8 @@ export function lineOf({ program, args, containerArgs }: Invocation, reader: Rea
 
 // oxlint-disable-next-line complexity
 function compose(action: Action, address: Address): Invocation | string {
-  const { namespace, cluster, object, timeline } = address;
+  const { namespace, cluster, object } = address;
+  const { tenantId = 'TENANT', timelineId = 'TIMELINE' } = address.timeline ?? {};
   const line = (invocation: Invocation) => lineOf(invocation, address);
   const inNamespace = flag('-n', namespace);
   const inCluster = [...inNamespace, ...flag('--cluster', cluster)];
@@ -210,10 +213,10 @@ function compose(action: Action, address: Address): Invocation | string {
       const call = kubectl('patch', action.type, action.name, ...inNamespace, '--type=json');
       return `${line(call)} --patch=${shellWord(JSON.stringify(action.patch))}`;
     }
-    case 'Quarantine': {
-      const { tenantId, timelineId } = action.timeline;
-      return `mkdir -p quarantine && mv ${formatTenantTimelineId(action.timeline)} quarantine/${tenantId}_${timelineId}_$(date +%s)`;
-    }
+    case 'Quarantine':
+      return `mkdir -p quarantine && mv ${tenantId}/${timelineId} quarantine/${tenantId}_${timelineId}_$(date +%s)`;
+    case 'Sequence':
+      return action.steps.map((step) => commandOf(step, address)).join(' && ');
     case 'Get':
       return quote(['curl', action.url]);
     case 'Send': {
@@ -221,7 +224,7 @@ function compose(action: Action, address: Address): Invocation | string {
       return quote(['curl', '-X', action.method, action.url, ...body]);
     }
     case 'Request':
-      return `${action.method} /v1/tenant/${timeline?.tenantId ?? 'TENANT'}/timeline/${timeline?.timelineId ?? 'TIMELINE'}${action.rest}`;
+      return `${action.method} /v1/tenant/${tenantId}/timeline/${timelineId}${action.rest}`;
   }
 }
 

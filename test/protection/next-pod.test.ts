@@ -194,6 +194,18 @@ describe('the restore container is taken back', () => {
     expect(findings.find((each) => each.reason === reason)?.message).toContain(words);
   });
 
+  test('a pod that cannot pull the image is advised to restart only as the gate allows', () => {
+    const fixOf = (given = {}) =>
+      after(CANNOT_PULL, given).findings.find(({ reason }) => reason === 'ImageNotPullable')?.fix;
+    expect(fixOf()).toContain(
+      'Then restart each pod that waits: `kubectl safekeepers repair 3 -n neon --cluster main`.',
+    );
+    const nodes = [nodeNamed('node-3', { spec: { unschedulable: true } })];
+    const fix = fixOf({ site: { ...SAME_DISK, nodes, volumes: [volumeOn('ssd', 'node-3')] } });
+    expect(fix).toMatch(/Pod sk-2 must not be restarted, because .*cordoned.*`kubectl uncordon node-3`/);
+    expect(fix).not.toContain('repair');
+  });
+
   test('only from that safekeeper where it works for others', () => {
     const { withheld, isDeleted } = after(CANNOT_PULL, { cause: 'Rollout', others: restoring(RAN) });
     expect([withheld?.safekeepers, isDeleted]).toEqual([[3], true]);

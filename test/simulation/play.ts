@@ -101,6 +101,7 @@ class Game {
     });
     if (done === undefined) return;
     if (kind !== 'rescue') world.neon.emit('fault');
+    this.referee.advice.noteStep(kind);
     this.tell(done);
     await this.wait(pause);
   }

@@ -202,7 +202,7 @@ test('a restart that cannot help is not repeated, and the status says why restor
 });
 
 test('the seals of a loss that was forgotten are not "Safe", and the advised command lifts them, and nothing else', async () => {
-  await scenario(TYPICAL, async (world) => {
+  await scenario(TYPICAL, async (world, _referee, person) => {
     const { resources, neon } = world;
     const timeline = neon.timelines[0]!;
     await recreateInOrder(world, [1, 2, 3]);
@@ -213,14 +213,33 @@ test('the seals of a loss that was forgotten are not "Safe", and the advised com
     const { message } = resources.status.conditions!.find(({ type }) => type === 'LeftoverSeals')!;
     expect([resources.saysSafe, message]).toEqual([false, expect.stringContaining(timeline.id)]);
 
-    const [, script] = /`kubectl exec -n neon safekeeper-3 -c safekeeper -- sh -c 'cd \/data && (.*?)'`/.exec(message)!;
+    const [, script] = /`kubectl exec -n neon safekeeper-3 -c safekeeper -- sh -c 'cd \/data && (.*?)' && /.exec(
+      message,
+    )!;
     const cwd = mkdtempSync(join(tmpdir(), 'seals-'));
     onTestFinished(() => rmSync(cwd, { recursive: true }));
     for (const file of [`t/${timeline.id}/${SEAL_FILE_NAME}`, 't/new/safekeeper.control']) {
       mkdirSync(dirname(join(cwd, file)), { recursive: true });
       writeFileSync(join(cwd, file), '');
     }
-    execFileSync('sh', ['-c', script!], { cwd });
+    // The second run finds no seal, and succeeds too.
+    execFileSync('sh', ['-c', `${script} && ${script}`], { cwd });
     expect(readdirSync(cwd, { recursive: true })).toEqual(['t', 't/new', 't/new/safekeeper.control']);
+
+    for (const left of ['pods safekeeper-2 and safekeeper-3.', 'pod safekeeper-3.']) {
+      await person.glance();
+      await world.pass(35);
+      const notice = resources.status.conditions!.find(({ type }) => type === 'LeftoverSeals');
+      expect([resources.saysSafe, notice?.message]).toEqual([false, expect.stringContaining(`in ${left}`)]);
+    }
+    await person.glance();
+    await world.pass(35);
+    expect([resources.saysSafe, resources.condition('LeftoverSeals')]).toEqual([true, undefined]);
+    expect(world.inService.map(({ seals }) => seals.size)).toEqual([0, 0, 0]);
+
+    // An annotation about an earlier run of restore does not count.
+    const annotations = { 'safekeeper.dev/lifted': '2020-01-01T00:00:00Z,0' };
+    world.kubernetes.patch('pods', 'safekeeper-3', { metadata: { annotations } });
+    expect(await world.within(35, () => resources.condition('LeftoverSeals') === 'True')).toBe(true);
   });
 });

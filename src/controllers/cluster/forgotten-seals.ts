@@ -1,11 +1,13 @@
 import { nameAll, shellWord } from '../../base/text.ts';
-import { commandOf } from '../../domain/advice.ts';
+import { podMarks } from '../../api/protection.ts';
+import { type Action, commandOf } from '../../domain/advice.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { liftSeals } from '../access/discovery/lift-seals.ts';
+import { formatLifted } from '../access/discovery/lifted-seals.ts';
 
 /** So many fit a message. */
-const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 5];
+const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
 
 /**
  * Seals of timelines that the operator does not know, as after a wipe whose loss was forgotten. No restart lifts them: a
@@ -14,21 +16,22 @@ const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 5];
 export interface ForgottenSeals {
   readonly timelineIds: readonly string[];
   readonly pods: readonly SafekeeperPod[];
-  /** The operator knows no timeline, and most pods have such seals. */
+  /** The operator knows no timeline, and most pods have reported such seals. */
   readonly areAllThereIs: boolean;
 }
 
 export function findForgottenSeals({ podSearch, timelines, presence }: ClusterRuntime): ForgottenSeals | undefined {
   const all = podSearch?.pods ?? [];
-  const forgotten = new Set(all.flatMap(({ sealed }) => sealed?.timelines ?? []));
+  const forgotten = new Set(all.flatMap(sealsLeftIn));
   if (forgotten.size === 0 || timelines.unnamedCount > 0) return undefined;
   // One that is away may list them.
   if ([...presence.views.values()].some(({ state }) => state.kind === 'Unreachable')) return undefined;
   const known = [...timelines.values()];
   for (const { name } of known) forgotten.delete(name.timelineId);
   if (forgotten.size === 0) return undefined;
-  const pods = all.filter(({ sealed }) => sealed?.timelines.some((id) => forgotten.has(id)) === true);
-  return { timelineIds: [...forgotten], pods, areAllThereIs: known.length === 0 && 2 * pods.length > all.length };
+  const pods = all.filter((pod) => sealsLeftIn(pod).some((id) => forgotten.has(id)));
+  const reporting = all.filter(({ sealed }) => (sealed?.count ?? 0) > 0);
+  return { timelineIds: [...forgotten], pods, areAllThereIs: known.length === 0 && 2 * reporting.length > all.length };
 }
 
 /** Names the timelines and the pods, with a command for each pod. */
@@ -39,7 +42,7 @@ export function describeForgottenSeals(cluster: ClusterRuntime): string | undefi
   const shown = timelineIds.slice(0, TIMELINES_SHOWN);
   const commands = pods
     .slice(0, PODS_SHOWN)
-    .flatMap((pod) => liftSeals(pod, areAllThereIs ? ['*'] : shown.map(shellWord)) ?? [])
+    .flatMap((pod) => liftAndAnnotate(pod, areAllThereIs ? undefined : shown) ?? [])
     .map((action) => `\`${commandOf(action, { namespace: cluster.namespace })}\``);
   const where = nameAll(
     'pod',
@@ -47,7 +50,20 @@ export function describeForgottenSeals(cluster: ClusterRuntime): string | undefi
   );
   return (
     `${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}, in ${where}. ` +
-    'Seals are read when a pod starts, so this stays until the timelines exist again or the pods restart. ' +
-    `If their commits are no longer wanted, lift the seals: ${commands.join(', ') || 'remove their directories'}.`
+    `If their commits are no longer wanted, lift the seals: ${commands.join(', ') || 'remove their directories. This then stays until the pods restart'}.`
   );
+}
+
+function sealsLeftIn({ sealed, lifted }: SafekeeperPod): string[] {
+  return sealed?.timelines.filter((id) => lifted?.timelineIds.includes(id) !== true) ?? [];
+}
+
+/** Without `only`, every seal of the pod. */
+function liftAndAnnotate(pod: SafekeeperPod, only: readonly string[] | undefined): Action | undefined {
+  const { name, sealed, lifted } = pod;
+  const own = sealsLeftIn(pod).filter((id) => only?.includes(id) ?? true);
+  const lift = liftSeals(pod, only === undefined ? ['*'] : own.map(shellWord));
+  if (own.length === 0 || lift === undefined || lifted === undefined) return undefined;
+  const value = formatLifted({ ...lifted, timelineIds: [...lifted.timelineIds, ...own] }, sealed?.timelines ?? []);
+  return { kind: 'Sequence', steps: [lift, { kind: 'AnnotatePod', pod: name, key: podMarks.lifted, value }] };
 }

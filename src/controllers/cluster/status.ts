@@ -135,7 +135,8 @@ export function needsClusterStatusUpdate(before: SafekeeperClusterStatus, after:
           SEVERAL_CAUSES.has(reason) ||
           reason === 'ReplicaUnreachable' ||
           reason === 'ReplicaDetached' ||
-          reason === 'LeftoverReplicas'
+          reason === 'LeftoverReplicas' ||
+          reason === 'LeftoverSeals'
             ? message
             : undefined,
         ],
@@ -220,7 +221,9 @@ function majorityConditions(census: Census | undefined): Condition[] {
   const isInDoubt = census.troubles.some(
     ({ redundancy, holdsMaintenance }) => redundancy === 'unknown' && holdsMaintenance,
   );
-  if (unavailable === undefined && isInDoubt)
+  // Safekeepers that were never read may have any timelines.
+  const isUnread = census.counts.total === 0 && !census.maintenance.allowed;
+  if (unavailable === undefined && (isInDoubt || isUnread))
     return [quorumLostCount > 0 ? lost : QUORUM_UNKNOWN, AVAILABILITY_UNKNOWN];
   const waiting = {
     ...COMMITS_WAITING,

@@ -148,10 +148,23 @@ export function byPerson(
 /** The plan's own advice, if the safekeeper may stop, and only no new pod would do the work. */
 function byHand(advice: Advice | undefined, refusals: readonly Blocker[]): Advice | undefined {
   const [first] = refusals;
-  const mayStop = refusals.every(({ reason }) => reason === 'NoController' || reason === 'NoRestore');
+  const mayStop = refusals.every(allowsWorkByHand);
   if (advice === undefined || first === undefined || !mayStop) return undefined;
   const text = `${advice.text}. To delete its pod does not help, because ${first.message}`;
   return first.advice === undefined ? { text } : { ...first.advice, text: `${text}. ${first.advice.text}` };
+}
+
+/** What has to happen before a person may stop these safekeepers for work by hand. */
+export function beforeStop({ cluster }: ReconcileContext, ids: readonly SafekeeperId[]): Advice | undefined {
+  for (const { pod, refusals } of ids.map((id) => cluster.repairOutlooks.of(id))) {
+    const refusal = refusals.find((each) => !each.isPassing && !allowsWorkByHand(each));
+    if (pod !== undefined && refusal !== undefined) return adviseAgainst(pod, refusal);
+  }
+  return undefined;
+}
+
+function allowsWorkByHand({ reason }: Blocker): boolean {
+  return reason === 'NoController' || reason === 'NoRestore';
 }
 
 function needsPerson(outcome: Trouble, why: string, advice: Advice | undefined): Outcome {

@@ -229,7 +229,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
-    more: 'The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead. The operator learns of seals only when a pod starts, so the condition stays until the timeline exists again or the pods are restarted.',
+    more: 'The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead.',
     commands: ["kubectl exec POD -- find /data -name lost+found -prune -o -name '*.sealed' -exec cat {} +"],
   },
   ReplicaRecreated: {

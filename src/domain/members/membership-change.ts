@@ -10,6 +10,8 @@ import { gracePeriodOf, RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { NOT_ARRIVED, type Replica } from '../replicas/replica-state.ts';
 import type { Advice } from '../advice.ts';
 
+const FINISH = 'Finish or repeat the membership change';
+
 /** A configuration that some of its members have not received. */
 export interface MissedMembership {
   readonly membership: Membership;
@@ -71,8 +73,10 @@ export function planPendingMembership(
   members: Members,
   replicas: readonly Replica[],
   message: string,
+  advice?: Advice,
 ): Plan {
   if (unchangedForMs(input, members) >= input.policy.unknownTimeoutMs) {
+    if (advice !== undefined) return blocked('GenerationConflict', message, undefined, advice);
     const missed = missedMembership(input.observation, members, replicas);
     if (missed === undefined) return unfinished(input, members, message);
     return blocked(
@@ -117,16 +121,18 @@ export function planUnfinishedChange(input: PlanInput, members: Members): Plan |
 /** Says which safekeepers the change is about, since when, and how to end it. */
 function unfinished(input: PlanInput, members: Members, message: string): Plan {
   const [current = [], added] = members.sets;
-  const text = 'Finish or repeat the membership change';
-  if (added === undefined) return blocked('GenerationConflict', message, undefined, { text });
+  if (added === undefined) return blocked('GenerationConflict', message, undefined, { text: FINISH });
   const since = formatTimestamp(input.wallTimeMs - unchangedForMs(input, members));
-  const advice: Advice = {
-    text: `${text}. Send this to the storage controller until it returns 200`,
-    action: { kind: 'Request', method: 'POST', rest: `/safekeeper_migrate {"new_sk_set": [${added.join(', ')}]}` },
-    note: 'Or abort the change with …/safekeeper_migrate_abort.',
-  };
+  const advice = { ...finishChange(added), note: 'Or abort the change with …/safekeeper_migrate_abort.' };
   const what = `The change is from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer.`;
   return blocked('GenerationConflict', `${message} ${what}`, undefined, advice);
+}
+
+export function finishChange(target: readonly SafekeeperId[]): Advice {
+  return {
+    text: `${FINISH}. Send this to the storage controller until it returns 200`,
+    action: { kind: 'Request', method: 'POST', rest: `/safekeeper_migrate {"new_sk_set": [${target.join(', ')}]}` },
+  };
 }
 
 /** Says of new members without the timeline that it has not arrived, because they never lost it. */

@@ -1,11 +1,12 @@
+import type { Advice } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 import type { Members } from './members.ts';
-import { planPendingMembership } from './membership-change.ts';
+import { finishChange, planPendingMembership } from './membership-change.ts';
 import { type Generation, INVALID_GENERATION } from '../membership.ts';
 import type { OwnershipEvidence, Placement } from '../observation.ts';
 import { blocked, type Plan, type PlanInput, wait } from '../recovery/plan.ts';
 import { RECHECK_MS } from '../recovery/recovery-rules.ts';
-import type { Replica } from '../replicas/replica-state.ts';
+import { isWitness, type Replica } from '../replicas/replica-state.ts';
 
 // "No resurrection" in docs/internals/safety.md: a storage controller, where there is one, decides whether a replica is
 // missing.
@@ -84,7 +85,7 @@ function objectionByPlacement(
   // Generation 1 is also what an imported timeline gets, whose safekeepers have no configuration.
   if (placement.generation > Math.max(seen, 1)) {
     const message = `The storage controller has changed the timeline's safekeepers to ${describePlacement(placement)}, and no safekeeper knows of it yet (generation ${placement.generation} instead of ${seen}).`;
-    return planPendingMembership(input, members, replicas, message);
+    return planPendingMembership(input, members, replicas, message, adviseCatchingUp(replicas, placement));
   }
   if (safekeepersOf(placement).includes(lost.id)) return undefined;
   const remedy =
@@ -95,6 +96,18 @@ function objectionByPlacement(
     'GenerationConflict',
     `The storage controller assigns this timeline to safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}. ${remedy}.`,
   );
+}
+
+/** The storage controller does not repeat a change that it has finished, also when all disks that knew of it have gone back. */
+function adviseCatchingUp(replicas: readonly Replica[], { generation, members, newMembers }: Placement): Advice {
+  const holder = replicas.find((replica) => isWitness(replica) && members.includes(replica.id));
+  if (newMembers !== undefined || holder === undefined) return finishChange(newMembers ?? members);
+  return {
+    ...finishChange(members),
+    note:
+      'If that changes nothing while all of these run, their disks have gone back in time, and later commits may be lost. ' +
+      `To go on without those, give safekeeper ${holder.id} generation ${generation} with the members ${joined(members)} by PUT …/membership.`,
+  };
 }
 
 function describePlacement({ members, newMembers }: Placement): string {

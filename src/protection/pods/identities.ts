@@ -15,13 +15,17 @@ export function learnIdentities(
   nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'> = () => ({}),
 ): Identity[] {
   const running = new Set<Identity>();
+  const strangers = pods.filter((pod) => identify(pod, before) === undefined);
   const current = safekeepers.map(({ id, podUid, reachable, timelines, lost = 0 }): Identity => {
     const known = before.find((identity) => identity.id === id);
     const hasTimelines = timelines === undefined ? known?.hadTimelines : timelines + lost > 0;
     const identity = { ...known, id, hadTimelines: known?.hadTimelines === true || hasTimelines };
     const pod = pods.find(({ metadata }) => metadata.uid === podUid);
     if (pod === undefined || !reachable || isTerminating(pod))
-      return { ...withStated(identity, pod), badReplicas: withRequested(identity.badReplicas ?? [], pod) };
+      return {
+        ...withStated(identity, pod ?? strangers.find((each) => statedId(each) === id)),
+        badReplicas: withRequested(identity.badReplicas ?? [], pod),
+      };
     const { badReplicas = [], acceptedLosses = [] } = nextRepairOf(id);
     const learned = {
       ...identity,

@@ -141,9 +141,11 @@ function restoreSteps({ cluster }: ClusterFacts, context: ViewContext): Note[] {
 /** A pod that is gone cannot be described, so the command lists all. */
 function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], context: ViewContext): Note[] {
   const { findings = [], identities = [] } = cluster.status?.protection ?? {};
-  if (identities.length > 0 && findings.some(({ reason }) => reason === 'NoPods')) {
+  if (findings.some(({ reason }) => reason === 'NoPods')) {
     const text =
-      'All pods are gone. Unless their workload was removed or has other labels now, correct what refuses new ones.';
+      identities.length > 0
+        ? 'All pods are gone. Unless their workload was removed or has other labels now, correct what refuses new ones.'
+        : 'No pod was found. If spec.discovery.pods.selector is right, correct what refuses the pods.';
     return [{ text, command: commandFor(cluster, { kind: 'ListRefusals' }, context) }];
   }
   const pods = podsOf(cluster, ids);
@@ -278,7 +280,10 @@ function newListSteps({ cluster, groups }: ClusterFacts): Note[] {
   if (count === 0) return [];
   const group = groups.findLast(({ example }) => needsNewList(example));
   return [
-    { text: `Give ${countOf(count, 'compute')} the new neon.safekeepers.`, ...(group === undefined ? {} : { group }) },
+    {
+      text: `Give ${countOf(count, 'compute')} the new neon.safekeepers. Each needs it once its timeline is copied, and counts until it has connected.`,
+      ...(group === undefined ? {} : { group }),
+    },
   ];
 }
 

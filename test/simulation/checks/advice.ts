@@ -1,3 +1,4 @@
+import type { Step } from '../history.ts';
 import { prefixOf } from '../neon/log.ts';
 import { marksOf, type Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -8,6 +9,27 @@ import { describeReplicas, hasAllData, isHealthy, rescueOf } from './truth.ts';
 
 /** Each further fault that strikes before the incident is over may take one more. */
 const PIECES_MAX = 5;
+/** Steps that are no faults. */
+const ORDINARY: ReadonlySet<Step[0]> = new Set<Step[0]>([
+  'approve',
+  'backUp',
+  'branch',
+  'bringBack',
+  'burst',
+  'calm',
+  'compute',
+  'create',
+  'declareMembers',
+  'delete',
+  'expireTombstones',
+  'finishReplacement',
+  'forceDonor',
+  'nodeReturns',
+  'pageserverUploads',
+  'reconcileNow',
+  'rescue',
+  'restartOperator',
+]);
 /** What `check` advises against the next incident. */
 const PRECAUTION = /restartPods|replaceVolumesAfter/;
 /** From the end of a pod to the first container of its successor. */
@@ -29,7 +51,6 @@ export class AdviceChecks {
   constructor(world: World, findings: Findings) {
     this.world = world;
     this.findings = findings;
-    world.neon.on('fault', () => this.incident.faults++);
     world.kubernetes.observers.add(({ plural }) => {
       if (plural === 'safekeepertimelines' && this.isLossNamed)
         for (const each of world.neon.liveTimelines) this.acceptLoss(each);
@@ -39,6 +60,11 @@ export class AdviceChecks {
   /** Call it before anything but advice changes the world. */
   noteChange(): void {
     this.last = undefined;
+  }
+
+  /** A step is one fault at most, however much it takes along. */
+  noteStep(kind: Step[0]): void {
+    if (!ORDINARY.has(kind)) this.incident.faults++;
   }
 
   /** What a command has printed before its prompt. */
@@ -118,7 +144,7 @@ export class AdviceChecks {
 function countPieces(names: readonly string[]): number {
   const counts = new Map<string, number>();
   for (const name of names) {
-    const work = name.replaceAll(/main-\S+|\bt\d+\b|exec .*sealed/g, '');
+    const work = name.replaceAll(/main-\S+|\bt\d+\b|exec .*sealed.*|(?<=declares the members).*/g, '');
     counts.set(work, Math.max(counts.get(work) ?? 0, names.filter((each) => each === name).length));
   }
   return [...counts.values()].reduce((sum, count) => sum + count, 0);

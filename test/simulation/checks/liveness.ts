@@ -85,7 +85,6 @@ export function* unfinishedRescues(world: World, knowledge: Knowledge): Generato
       assuming: { 'Members were seen': neon.liveTimelines.every((each) => knowledge.knowsMembers(each)) },
     });
     const isBeyondHelp =
-      (entry?.refusal === 'SafekeeperTooOld' && setup.oldSafekeepers) ||
       (entry?.refusal === 'ConfigurationUnknown' && (!setup.storageController || timeline.membership.newMembers)) ||
       timeline.members.some((id) => world.retired.has(id));
     if (isBeyondHelp) continue;

@@ -64,7 +64,7 @@ export class Neon extends EventEmitter<Events> {
   /** More addresses of safekeepers, by origin. */
   readonly aliases = new Map<string, Safekeeper>();
   pageserver: Pageserver | undefined;
-  readonly options: NeonOptions;
+  options: NeonOptions;
   readonly time: Time;
   readonly random: Random;
 

@@ -1,8 +1,8 @@
 import { annotations } from '../../../src/api/names.ts';
 import { rescueOf } from '../checks/truth.ts';
-import type { Safekeeper } from '../neon/safekeeper.ts';
+import { adopt, type Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
-import { updateComputeLists } from '../steps/members.ts';
+import { needingNewList, updateComputeLists } from '../steps/members.ts';
 import { bringBack } from '../steps/outages.ts';
 import type { World } from '../world.ts';
 import { PAGESERVER_URL } from '../neon/pageserver.ts';
@@ -32,6 +32,14 @@ const forEach = (
 });
 const addNode = ({ nodes, time }: World) => nodes!.add(`added-${Math.floor(time.nowMs)}`);
 const hasTimeline: NonNullable<Chore['applies']> = (_world, { timeline }) => timeline !== undefined;
+
+async function restartAll(world: World): Promise<void> {
+  for (const safekeeper of world.inService) {
+    world.restart(safekeeper);
+    await world.within(300, () => safekeeper.isReachable);
+    await world.pass(10);
+  }
+}
 
 export const CHORES: Readonly<Record<string, Chore>> = {
   'stops the replaced safekeeper': {
@@ -91,7 +99,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       updateComputeLists(world);
     },
   },
-  'gives the computes their new list': { words: /the new neon.safekeepers/, perform: updateComputeLists },
+  'gives the computes their new list': {
+    words: /the new neon.safekeepers/,
+    applies: (world) => needingNewList(world).length > 0,
+    perform: updateComputeLists,
+  },
   'lets the safekeeper start': {
     words: /The log of restore says what safekeepers? .* for\./,
     // Outside of pods there is no command for that log, which names the order.
@@ -110,13 +122,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   },
   'creates the pods again': {
     words: /Create them again, one at a time/,
-    async perform(world) {
-      for (const safekeeper of world.inService) {
-        world.restart(safekeeper);
-        await world.within(300, () => safekeeper.isReachable);
-        await world.pass(10);
-      }
-    },
+    perform: restartAll,
   },
   'raises the quota': {
     words: /[Rr]aise the quota|^pods \S+ is forbidden: exceeded quota/,
@@ -156,6 +162,27 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: ({ pageserver }) => pageserver !== undefined,
     perform: ({ resources }) => resources.edit({ pageservers: { urls: [PAGESERVER_URL] } }),
   },
+  'repeats the migration': {
+    words: /POST \S+\/safekeeper_migrate \{.*?\}/,
+    applies: ({ setup }, { timeline }) => setup.storageController && timeline !== undefined,
+    perform: ({ storageController }, { timeline, lead }) =>
+      void storageController.move(timeline!, JSON.parse(lead.slice(lead.lastIndexOf('{'))).new_sk_set),
+  },
+  'sends the configuration': {
+    words: /give safekeeper \d+ generation \d+ with the members [\d, ]+ by PUT/,
+    applies: hasTimeline,
+    perform(_world, { safekeepers, timeline, lead }) {
+      const [generation, ...members] = lead.slice(lead.lastIndexOf('generation')).match(/\d+/g)!.map(Number);
+      adopt(safekeepers[0]!.replica(timeline!)!, { generation: generation!, members });
+    },
+  },
+  'upgrades Neon': {
+    words: /Upgrade them/,
+    async perform(world) {
+      world.neon.options = { ...world.neon.options, oldSafekeepers: false };
+      await restartAll(world);
+    },
+  },
   'name a pageserver': {
     words: /spec.pageservers does not say where the pageserver is/,
     applies: ({ pageserver }) => !pageserver,
@@ -164,7 +191,6 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     words: /NoPersistentVolume: /,
     applies: ({ resources, setup }) => setup.volume === 'None' && !resources.saysSafe,
   },
-  'upgrade Neon': { words: /Upgrade them/, applies: ({ setup }) => setup.oldSafekeepers },
   'mend the storage controller': {
     words: /The storage controller has to name the members|Finish or repeat/,
     applies: ({ setup, neon }) =>

@@ -56,7 +56,7 @@ const VERBS: Readonly<Record<string, (call: Call) => unknown>> = {
     if (!(flags.container === 'restore' ? safekeeper.initContainer : safekeeper.process))
       fail(`container ${flags.container} does not run`);
     if (line === 'touch /data/safekeeper-operator.start-now') return world.orderStart(safekeeper);
-    if (!/^sh -c cd \/data && for seal in .*\.sealed; do rm /.test(line)) fail(`${line}: not found`);
+    if (!/^sh -c cd \/data && for seal in .*\.sealed; do .* rm /.test(line)) fail(`${line}: not found`);
     for (const timeline of safekeeper.seals)
       if (line.includes(timeline.id) || line.includes('*/*/')) safekeeper.seals.delete(timeline);
   },
@@ -81,7 +81,13 @@ export async function runCommand(
   line: string,
   onConfirm?: (text: string) => void,
 ): Promise<Result> {
-  const [, verb = '', ...args] = shellWordsOf(line).map((word) => word.replaceAll("'", ''));
+  const all = shellWordsOf(line);
+  const end = all.indexOf('&&');
+  if (end > 0) {
+    const first = await runCommand(world, terminal, all.slice(0, end).join(' '), onConfirm);
+    return first.code === 0 ? await runCommand(world, terminal, all.slice(end + 1).join(' '), onConfirm) : first;
+  }
+  const [, verb = '', ...args] = all.map((word) => word.replaceAll("'", ''));
   if (args.includes('reason=FailedCreate'))
     return { code: 0, text: world.protection?.obstacles.exceedsQuota ? OVER_QUOTA : '' };
   // These add no advice to that of the status.

@@ -53,7 +53,7 @@ export class Person {
     this.followed.clear();
     for (let actedAtS = this.nowS; !isOver(); await this.world.pass(LOOK_S)) {
       const { status, pieces } = await this.look();
-      if (status.text.includes('\n  Safe: ') && pieces.every(({ name }) => this.followed.has(name))) return true;
+      if (status.text.includes('\n  Safe: ') && pieces.length === 0) return true;
       shownSinceS = new Map(pieces.map(({ name }) => [name, shownSinceS.get(name) ?? this.nowS]));
       const piece = pieces.find((each) => this.isDue(each, shownSinceS.get(each.name)!));
       if (piece?.chore && !piece.chore.perform) {

@@ -5,13 +5,17 @@ import type { Actions } from './action.ts';
 const SAFEKEEPERS_MAX = 7;
 
 /** Gives the computes of timelines without generations their new list, once every member has a replica. */
-export function updateComputeLists({ neon, setup }: World): string | undefined {
-  if (setup.generations !== 'None') return;
-  const due = neon.liveTimelines
+export function updateComputeLists(world: World): string | undefined {
+  const due = needingNewList(world);
+  for (const timeline of due) world.neon.setComputeList(timeline, timeline.members);
+  return due.length > 0 ? 'computes get their new lists' : undefined;
+}
+
+export function needingNewList({ neon, setup }: World): Timeline[] {
+  if (setup.generations !== 'None') return [];
+  return neon.liveTimelines
     .filter(({ members, computeList }) => members.join() !== computeList.join())
     .filter((timeline) => timeline.members.every((id) => neon.safekeeper(id).replica(timeline)));
-  for (const timeline of due) neon.setComputeList(timeline, timeline.members);
-  return due.length > 0 ? 'computes get their new lists' : undefined;
 }
 
 export const MEMBER_ACTIONS = {

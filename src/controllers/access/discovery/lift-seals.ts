@@ -7,6 +7,6 @@ import type { SafekeeperPod } from './pods.ts';
 export function liftSeals({ name, sealsAt }: SafekeeperPod, patterns: readonly string[]): Action | undefined {
   if (sealsAt === undefined) return undefined;
   const files = patterns.map((each) => `*/${each}/${SEAL_FILE_NAME}`).join(' ');
-  const script = `cd ${shellWord(sealsAt.dataDirectory)} && for seal in ${files}; do rm $seal && rmdir \${seal%/*}; done`;
+  const script = `cd ${shellWord(sealsAt.dataDirectory)} && for seal in ${files}; do [ -e $seal ] || continue; rm $seal && rmdir \${seal%/*} || exit; done`;
   return { kind: 'Exec', pod: name, container: sealsAt.container, words: ['sh', '-c', script] };
 }

@@ -8,6 +8,7 @@ import { parseRestoreReport, parseRoster, type RestoreReport } from '../../../ap
 import { findRestore, flagValue, readLayout } from '../../../protection/pods/layout.ts';
 import { type PodStorageReader, storageReaderOf } from '../../../protection/pods/storage-access.ts';
 import { statedId } from '../../../protection/pods/pod.ts';
+import { type Lifted, liftedIn } from './lifted-seals.ts';
 
 /** A pod of a safekeeper, ready or not. */
 export interface SafekeeperPod {
@@ -32,6 +33,7 @@ export interface SafekeeperPod {
   readonly sealed?: RestoreReport['sealed'];
   /** Where its seals can be lifted, if it has any. */
   readonly sealsAt?: { readonly container: string; readonly dataDirectory: string } | undefined;
+  readonly lifted?: Lifted;
   /** Set if its `restore` container reads remote storage for a rescue, or that of its successor would. */
   readonly storageReader?: PodStorageReader | undefined;
 }
@@ -98,7 +100,7 @@ function restoreTrouble({ status }: Pod): string | undefined {
   return undefined;
 }
 
-function sealsOf(pod: Pod): Pick<SafekeeperPod, 'sealed' | 'sealsAt'> {
+function sealsOf(pod: Pod): Pick<SafekeeperPod, 'sealed' | 'sealsAt' | 'lifted'> {
   const reports = pod.status?.initContainerStatuses?.map(({ state }) =>
     parseRestoreReport(state?.terminated?.message ?? ''),
   );
@@ -106,7 +108,8 @@ function sealsOf(pod: Pod): Pick<SafekeeperPod, 'sealed' | 'sealsAt'> {
   const restore = sealed === undefined || pod.spec === undefined ? undefined : findRestore(pod);
   const layout = restore === undefined ? undefined : readLayout(pod, flagValue(restore, '--data-dir'));
   if (layout?.ok !== true) return { sealed };
-  return { sealed, sealsAt: { container: layout.value.container.name, dataDirectory: layout.value.dataDirectory } };
+  const { container, dataDirectory } = layout.value;
+  return { sealed, sealsAt: { container: container.name, dataDirectory }, lifted: liftedIn(pod, sealed?.timelines) };
 }
 
 /** RFC 3339 times in UTC sort as text. */

@@ -14,7 +14,7 @@ import { setRecovery } from '../advise.ts';
 import { liftSeals } from '../../access/discovery/lift-seals.ts';
 import { hasWal, relate } from '../../../domain/replicas/history.ts';
 import { statusOf } from '../../../domain/replicas/replica-state.ts';
-import { byPerson } from '../repair-outcome.ts';
+import { beforeStop, byPerson } from '../repair-outcome.ts';
 
 /** What a person has to do. */
 export type Obstacle = Pick<RescueEntry, 'refusal'> & Pick<Advice, 'action'> & { readonly problem: string };
@@ -92,15 +92,23 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
         "The pageserver has lost the record before its position in a crash, so Postgres cannot start there. The rescue writes a new one, once no compute is connected and the operator reaches the safekeepers' Postgres port.",
       );
     case 'SafekeeperTooOld':
-      return refuse(
-        'Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. Upgrade them, or give their pods restore, which replaces the replicas.',
-        { kind: 'Check' },
-      );
+      return { refusal, ...describeTooOld(observed, input) };
     case 'PodNotRestartable':
       return refuse(...describeStranding(observed, input));
     case 'BranchPointLost':
       return { refusal, problem: BRANCH_POINT_LOST };
   }
+}
+
+function describeTooOld(observed: Observed, { members }: RescueInput): Obstacle {
+  const { text, action }: Advice = beforeStop(observed, members.all) ?? {
+    text: 'Upgrade them, or give their pods restore, which replaces the replicas',
+    action: { kind: 'Check' },
+  };
+  return {
+    problem: `Safekeepers before release-9129 of Neon never create a timeline again that was taken from them while they run. ${text}.`,
+    action,
+  };
 }
 
 function describeStranding({ cluster }: Observed, { unrestartable: [id] = [] }: RescueInput): [string, Action] {
@@ -125,13 +133,19 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
       problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on within a minute.`,
       action: lifting,
     };
+  const first = beforeStop(observed, [id]);
+  if (first !== undefined)
+    return {
+      problem: `Safekeeper ${id} has a directory of this timeline, which takes a restart to move away. ${first.text}.`,
+      action: first.action,
+    };
   return {
     problem:
       describeComputeInTheWay(observed, id) +
       `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
       'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
       `${cluster.spec.source.kind === 'pods' && cluster.spec.protection?.injectRestore !== true ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
-    action: { kind: 'Quarantine', timeline },
+    action: { kind: 'Quarantine' },
   };
 }
 

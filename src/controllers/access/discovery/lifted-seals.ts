@@ -1,0 +1,22 @@
+import { podMarks } from '../../../api/protection.ts';
+import { restoreState } from '../../../protection/pods/layout.ts';
+import type { Pod } from '../../../protection/pods/pod.ts';
+
+// No safekeeper shows that a seal is gone, so the command that lifts one also annotates the pod.
+
+export interface Lifted {
+  /** The end of the `restore` that has reported the seals. A later one in the same pod may have sealed again. */
+  readonly reportedAt: string;
+  readonly timelineIds: readonly string[];
+}
+
+export function liftedIn(pod: Pod, sealed: readonly string[] = []): Lifted {
+  const reportedAt = restoreState(pod)?.terminated?.finishedAt ?? '';
+  const [at, ...indexes] = pod.metadata.annotations?.[podMarks.lifted]?.split(',') ?? [];
+  return { reportedAt, timelineIds: sealed.filter((_, index) => at === reportedAt && indexes.includes(`${index}`)) };
+}
+
+/** The annotation's value: the time of the report, and indexes into its seals. */
+export function formatLifted({ reportedAt, timelineIds }: Lifted, sealed: readonly string[]): string {
+  return [reportedAt, ...sealed.flatMap((id, index) => (timelineIds.includes(id) ? index : []))].join();
+}

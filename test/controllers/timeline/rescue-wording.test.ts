@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { RepairOutlooks } from '../../../src/controllers/state/repair-outlooks.ts';
+import { describeMoveAway, describeRefusal, describeReopen } from '../../../src/controllers/timeline/rescue/wording.ts';
+import type { Observed } from '../../../src/controllers/timeline/steps.ts';
+import type { SafekeeperId } from '../../../src/domain/ids.ts';
+import type { RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
+import type { Blocker } from '../../../src/protection/disruptions/blocker.ts';
+
+const ID = 2n as SafekeeperId;
+const NO_RESTORE: Blocker = { reason: 'NoRestore', message: 'its successor would have no restore', isPassing: false };
+const CORDONED: Blocker = {
+  reason: 'Stranded',
+  message: 'node-2 is cordoned',
+  advice: { text: 'Uncordon the node', action: { kind: 'Uncordon', nodes: ['node-2'] } },
+  isPassing: false,
+};
+
+function observedWith(...refusals: Blocker[]): Observed {
+  const repairOutlooks = new RepairOutlooks();
+  repairOutlooks.update(new Map([[2, { pod: 'sk-2', obstacles: [], refusals, backoff: undefined }]]));
+  const cluster = { spec: { source: { kind: 'pods' } }, repairOutlooks, sealOf: () => undefined };
+  return { cluster, observation: new Map(), record: { positions: {} } } as unknown as Observed;
+}
+
+const reopen = (observed: Observed) => describeReopen(observed, {} as RescueInput, ID);
+const moveAway = (observed: Observed) => describeMoveAway(observed, ID);
+const upgrade = (observed: Observed) =>
+  describeRefusal(observed, { members: { all: [1n, ID, 3n] } } as unknown as RescueInput, 'SafekeeperTooOld');
+
+test.each([
+  ['Restart its pod', reopen, 'DeletePod'],
+  ['Stop the safekeeper', moveAway, 'Quarantine'],
+  ['Upgrade them', upgrade, 'Check'],
+])('a rescue advises "%s" only if the safekeeper would return', (words, describe, kind) => {
+  const allowed = describe(observedWith(NO_RESTORE));
+  expect([allowed.problem, allowed.action?.kind]).toEqual([expect.stringContaining(words), kind]);
+
+  const { problem, action } = describe(observedWith(NO_RESTORE, CORDONED));
+  expect(problem).toMatch(/ Pod sk-2 must not be restarted, because node-2 is cordoned\. Uncordon the node\.$/);
+  expect(problem).not.toContain(words);
+  expect(action).toEqual({ kind: 'Uncordon', nodes: ['node-2'] });
+});
+
+test('a pod with restore is restarted by repair', () => {
+  expect(reopen(observedWith()).action).toEqual({ kind: 'Repair', safekeeper: 2 });
+});
