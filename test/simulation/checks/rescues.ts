@@ -73,7 +73,8 @@ export class RescueChecks {
         yield { kind: 'a sound timeline is retired', detail: resources.describe(timeline) };
       timeline.isGivenUp = isRetired;
       const isClaimed = resources.saysSafe && !isRetired && !pageserver.isDown && !pageserver.takesNoWal;
-      const isSeen = (each: Timeline) => knowledge.of(each).exists || neon.holdersOf(each).length > 0;
+      const isSeen = (each: Timeline) =>
+        knowledge.of(each).exists || world.inService.some(({ disk }) => disk.has(each));
       // Only the pageserver shows an ancestor that no safekeeper has.
       const noticeS = pageserver.lineOf(timeline).every(isSeen) ? ROUND_S : SWEEP_S;
       if (knowledge.watched(`${name} is safe without its past`, isClaimed && isDead) > noticeS)
@@ -161,7 +162,7 @@ export class RescueChecks {
     const fitting = timeline.members
       .flatMap((id) => this.world.neon.safekeeper(id).replica(timeline) ?? [])
       .filter((each) => !this.pageserver.contradicts(timeline, each) && each.log.end >= memory)
-      .filter(({ start = 0 }) => start <= uploaded || timeline.hasEverForked);
+      .filter(({ start = 0 }) => start <= (timeline.hasEverForked ? memory : uploaded));
     return isMajority(timeline.members, (id) => fitting.includes(this.world.neon.safekeeper(id).replica(timeline)!));
   }
 
