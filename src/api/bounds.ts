@@ -14,7 +14,7 @@ export const bounds = {
   /** Past recoveries in a timeline's status. */
   historyCountMax: 10,
   /** Conditions in a status. */
-  conditionCountMax: 16,
+  conditionCountMax: 24,
   /** Labels or expressions of a selector. */
   labelCountMax: 16,
   /** Timelines that a cluster's status names when they hold back maintenance. */

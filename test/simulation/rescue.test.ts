@@ -140,9 +140,12 @@ test('a pageserver that takes no WAL is reported until it does, but not one that
     pageserver.takesNoWal = true;
     expect(await world.within(240, isReported)).toBe(false);
     expect(await world.within(480, isReported)).toBe(true);
+    expect([world.resources.saysSafe, world.resources.condition('Stalled')]).toEqual([false, 'True']);
+    await world.pass(300);
+    expect(it.entryOf(it.timelines[0]!)).toBeUndefined();
     pageserver.takesNoWal = false;
     await it.stopComputes();
-    expect(await world.within(330, () => !isReported())).toBe(true);
+    expect(await world.within(60, () => !isReported() && world.resources.saysSafe)).toBe(true);
     expect(await world.within(630, isReported)).toBe(false);
   });
 });

@@ -123,3 +123,31 @@ test('a new compute that gets the term of the lost one does not pass for it', ()
     expect(it.world.resources.saysSafe).toBe(false);
     await it.decideUntilSafe();
   }));
+
+test.each(['stopped', 'writing'])('a rollback that only the pageserver shows is found, with a %s compute', (compute) =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    world.operator.kill();
+    await world.pass(5);
+    world.backUp();
+    await world.pass(10);
+    await it.stopComputes();
+    for (const each of world.inService) world.deletePod(each);
+    for (const each of world.inService) world.rollBack(each);
+    const kept = pageserver.of(timeline).memory;
+    await it.restartComputes(60);
+    if (compute === 'stopped') await it.stopComputes();
+    expect([pageserver.of(timeline).memory, timeline.acknowledged.end > kept]).toEqual([kept, true]);
+
+    world.operator.start();
+    await world.pass(10);
+    expect(world.resources.describe(timeline)).toContain('Two histories');
+    await it.untilPlanned();
+    expect(it.entryOf(timeline)!.walLostBytes).toBeGreaterThan(0);
+    await it.decideUntilSafe();
+    await it.restartComputes(70);
+    expect([world.resources.saysSafe, pageserver.of(timeline).memory > kept], it.describe()).toEqual([true, true]);
+    expect(pageserver.corrupted.size).toBe(0);
+  }),
+);

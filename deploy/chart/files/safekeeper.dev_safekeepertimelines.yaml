@@ -411,7 +411,7 @@ spec:
                       - reason
                       - message
                     type: object
-                  maxItems: 16
+                  maxItems: 24
                   type: array
                   x-kubernetes-list-map-keys:
                     - type

@@ -1,6 +1,7 @@
 import type { OperatorLease } from '../../api/cluster-status.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { type Reason, REASONS } from '../../domain/conditions/reasons.ts';
+import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
@@ -74,7 +75,7 @@ export function noticesOf(
   { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,
 ): Notice[] {
   const { creations, ownership, pageservers } = cluster;
-  const [stuck] = pageservers?.positions.stuck() ?? [];
+  const stuck = describeStuckPageserver(cluster);
   const when = (detail: string | number | undefined, reason: NoticeReason, text: string) =>
     detail === undefined ? [] : [notice(reason, cut(`${text}: ${detail}`))];
   return [
@@ -93,11 +94,7 @@ export function noticesOf(
       'PageserverSilent',
       'A pageserver gives no usable response, so replicas are not compared with its position',
     ),
-    ...when(
-      stuck,
-      'PageserverStuck',
-      `${REASONS.PageserverStuck} Read its log, and do not restart it. The first such timeline`,
-    ),
+    ...(stuck === undefined ? [] : [notice('PageserverStuck', stuck)]),
     ...when(
       aheadOfClock,
       'TermAheadOfClock',
@@ -115,6 +112,13 @@ export function noticesOf(
       `${REASONS.RecordsIncomplete} After a restart, volumes that went back in time may pass for healthy. The last write of its ConfigMaps has failed`,
     ),
   ];
+}
+
+export function describeStuckPageserver({ pageservers }: ClusterRuntime): string | undefined {
+  const [first] = pageservers?.positions.stuck() ?? [];
+  return first === undefined
+    ? undefined
+    : `${REASONS.PageserverStuck} Read its log, and do not restart it. The first such timeline: ${formatTenantTimelineId(first)}`;
 }
 
 function notice(reason: NoticeReason, message: string): Notice {

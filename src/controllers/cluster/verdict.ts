@@ -12,6 +12,7 @@ import { describeCredentialRemedy, describeIdRemedy } from '../access/connection
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
 import { type Action, commandOf, describeAdvice, MAKE_OBJECTS } from '../../domain/advice.ts';
 import { findForgottenSeals } from './forgotten-seals.ts';
+import { describeStuckPageserver } from './notices.ts';
 
 /** What the status of a scanned cluster says first. */
 export function judgeCluster(cluster: ClusterRuntime, census: Census, protection?: ProtectionStatus): Verdict {
@@ -181,6 +182,8 @@ function judgeRedundant(
       message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or that has not caught up. ${figures}.`,
     };
   }
+  const stuck = describeStuckPageserver(cluster);
+  if (stuck !== undefined) return needsYou('PageserverStuck', `${stuck}.`);
   const seals = findForgottenSeals(cluster);
   if (seals?.areAllThereIs === true)
     return needsYou(

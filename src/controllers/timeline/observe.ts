@@ -18,6 +18,7 @@ import type { Check } from '../state/schedule.ts';
 import { isReconcileRequested } from './decisions.ts';
 import { checkDisks } from './disk-checks.ts';
 import { lastReads } from './ended.ts';
+import { checkPageserverHistory } from './pageserver-history.ts';
 import { memberSources } from './plan.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
 import { readAll } from '../recoveries/replica-reads.ts';
@@ -47,7 +48,9 @@ export async function observe(
   rememberReads(context, observation);
   // During a pull the donor's disk is left to it.
   if (tracking.task === undefined) await checkDisks(context, observation, fileRound, signal);
-  return { ...context, observation, readAtMs: startedMs, ingested: known === undefined ? ingested : undefined };
+  const checked =
+    known === undefined ? await checkPageserverHistory(context, observation, ingested, signal) : undefined;
+  return { ...context, observation, readAtMs: startedMs, ingested: checked };
 }
 
 async function read(

@@ -3,10 +3,23 @@ import type { ReplicaStatus } from '../observation.ts';
 import { hasFed, type Ingested } from '../rescue/pageserver.ts';
 import { maxTerm, termAbove } from '../term.ts';
 import { type Baseline, baselineFrom } from './baseline.ts';
-import { type Fork, forkBetween, forkFrom, hasWal, type Log, relate, writerAt } from './history.ts';
+import {
+  type Fork,
+  forkBetween,
+  forkFrom,
+  hasWal,
+  historyOf,
+  type Log,
+  PAGE_HEADER_BYTES_MAX,
+  relate,
+  writerAt,
+} from './history.ts';
 
 // "Two histories" in docs/internals/safety.md. Logs that have committed different WAL at one position prove a loss. Neither a
 // higher term nor a majority says which of them the pageserver has, so the record ends where they part.
+
+/** The link to the previous record ends within so many bytes behind that record. */
+const LINK_END_BYTES_MAX = PAGE_HEADER_BYTES_MAX + 16n;
 
 /**
  * The record cut back to a conflict that these logs show, if nobody has decided it. A later history that the record exposes by
@@ -32,7 +45,37 @@ export function findConflict(
     if (isOnlyHollow && !isFollowed(log, fork, ingested)) continue;
     return cutBack({ ...(known ?? baselineFrom(log, 0)), readAtMs: wallTimeMs }, fork, [log, ...logs]);
   }
+  return conflictWithPageserver(known, logs, ingested, wallTimeMs);
+}
+
+/** After a rollback of all volumes, only the pageserver has the earlier history. */
+function conflictWithPageserver(
+  known: Baseline | undefined,
+  logs: readonly Log[],
+  ingested: Ingested | undefined,
+  readAtMs: number,
+): Baseline | undefined {
+  if (known === undefined || ingested?.isWithinRecord !== true) return undefined;
+  for (const log of logs) {
+    const fork = possibleFork(known, log, ingested.lowestLsn);
+    if (fork !== undefined) return cutBack({ ...known, readAtMs }, fork, [log, ...logs]);
+  }
   return undefined;
+}
+
+/**
+ * Where a log with the recorded history has left that of a pageserver at this position, if it has: at the last election before it.
+ * Undefined without such an election, and without commits behind the position.
+ */
+export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn: Lsn): Fork | undefined {
+  if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
+  if (minLsn(log.commitLsn, log.flushLsn) <= ingestedLsn + LINK_END_BYTES_MAX) return undefined;
+  const { terms, endLsn } = historyOf(log, Infinity);
+  const [earlier, last] = terms.filter((each) => each.lsn <= ingestedLsn).slice(-2);
+  if (earlier === undefined || last === undefined || last.lsn === ingestedLsn) return undefined;
+  if (relate(known, log).kind === 'Other') return undefined;
+  const own = { term: last.term, lsn: maxLsn(endLsn, known.endLsn) };
+  return { lsn: last.lsn, own, other: { term: earlier.term, lsn: ingestedLsn } };
 }
 
 function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Ingested | undefined): boolean {

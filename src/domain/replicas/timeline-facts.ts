@@ -203,13 +203,14 @@ export function migrateBaseline(
   return { ...stored, endLsn, term, terms: [], readAtMs: 0 };
 }
 
-/** Whether the replicas reached the pageserver's position when they were last read, so that they need not be read for it. */
+/** Whether the replicas reached the pageserver's position when they were last read, and it has their commits, so that they need not be read for it. */
 export function isExplained(
   { baseline, replicas }: Positions,
   { lowestLsn, highestLsn, branches = [] }: Ingested,
 ): boolean {
   const committedLsn = branches.map(({ lsn }) => lsn).reduce(maxLsn, highestLsn);
   const reaches = (position: KnownPosition) => 'flushLsn' in position && position.flushLsn >= committedLsn;
+  if (baseline !== undefined && baseline.endLsn > highestLsn + PAGE_HEADER_BYTES_MAX) return false;
   return (
     [...replicas.values()].every(reaches) && (baseline?.startLsn ?? INVALID_LSN) <= lowestLsn + PAGE_HEADER_BYTES_MAX
   );

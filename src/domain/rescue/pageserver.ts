@@ -17,6 +17,8 @@ export interface Ingested {
   readonly shortfall?: Shortfall | undefined;
   /** Set while a stored plan states a loss: the most that replicas and pageserver had left then. */
   readonly leftLsn?: Lsn | undefined;
+  /** Whether `lowestLsn` is in the middle of a WAL record on the replicas that have the recorded history. */
+  readonly isWithinRecord?: boolean | undefined;
 }
 
 export interface Shortfall {

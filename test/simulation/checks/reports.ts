@@ -65,7 +65,8 @@ export class Reports {
         'calm',
         neon.liveTimelines.every((each) => isHealthy(world, each)),
       ) > ROUND_S;
-    if (isCalm && this.wasRightlySafe && resources.condition('Ready') === 'False' && !hasLeftovers(world)) {
+    const isStuck = neon.pageserver?.takesNoWal === true && resources.condition('PageserverStuck') === 'True';
+    if (isCalm && !isStuck && this.wasRightlySafe && resources.condition('Ready') === 'False' && !hasLeftovers(world)) {
       yield {
         kind: 'an alarm out of nothing',
         detail: resources.describe(),

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { json, NO_ROUTE, type Reply, type Request, type Response, type Server } from '../machine/network.ts';
 import { lastTermOf } from './log.ts';
 import { allOf, type Membership, NO_MEMBERSHIP } from './membership.ts';
@@ -12,6 +13,7 @@ import {
   membershipJson,
   parseMembership,
   parsePosition,
+  positionAt,
   positionsOf,
   refusal,
   SEGMENT_BYTES,
@@ -96,7 +98,7 @@ export class SafekeeperApi {
         return this.switchMembership(replica, parseMembership(JSON.parse(body)));
       case 'digest':
         return canRead(timeline, replica, query)
-          ? json({ sha256: 'a'.repeat(64) })
+          ? json({ sha256: digestOf(this.neon, timeline, replica, query) })
           : refusal(500, 'WAL segment is not found');
       case 'control_file':
         return this.patch(replica, JSON.parse(body).updates);
@@ -235,4 +237,19 @@ function canRead({ remoteEnd }: Timeline, { damage, log, start = 0 }: Replica, q
   const segmentOf = (bytes: number) => Math.floor(bytes / SEGMENT_BYTES);
   const hasFiles = log.history.length > 1 || (log.end > start && lastTermOf(log) > 0);
   return until <= remoteEnd || (hasFiles && segmentOf(bytesAt(until) - 1) <= segmentOf(bytesAt(log.end)));
+}
+
+/** The only bytes that exist are those of `xl_prev`. At the pageserver's position, another history has the middle of a record. */
+function digestOf({ pageserver }: Neon, timeline: Timeline, replica: Replica, query: string): string {
+  const bytesOf = (name: string) => bytesAt(parsePosition(new URLSearchParams(query).get(name)!));
+  const from = bytesOf('from_lsn');
+  const position = Math.floor(positionAt(from));
+  const offset = from - bytesAt(position) - 8;
+  if (pageserver === undefined || bytesOf('until_lsn') !== from + 1 || offset < 0 || offset >= 8) return 'a'.repeat(64);
+  const link = Buffer.from('some row');
+  if (position !== pageserver.of(timeline).memory || !pageserver.contradicts(timeline, replica))
+    link.writeBigUInt64LE(BigInt(bytesAt(position - 1)));
+  return createHash('sha256')
+    .update(link.subarray(offset, offset + 1))
+    .digest('hex');
 }

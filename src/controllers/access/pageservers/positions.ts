@@ -33,6 +33,8 @@ interface Known extends PageserverPosition {
   readonly movedAtMs: number;
   /** The first reading of this position at which more WAL was offered. */
   readonly behindSinceMs: number | undefined;
+  /** Why it passes for having the replicas' history: it has just taken WAL, or their WAL was checked at this position. */
+  fit: 'Advanced' | 'Checked' | undefined;
 }
 
 interface TenantReading {
@@ -58,6 +60,8 @@ const LOOK_AGAIN_MS = 10_000;
 const TICK_MS = 1_000;
 const READS_MAX = 4;
 const READING_AGE_MIN_MS = 1_000;
+/** Longer than a reconcile waits for a member that is unreachable. */
+const RECENT_MS = 20_000;
 /** Commits can end within a record, for whose rest a pageserver waits. */
 const BEHIND_BYTES = 1024n * 1024n;
 const STUCK_MS = 4 * 60_000;
@@ -86,13 +90,13 @@ export class Positions {
     return `no pageserver of spec.pageservers has tenant ${first[0]}${more}`;
   }
 
-  /** The timelines of which a pageserver that responds takes no WAL, as `tenant/timeline`. */
-  *stuck(): Generator<string> {
+  /** The timelines of which a pageserver that responds takes no WAL. */
+  *stuck(): Generator<TenantTimelineId> {
     for (const [tenantId, { timelines, readAtMs, problem }] of this.tenants) {
       if (problem !== undefined) continue;
       for (const [timelineId, known] of timelines)
         if (known !== 'Inactive' && readAtMs - (known.behindSinceMs ?? readAtMs) >= STUCK_MS)
-          yield formatTenantTimelineId({ tenantId, timelineId });
+          yield { tenantId, timelineId };
     }
   }
 
@@ -128,6 +132,32 @@ export class Positions {
     return { answer: { kind: 'Position', ...known }, ageMs, unmovedMs: reading.readAtMs - known.movedAtMs };
   }
 
+  /**
+   * Whether the pageserver still stands at `lsn`, where the replicas' WAL was not checked yet. If only a new reading can say that,
+   * one is begun, and `onStill` is called should it find the same position.
+   */
+  standsUnchecked(timeline: TenantTimelineId, lsn: Lsn, onStill: () => void): boolean {
+    const known = this.knownAt(timeline, lsn);
+    if (known === undefined || known.fit !== undefined) return false;
+    const isRecent = () => {
+      const { readAtMs = -Infinity, problem } = this.tenants.get(timeline.tenantId) ?? {};
+      return problem === undefined && this.options.clock.monotonicMs() - readAtMs <= RECENT_MS;
+    };
+    if (isRecent()) return true;
+    this.read(timeline, () => isRecent() && this.knownAt(timeline, lsn) !== undefined && onStill());
+    return false;
+  }
+
+  noteChecked(timeline: TenantTimelineId, lsn: Lsn): void {
+    const known = this.knownAt(timeline, lsn);
+    if (known !== undefined) known.fit = 'Checked';
+  }
+
+  private knownAt({ tenantId, timelineId }: TenantTimelineId, lsn: Lsn): Known | undefined {
+    const known = this.tenants.get(tenantId)?.timelines.get(timelineId);
+    return typeof known === 'object' && known.lowestLsn === lsn ? known : undefined;
+  }
+
   /** WAL goes back only while a safekeeper is stopped, so call this when one has started. */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
@@ -161,6 +191,9 @@ export class Positions {
       await clock.sleep(Math.min(owedMs, SWEEP_RETRY_MS), closed).catch(() => undefined);
       owedMs = 0;
     }
+    // The alarm has to end soon after its cause.
+    if (this.stuck().next().done !== true)
+      this.sweepAtMs = Math.min(this.sweepAtMs, clock.monotonicMs() + SWEEP_RETRY_MS);
   }
 
   /** Reads the tenants that have turned up. */
@@ -249,10 +282,16 @@ export class Positions {
         continue;
       }
       const key = formatTenantTimelineId({ tenantId, timelineId });
-      const unmoved = ifUnmoved(before?.timelines.get(timelineId), position);
+      const last = before?.timelines.get(timelineId);
+      const unmoved = ifUnmoved(last, position);
       const isBehind = (offeredLsn?.(key) ?? INVALID_LSN) > position.highestLsn + BEHIND_BYTES;
       const { movedAtMs = readAtMs, behindSinceMs = readAtMs } = unmoved ?? {};
-      timelines.set(timelineId, { ...position, movedAtMs, behindSinceMs: isBehind ? behindSinceMs : undefined });
+      timelines.set(timelineId, {
+        ...position,
+        movedAtMs,
+        behindSinceMs: isBehind ? behindSinceMs : undefined,
+        fit: fitOf(last, position),
+      });
       if (hasChanged(position, unmoved)) onMoved(key, position);
     }
   }
@@ -260,6 +299,12 @@ export class Positions {
 
 function ifUnmoved(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn }: Ingested): Known | undefined {
   return typeof last === 'object' && last.lowestLsn === lowestLsn && last.highestLsn === highestLsn ? last : undefined;
+}
+
+function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn }: Ingested): Known['fit'] {
+  if (typeof last !== 'object') return undefined;
+  if (lowestLsn > last.lowestLsn) return 'Advanced';
+  return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;
 }
 
 /** A crash can take the pageserver back to the position of the last reading, and leave only a branch behind it. */

@@ -129,16 +129,27 @@ export async function findCutRecord(
 ): Promise<boolean> {
   if (rescue?.phase !== 'Replaying' || unmovedMs < REPLAY_STALL_MS) return false;
   const relay = answersOf(observation).find(({ status }) => isRelay(status));
-  const client = relay === undefined ? undefined : cluster.safekeepers.get(relay.id)?.client;
-  if (pageserver.kind !== 'Position' || relay === undefined || client === undefined) return false;
-  const readByte = async (from: Lsn) =>
-    byteOfDigest(await client.walDigest(timeline, { from, until: lsn(from + 1n) }, limits.probeTimeoutMs, signal));
+  if (pageserver.kind !== 'Position' || relay === undefined) return false;
+  const readByte = byteReaderOf({ cluster, timeline }, relay.id, signal);
   try {
     return await isRecordCut(readByte, pageserver.lowestLsn, relay.status.flushLsn, relay.status.walSegmentSize);
   } catch {
     signal.throwIfAborted();
     return false;
   }
+}
+
+/** Reads single bytes of a replica's WAL, with one request each. */
+export function byteReaderOf(
+  { cluster, timeline }: Pick<Observed, 'cluster' | 'timeline'>,
+  id: SafekeeperId,
+  signal: AbortSignal,
+) {
+  const client = cluster.safekeepers.get(id)?.client;
+  return async (from: Lsn) => {
+    const digest = await client?.walDigest(timeline, { from, until: lsn(from + 1n) }, limits.probeTimeoutMs, signal);
+    return digest === undefined ? undefined : byteOfDigest(digest);
+  };
 }
 
 /** See `RescueInput.membership`. The storage controller knows best, then a replica, then the baseline. */

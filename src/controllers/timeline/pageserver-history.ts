@@ -1,0 +1,46 @@
+import { Failure } from '../../base/failure.ts';
+import { answersOf, type Observation } from '../../domain/observation.ts';
+import { possibleFork } from '../../domain/replicas/conflict.ts';
+import type { Ingested } from '../../domain/rescue/pageserver.ts';
+import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
+import { byteReaderOf } from './rescue/evidence.ts';
+import type { ReconcileContext } from './steps.ts';
+
+// "The pageserver's history" in docs/internals/safety.md.
+
+/** Adds `isWithinRecord` to the position of a pageserver that stands still before the end of the replicas. */
+export async function checkPageserverHistory(
+  context: ReconcileContext,
+  observation: Observation,
+  ingested: Ingested | undefined,
+  signal: AbortSignal,
+): Promise<Ingested | undefined> {
+  const { cluster, record, timeline } = context;
+  const positions = cluster.pageservers?.positions;
+  if (positions === undefined || ingested === undefined) return ingested;
+  const { lowestLsn, shortfall } = ingested;
+  const { baseline } = record.positions;
+  // Replicas that were filled past the pageserver under the operator's eyes are hollow already.
+  if (shortfall !== undefined && (baseline?.endLsn ?? lowestLsn) <= lowestLsn) return ingested;
+  const replicas = answersOf(observation).filter(
+    ({ status }) => possibleFork(baseline, status, lowestLsn) !== undefined,
+  );
+  const onStill = () => cluster.enqueue(record, 'user');
+  if (replicas.length === 0 || !positions.standsUnchecked(timeline, lowestLsn, onStill)) return ingested;
+  let isProven = false;
+  for (const { id, status } of replicas) {
+    const readByte = byteReaderOf(context, id, signal);
+    const isWithin = await isWithinRecord(readByte, lowestLsn, status.walSegmentSize).catch(ignoreFailure);
+    signal.throwIfAborted();
+    if (isWithin === false) {
+      positions.noteChecked(timeline, lowestLsn);
+      return ingested;
+    }
+    isProven ||= isWithin === true;
+  }
+  return { ...ingested, isWithinRecord: isProven };
+}
+
+function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof Failure)) throw error;
+}

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { type Lsn, lsn } from '../../../src/domain/lsn.ts';
+import { isWithinRecord } from '../../../src/safekeeper/wal/record-boundary.ts';
+import { generateWal } from '../../support/safekeeper/wal-generator.ts';
+
+const SEGMENT = 1 << 20;
+
+test.each([SEGMENT + 8_192, 2 * SEGMENT])(
+  'no record that begins near the page header at %i is missed',
+  async (page) => {
+    const wal = Buffer.alloc(3 * SEGMENT);
+    const readByte = async (at: Lsn) => wal[Number(at)];
+    const records = Array.from({ length: 3 }, () => ({ kind: 'Data', sizeBytes: 100 }) as const);
+    for (let before = 0; before < 256; before += 8) {
+      const startLsn = lsn(BigInt(page - before));
+      const starts = [startLsn];
+      const onRecord = ({ endLsn }: { endLsn: Lsn }) => void starts.push(endLsn);
+      for (const piece of generateWal({ startLsn, segmentSize: SEGMENT, pgVersion: 170_000, records, onRecord }))
+        wal.set(piece.bytes, Number(piece.lsn));
+      for (const start of starts.slice(0, -1)) expect(await isWithinRecord(readByte, start, SEGMENT)).toBe(false);
+    }
+  },
+);
+
+const POSITION = lsn(0x1_0000_0100n);
+
+test.each([
+  ['a hole', 0n, false],
+  ['the address of a large record', POSITION - 2n ** 30n, false],
+  ['a small number', 16_384n, true],
+  ['an address that is not aligned', POSITION - 41n, true],
+  ['a later address', POSITION + 8n, true],
+  ['an address too far back', POSITION - 3n * 2n ** 30n, true],
+])('%s in the place of the link', async (_what, link, expected) => {
+  const readByte = async (at: Lsn) => Number((link >> (8n * (at - POSITION - 8n))) & 255n);
+  expect(await isWithinRecord(readByte, POSITION, SEGMENT)).toBe(expected);
+});
+
+test('WAL that cannot be read proves nothing', async () => {
+  expect(await isWithinRecord(async () => undefined, POSITION, SEGMENT)).toBeUndefined();
+});
