@@ -5,7 +5,7 @@ import type { Timeline } from '../neon/timeline.ts';
 import type { Piece } from '../person/reading.ts';
 import type { World } from '../world.ts';
 import type { Findings } from './findings.ts';
-import { describeReplicas, hasAllData, isHealthy, rescueOf } from './truth.ts';
+import { describeReplicas, hasAllData, isHealthy, isUnderWay, rescueOf } from './truth.ts';
 
 /** Each further fault that strikes before the incident is over may take one more. */
 const PIECES_MAX = 5;
@@ -79,7 +79,9 @@ export class AdviceChecks {
     if (world.resources.saysSafe && this.isLossNamed) Object.assign(this, { last: undefined, isLossNamed: false });
     const { last } = this;
     if (last === undefined || this.isLossNamed) return;
-    const lost = last.kept.find((each) => !this.isOnSomeDisk(each)) ?? last.whole.find((each) => each.hasLostCommits);
+    const lost =
+      last.kept.find((each) => !this.isOnSomeDisk(each) && !this.isUploadedForRescue(each)) ??
+      last.whole.find((each) => each.hasLostCommits);
     if (lost) this.add('advice loses commits that it has not named', `${last.name}: ${describeReplicas(world, lost)}`);
   }
 
@@ -118,6 +120,11 @@ export class AdviceChecks {
         (replica) =>
           replica && !replica.damage && !replica.isCorrupt && timeline.heldIn(replica.log) >= timeline.acknowledged.end,
       );
+  }
+
+  private isUploadedForRescue(timeline: Timeline): boolean {
+    const position = isUnderWay(rescueOf(this.world, timeline)) && this.world.pageserver?.of(timeline);
+    return !!position && Math.min(position.uploaded, timeline.heldIn(position.log)) >= timeline.acknowledged.end;
   }
 
   /** Once a person has agreed, only what the donor has counts as acknowledged. `rescues.ts` does that beside a pageserver. */
