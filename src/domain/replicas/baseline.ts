@@ -61,7 +61,8 @@ export function followPageserver(
   const next = latestOf(related.filter((log) => beginsLater(log, known) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
-  const replacedBytes = (known.replacedBytes ?? contested) + known.endLsn - next.sharedLsn;
+  const replacedBytes =
+    (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(known.startLsn, known.endLsn));
   return { ...baselineFrom(next, known.readAtMs), generation: known.generation, rescue: known.rescue, replacedBytes };
 }
 

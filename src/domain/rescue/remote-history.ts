@@ -9,6 +9,8 @@ import { SEGMENT_BYTES } from './seed.ts';
 export interface LastCommit {
   readonly lsn: Lsn;
   readonly atMs: number;
+  /** NaN when the pageserver does not say. */
+  readonly pageserverStartedMs: number;
 }
 
 /** How far a compute's clock may be ahead of the operator's. */

@@ -231,7 +231,7 @@ function identify(
 function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earlier: EarlierPlan | undefined): Lsn {
   const { replicas, baseline, pageserver } = input;
   const known = replicas.flatMap(({ status }) =>
-    status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? status.commitLsn : [],
+    status !== undefined && isBeyond(status, { lsn: INVALID_LSN, foreignTerm }, baseline) ? knownCommit(status) : [],
   );
   const ofReplicas = known.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN);
   // What was known before the history was replaced is counted in replacedBytes.
@@ -242,6 +242,11 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
   const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
   return [recordedLsn, committedLsn, lost, ...branchPoints].reduce(maxLsn, ofReplicas);
+}
+
+/** The storage broker tells an old disk what all members once had. A compute that tells it also sends that WAL. */
+function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStatus): Lsn {
+  return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
 /** The plan gives up all commits of a foreign compute. Counting each new one would void every decision. */
@@ -268,7 +273,7 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   if (remoteLsn !== undefined && remoteLsn > endLsn) return none;
   // Only seeds show whether the compute that brings a branch point back is the old one.
   const isFed =
-    endLsn < best.flushLsn || branchesBeyond(pageserver, endLsn).length > 0 || mayHideMore(input, endLsn, committedLsn);
+    endLsn < best.flushLsn || branchesBeyond(pageserver, endLsn).length > 0 || mayHideMore(input, best, committedLsn);
   return isFed ? { ...none, source: best.id, lsn: endLsn } : copy;
 }
 
@@ -313,12 +318,22 @@ function bestReplica(input: RescueInput, foreignTerm: Term | undefined) {
 }
 
 /**
- * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. If it is known to lag, nobody knows
+ * A replica's file hides the remote segment in which it ends, and copying it would overwrite that. If it may lag, nobody knows
  * how far the others got. Without `restore` looking there deletes the replica, which takes commits that are known to fill the segment.
  */
-function mayHideMore({ remoteLsn, managed }: RescueInput, endLsn: Lsn, committedLsn: Lsn): boolean {
-  const size = BigInt(SEGMENT_BYTES);
-  return managed.length > 0 ? committedLsn > endLsn : remoteLsn === undefined && committedLsn / size > endLsn / size;
+function mayHideMore(input: RescueInput, replica: ReplicaStatus, committedLsn: Lsn): boolean {
+  const { remoteLsn, managed } = input;
+  const [size, endLsn] = [BigInt(SEGMENT_BYTES), replica.flushLsn];
+  if (managed.length === 0) return remoteLsn === undefined && committedLsn / size > endLsn / size;
+  return committedLsn > endLsn || (remoteLsn === undefined && mayLagUnseen(input, replica));
+}
+
+/** The pageserver would show the lag, unless it has restarted since. That matters where safekeepers upload their WAL. */
+function mayLagUnseen({ lastCommit, baseline }: RescueInput, replica: ReplicaStatus): boolean {
+  const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;
+  if (lastCommit === undefined || backupLsn <= timelineStartLsn || showsCompute(replica)) return false;
+  const wasLevel = baseline !== undefined && baseline.commitLsn >= flushLsn;
+  return lastCommit.pageserverStartedMs > Math.max(lastCommit.atMs, wasLevel ? baseline.readAtMs : 0);
 }
 
 /** The member that looks for partial segments. */

@@ -1,4 +1,5 @@
 import { annotations } from '../../../api/names.ts';
+import type { RescueEntry } from '../../../api/rescue.ts';
 import { formatLsn, minLsn, parseLsn } from '../../../domain/lsn.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../../../domain/ids.ts';
 import type { Members } from '../../../domain/members/members.ts';
@@ -62,7 +63,7 @@ export async function gatherInput(
     replicas: planned.replicas,
     baseline: historyFor(observed, planned, pageserver),
     pageserver,
-    lastCommit: lastCommitOf(observed),
+    lastCommit: lastCommitOf(observed.status.rescue),
     positionUnmovedMs: unmovedMs,
     remoteLsn,
     membership,
@@ -79,10 +80,13 @@ export async function gatherInput(
   };
 }
 
-function lastCommitOf({ status }: Observed): RescueInput['lastCommit'] {
-  const { pageserverLsn = '', times } = status.rescue ?? {};
-  const lsn = parseLsn(pageserverLsn);
-  return lsn === undefined || times?.lastKept === undefined ? undefined : { lsn, atMs: Date.parse(times.lastKept) };
+export function lastCommitOf(
+  entry: Pick<RescueEntry, 'pageserverLsn' | 'times'> | undefined,
+): RescueInput['lastCommit'] {
+  const { lastKept, pageserverStarted = '' } = entry?.times ?? {};
+  const lsn = parseLsn(entry?.pageserverLsn ?? '');
+  if (lsn === undefined || lastKept === undefined) return undefined;
+  return { lsn, atMs: Date.parse(lastKept), pageserverStartedMs: Date.parse(pageserverStarted) };
 }
 
 /** Only a plan may choose between two histories: a rescue that is under way was decided without the second. */

@@ -22,6 +22,7 @@ import {
   gatherInput,
   isDeletedAtPageserver,
   judgeRest,
+  lastCommitOf,
   NOT_ASKED,
   pendingAnnotation,
   READING_AGE_MAX_MS,
@@ -100,13 +101,17 @@ export class Rescuer {
   private async decide(
     observed: Observed,
     acted: Acted,
-    input: RescueInput,
+    gathered: RescueInput,
     isFresh: boolean,
     signal: AbortSignal,
   ): Promise<Acted> {
     const { object } = observed;
+    // The times are read for a plan, and can change it.
+    const draft = judgePlan(observed, gathered, isFresh).plan;
+    const times = await findTimes(observed, gathered, draft, signal);
+    const input = { ...gathered, lastCommit: lastCommitOf({ ...planEntry(draft), times }) ?? gathered.lastCommit };
     const { plan, verdict, handled } = judgePlan(observed, input, isFresh);
-    const entry = await entryOf(observed, input, plan, signal);
+    const entry = entryOf(observed, input, plan, times);
     const veto = this.options.veto(observed);
     const mayAct = isFresh && object !== undefined && veto === undefined;
     const isDeleted = mayAct && plan.refusal === 'NotOnPageserver' && (await isDeletedAtPageserver(observed, signal));
@@ -200,14 +205,13 @@ function earlierPlan({ status, record }: Observed, { pageserver }: RescueInput) 
 }
 
 /** With what only people read. */
-async function entryOf(
+function entryOf(
   observed: Observed,
   input: RescueInput,
   plan: RescuePlan,
-  signal: AbortSignal,
-): Promise<RescueEntry> {
+  times: NonNullable<RescueEntry['times']>,
+): RescueEntry {
   const { pageserver, ancestry } = input;
-  const times = await findTimes(observed, input, plan, signal);
   return {
     ...planEntry(plan),
     phase: 'Planned',
