@@ -2,6 +2,7 @@ import { Failure } from '../../base/failure.ts';
 import { answersOf, type Observation } from '../../domain/observation.ts';
 import { possibleFork } from '../../domain/replicas/conflict.ts';
 import type { Ingested } from '../../domain/rescue/pageserver.ts';
+import { SEGMENT_BYTES } from '../../domain/rescue/seed.ts';
 import { isWithinRecord } from '../../safekeeper/wal/record-boundary.ts';
 import { byteReaderOf } from './rescue/evidence.ts';
 import type { ReconcileContext } from './steps.ts';
@@ -23,14 +24,14 @@ export async function checkPageserverHistory(
   // Replicas that were filled past the pageserver under the operator's eyes are hollow already.
   if (shortfall !== undefined && (baseline?.endLsn ?? lowestLsn) <= lowestLsn) return ingested;
   const replicas = answersOf(observation).filter(
-    ({ status }) => possibleFork(baseline, status, lowestLsn) !== undefined,
+    ({ status }) => status.walSegmentSize === SEGMENT_BYTES && possibleFork(baseline, status, lowestLsn) !== undefined,
   );
   const onStill = () => cluster.enqueue(record, 'user');
   if (replicas.length === 0 || !positions.standsUnchecked(timeline, lowestLsn, onStill)) return ingested;
   let isProven = false;
-  for (const { id, status } of replicas) {
+  for (const { id } of replicas) {
     const readByte = byteReaderOf(context, id, signal);
-    const isWithin = await isWithinRecord(readByte, lowestLsn, status.walSegmentSize).catch(ignoreFailure);
+    const isWithin = await isWithinRecord(readByte, lowestLsn, SEGMENT_BYTES).catch(ignoreFailure);
     signal.throwIfAborted();
     if (isWithin === false) {
       positions.noteChecked(timeline, lowestLsn);
