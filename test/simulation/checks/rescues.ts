@@ -205,7 +205,8 @@ export class RescueChecks {
     const { acknowledged, compute, hasLostCommits } = timeline;
     // Which of two histories goes on is the person's choice.
     const stored = hasLostCommits ? 0 : storedEnd(this.world, timeline, plan);
-    if (hasLostCommits || !(compute instanceof Postgres) || !compute.hasWalFrom(stored))
+    // A compute whose history an earlier rescue has given up must not go on.
+    if (hasLostCommits || !(compute instanceof Postgres) || compute.leader?.isGivenUp || !compute.hasWalFrom(stored))
       return { left: prefixOf(acknowledged, stored), compute: undefined, isComputeShown: true };
     return { left: acknowledged, compute, isComputeShown: compute.cutOffFrom.length + compute.delayedTo.length === 0 };
   }
