@@ -58,8 +58,10 @@ export function confirmIntent(intent: RecoveryIntent, recheck: Recheck): Confirm
   const resolution = resolveMembers(reads, recheck.sources);
   if (resolution.kind !== 'Members' && resolution.kind !== 'GenerationsDiffer') return discarded(resolution.message);
   const replicas = judgeReplicas(resolution.members.all, reads, recheck.recorded, recheck.evidence);
-  if (resolution.kind === 'GenerationsDiffer' && outdatedMembers(reads, resolution.members, replicas) !== undefined)
-    return discarded(resolution.message);
+  // A replica that is hollow only by the record gets no configuration either, so its generation stays behind.
+  const isHollow = (id: SafekeeperId) => recheck.recorded.get(id)?.isHollow === true && !intent.witnesses.includes(id);
+  const { missedBy = [] } = outdatedMembers(reads, resolution.members, replicas) ?? {};
+  if (resolution.kind === 'GenerationsDiffer' && !missedBy.every(isHollow)) return discarded(resolution.message);
   if (setKey(resolution.members.sets) !== setKey(intent.members.sets)) return discarded('the members changed');
   if (resolution.members.membership.generation !== intent.members.membership.generation) {
     return discarded('the membership generation changed');

@@ -198,9 +198,11 @@ function followNewWal(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas } = scene;
   const { isReplayed, remoteLsn = INVALID_LSN, keepLsn, foreignTerm } = rescue;
   const lsn = maxLsn(maxLsn(position.highestLsn, keepLsn), isReplayed ? INVALID_LSN : remoteLsn);
+  // What the rescue's own source has given the pageserver says nothing about a foreign log.
+  const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
-    (status.lastLogTerm === foreignTerm && hasFed(status, input.ingested));
+    (status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested));
   const better = replicas.filter(isBetter);
   const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
   if (best === undefined) return undefined;
