@@ -311,18 +311,21 @@ test.each(['Parallel', 'OrderedReady'] as const)(
   },
 );
 
-test('a node that is drained for maintenance keeps its volume', async () => {
-  const script = async (world: World, nodes: Nodes) => {
-    for (const node of ['node-3', 'spare-1']) nodes.cordon(node);
-    await drain(world, 3);
-    await world.pass(2 * DELAY_S);
-    expect(outageOf(world)).toMatchObject({ state: 'Cordoned', remedy: 'NewDisk' });
-    nodes.cordon('node-3', false);
-    await expectHealed(world, 60);
-    expect(nodes.writes).not.toContain(DELETE_CLAIM);
-  };
-  await onNodes(ON, script, 2, { nodes: 'Parallel' });
-});
+test.each(['spare-1', 'node-2'])(
+  'a node that is drained for maintenance keeps its volume while %s is cordoned',
+  async (other) => {
+    const script = async (world: World, nodes: Nodes) => {
+      for (const node of ['node-3', other]) nodes.cordon(node);
+      await drain(world, 3);
+      await world.pass(2 * DELAY_S);
+      expect(outageOf(world)).toMatchObject({ state: 'Cordoned', remedy: 'NewDisk' });
+      nodes.cordon('node-3', false);
+      await expectHealed(world, 60);
+      expect(nodes.writes).not.toContain(DELETE_CLAIM);
+    };
+    await onNodes(ON, script, 2, { nodes: 'Parallel' });
+  },
+);
 
 test('without the setting, the status names the command for a node that is back without its disk', async () => {
   await onNodes({}, async (world, nodes) => {

@@ -5,7 +5,7 @@ import type { Claim } from '../../kube/core-objects.ts';
 import { blockersOf } from '../disruptions/gate.ts';
 import { objectionTo, whyDiskStays } from '../disruptions/may-go.ts';
 import { type ClusterView, entryOf, idOf, isReplaced } from '../pods/cluster-view.ts';
-import { isUp, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
+import { isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import { hasTemplate, isReady, isTerminating, type Pod } from '../pods/pod.ts';
 import { disksUnderWay, isFitSuccessor, usesClaim } from '../pods/steering.ts';
 import { type DiskFacts, podsOf, startableSinceMs } from './facts.ts';
@@ -201,12 +201,15 @@ function whyAwaitHome(facts: DiskFacts, home: string): string | undefined {
 
 /**
  * One drained node may be in maintenance, and take its pod back. An upgrade that has gone on to the node of another safekeeper
- * waits for this one, and after a timeout it may remove that pod in spite of the budget.
+ * waits for this one, and after a timeout it may remove that pod in spite of the budget. Maintenance may cordon two nodes as well, but
+ * only an upgrade brings a new node, unless it leaves that to an autoscaler.
  */
-function holdsUpDrain({ view, id, nodes }: DiskFacts, home: string): boolean {
+function holdsUpDrain({ view, id, nodes, volume, autoscaler }: DiskFacts, home: string): boolean {
   const isCordoned = (name: string | undefined) =>
     stateOf(nodes.find(({ metadata }) => metadata.name === name)).state === 'Cordoned';
   const isDrained = isCordoned(home) && !podsOf(view, id).some(isScheduled);
+  const hasNewNode = nodes.some((node) => stateOf(node).state === 'Ready' && isNewerThan(volume, node));
+  if (!hasNewNode && autoscaler === undefined) return false;
   return isDrained && view.pods.some(({ spec }) => spec.nodeName !== home && isCordoned(spec.nodeName));
 }
 
@@ -219,9 +222,11 @@ function isBackWithoutDisk(facts: DiskFacts): boolean {
 
 function isNewMachine(facts: DiskFacts): boolean {
   const node = facts.nodes.find(({ metadata }) => metadata.name === homeOf(facts));
-  return (
-    Date.parse(node?.metadata.creationTimestamp ?? '') > Date.parse(facts.volume?.metadata.creationTimestamp ?? '')
-  );
+  return isNewerThan(facts.volume, node);
+}
+
+function isNewerThan(volume: DiskFacts['volume'], node: Node | undefined): boolean {
+  return Date.parse(node?.metadata.creationTimestamp ?? '') > Date.parse(volume?.metadata.creationTimestamp ?? '');
 }
 
 /** Waiting saves no disk that has gone with its machine, as one after another does in the upgrade of a node pool. */
