@@ -51,6 +51,14 @@ export async function readReplica(
   return flushLsn === undefined ? undefined : { controlFile, flushLsn };
 }
 
+export async function listSetAside({
+  files,
+  dataDirectory,
+}: Pick<TimelineMap, 'files' | 'dataDirectory'>): Promise<Set<string>> {
+  const entries = await files.list(join(dataDirectory, QUARANTINE_DIRECTORY_NAME)).catch(() => []);
+  return new Set(entries.map(({ name }) => name.split('_', 2).join('/')));
+}
+
 /** The replica of the timeline that went into quarantine last. */
 export async function findSetAside(
   { files, dataDirectory }: Pick<TimelineMap, 'files' | 'dataDirectory'>,

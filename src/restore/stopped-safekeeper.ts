@@ -27,7 +27,7 @@ import {
   type Coverage,
 } from './contents.ts';
 import { checkDisk, type Faults } from './disk-check.ts';
-import { findSetAside, readControlFile, readReplica, type SetAside } from './set-aside.ts';
+import { findSetAside, listSetAside, readControlFile, readReplica, type SetAside } from './set-aside.ts';
 import { ownStatus } from './own-replica.ts';
 import { answerAt, type PeerServerAddress } from './peer-server.ts';
 import {
@@ -71,6 +71,8 @@ export interface StoppedSafekeeper {
   plant(map: TimelineMap, id: TenantTimelineId, seed: Seed, lastSegment?: SegmentFile): Promise<string | undefined>;
   /** The timeline's replica that went to quarantine last, if that can be read. */
   findSetAside(id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
+  /** The timelines with a replica in quarantine, as `tenant/timeline`. */
+  listSetAside(): Promise<ReadonlySet<string>>;
   /** Moves a replica to quarantine, and returns its new path. */
   setAside(id: TenantTimelineId): Promise<string>;
   /** What is there goes to quarantine. */
@@ -118,6 +120,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
       return replica === undefined ? undefined : ownStatus(replica);
     },
     findSetAside: (id, signal) => findSetAside(options, id, signal),
+    listSetAside: () => listSetAside(options),
     findFaults: async (peers, signal) => await checkDisk(options, await timelineIds(), peers, signal),
     load: async (safekeeperId, signal) => ({
       map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),

@@ -50,7 +50,7 @@ export interface RescueInput
   readonly readers?: ReadonlyMap<SafekeeperId, StorageReader> | undefined;
   /** The end of the replica that a member's seal has replaced, where its pod reports that. */
   readonly quarantined?: ReadonlyMap<SafekeeperId, Lsn | undefined> | undefined;
-  /** Managed members whose pod has started without `restore`, so that nothing reports its seals. */
+  /** Managed members that may have such a replica unreported. The latest disk comes last. */
   readonly uninspected?: readonly SafekeeperId[] | undefined;
   /** Whether a member never creates a timeline again from which it was excluded, until it is restarted. */
   readonly hasLastingTombstones?: boolean | undefined;

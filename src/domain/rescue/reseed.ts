@@ -152,7 +152,7 @@ function phase(step: (scene: Scene) => RescueStep) {
 function inPlantingOrder(input: RescueInput, rescue: Rescue): Present[] {
   const votes = ({ id, status }: Present) => Number(status !== undefined && input.managed.includes(id));
   const endOf = ({ id }: Present) => maxLsn(input.quarantined?.get(id) ?? INVALID_LSN, rescue.lsn);
-  const mayHide = ({ id, status }: Present) => Number(status === undefined && input.uninspected?.includes(id) === true);
+  const mayHide = ({ id, status }: Present) => (status === undefined ? (input.uninspected ?? []).indexOf(id) : -1);
   return presentOf(input, rescue).sort(
     (a, b) => votes(b) - votes(a) || Number(endOf(b) - endOf(a)) || mayHide(b) - mayHide(a),
   );

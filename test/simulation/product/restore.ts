@@ -224,6 +224,7 @@ export class Restore {
       membershipOf: async (id) => safekeeper.replica(timelineOf(id)) && statusOf(timelineOf(id), safekeeper).membership,
       statusOf: async (id) =>
         safekeeper.replica(timelineOf(id)) && toReplicaStatus(statusOf(timelineOf(id), safekeeper)),
+      listSetAside: async () => new Set([...marks.quarantine.keys()].map(({ id }) => `${TENANT_ID}/${id}`)),
       findSetAside: async (id) => {
         const [timeline, replica] = [timelineOf(id), marks.quarantine.get(timelineOf(id))];
         if (replica === undefined || replica.isCorrupt) return undefined;

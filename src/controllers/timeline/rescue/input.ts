@@ -15,6 +15,7 @@ import { annotationOf } from '../decisions.ts';
 import type { Decision, Observed } from '../steps.ts';
 import { ancestryOf } from './ancestry.ts';
 import { findCutRecord, findLastingTombstones, findMembership, findRemoteWal } from './evidence.ts';
+import { findSnapshots } from './snapshots.ts';
 
 // Gathers what the rules of domain/rescue ask for.
 
@@ -70,8 +71,7 @@ export async function gatherInput(
     managed,
     unrestartable: managed.filter((id) => cluster.repairOutlooks.strandingOf(id) !== undefined),
     readers: findReaders(observed, managed, hasLastingTombstones),
-    quarantined: new Map(managed.map((id) => [id, findQuarantinedEnd(observed, id)])),
-    uninspected: managed.filter((id) => cluster.podOf(id)?.hasRestore === false),
+    ...findSnapshots(new Map(managed.map((id) => [id, cluster.podOf(id)])), timeline.timelineId),
     hasLastingTombstones,
     emptyRecords,
     isNextRecordCut,
@@ -155,11 +155,6 @@ export function judgeRest(
     pageserverStartedMs: Date.parse(pageserverStarted),
     wallTimeMs: clock.wallTimeMs(),
   });
-}
-
-function findQuarantinedEnd({ cluster, timeline }: Observed, id: SafekeeperId) {
-  const { timelines = [], ends = [] } = cluster.podOf(id)?.sealed ?? {};
-  return parseLsn(ends[timelines.indexOf(timeline.timelineId)] ?? '');
 }
 
 /** Protected members are excluded only where they have neither a replica nor a seal. */

@@ -1,0 +1,40 @@
+import type { SafekeeperId } from '../../../domain/ids.ts';
+import { INVALID_LSN, type Lsn, parseLsn } from '../../../domain/lsn.ts';
+import type { RescueInput } from '../../../domain/rescue/rescue-plan.ts';
+import type { SafekeeperPod } from '../../access/discovery/pods.ts';
+
+type Pod = Partial<Pick<SafekeeperPod, 'sealed' | 'hasRestore'>> | undefined;
+
+/** What the pods report of the replicas that their seals have replaced. */
+export function findSnapshots(
+  pods: ReadonlyMap<SafekeeperId, Pod>,
+  timelineId: string,
+): Pick<RescueInput, 'quarantined' | 'uninspected'> {
+  const hiding = [...pods].filter(([, pod]) => mayHide(pod, timelineId));
+  return {
+    quarantined: new Map([...pods].map(([id, pod]) => [id, endOf(pod, timelineId)])),
+    uninspected: hiding
+      .sort(([, a], [, b]) => countLeads(b, a) - countLeads(a, b))
+      .map(([id]) => id)
+      .reverse(),
+  };
+}
+
+function endOf(pod: Pod, timelineId: string): Lsn | undefined {
+  const { timelines = [], ends = [] } = pod?.sealed ?? {};
+  const lsn = parseLsn(ends[timelines.indexOf(timelineId)] ?? '');
+  return lsn === INVALID_LSN ? undefined : lsn;
+}
+
+/** A report that is cut names the seals with a replica first. */
+function mayHide(pod: Pod, timelineId: string): boolean {
+  const { count = 0, timelines = [] } = pod?.sealed ?? {};
+  const isCut = count > timelines.length && endOf(pod, timelines.at(-1) ?? '') !== undefined;
+  return pod?.hasRestore === false || (isCut && !timelines.includes(timelineId));
+}
+
+/** A volume goes back as a whole, so the named timelines suggest which disk is the later one. */
+function countLeads(pod: Pod, other: Pod): number {
+  return (pod?.sealed?.timelines ?? []).filter((id) => (endOf(pod, id) ?? INVALID_LSN) > (endOf(other, id) ?? Infinity))
+    .length;
+}
