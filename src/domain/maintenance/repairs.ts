@@ -1,5 +1,6 @@
 import type { Reason } from '../conditions/reasons.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
+import { areMajority } from '../membership.ts';
 import type { Seed } from '../rescue/seed.ts';
 import { dependsOn, type JudgedTimeline, quorumOf, soundMembers, type TimelineVerdict } from './timeline-verdict.ts';
 
@@ -45,8 +46,11 @@ export function findRepairs(
     !dependsOn(record, id, isUp) ||
     isOnlyWayOn(record, id) ||
     isOnlyBadMember(record, id, isUp) ||
+    isHollowBesideSurvivor(record, id, isUp) ||
     mayPause(record, isUp, isForRescue(id) ? gone : []) ||
-    (isForRescue(id) && hasNoQuorum(record) && (!isUndecidedSurvivor(record, id) || bringsQuorum(id)));
+    (isForRescue(id) &&
+      hasNoQuorum(record) &&
+      (!isUndecidedSurvivor(record, id) || (bringsQuorum(id) && !awaitsDecision(record, isUp))));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
     [...spare, ...deadlocked].map((id) => {
@@ -82,6 +86,28 @@ function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): bo
 /** While it is away, only replicas without their history are left to elect a leader, and nobody has accepted a loss. */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
   return verdict?.rescue === undefined && verdict?.witnesses.includes(id) === true;
+}
+
+/** Its bad replicas could elect a leader by themselves, and `rescue` offers a plan. Other rescues wait for that decision. */
+function awaitsDecision({ verdict }: JudgedTimeline, isUp: (id: SafekeeperId) => boolean): boolean {
+  if (verdict?.isRescuable !== true) return false;
+  const { sets, witnesses, sealed = [], broken = [] } = verdict;
+  const harmless = [...witnesses, ...sealed, ...broken];
+  return areMajority(
+    sets.flat().filter((id) => isUp(id) && !harmless.includes(id)),
+    sets,
+  );
+}
+
+/** Without a quorum, the restart takes away the only vote that could lose commits. */
+function isHollowBesideSurvivor(
+  record: JudgedTimeline,
+  id: SafekeeperId,
+  isUp: (id: SafekeeperId) => boolean,
+): boolean {
+  const { witnesses = [], having = [], rescue } = record.verdict ?? {};
+  if (!hasNoQuorum(record) || rescue !== undefined || witnesses.length === 0 || witnesses.includes(id)) return false;
+  return having.includes(id) && mayPause(record, (each) => each !== id && isUp(each), [id]);
 }
 
 function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {

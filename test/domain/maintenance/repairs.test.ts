@@ -22,7 +22,7 @@ test('a rescue pauses another timeline beside a member that is gone, but not onc
   expect([...findRepairs(records, () => true).keys()]).toEqual([]);
 });
 
-test("a rescue that has its quorum back leaves another timeline's survivor running until that is decided too", () => {
+test("a rescue leaves another timeline's survivor running until that is decided too", () => {
   const quorum = (status: 'True' | 'False') => [{ type: 'QuorumIntact', status, reason: 'QuorumLost' } as const];
   const rescue = { rescue: 'Running', repair: safekeeperId(1), allowsRestart: true } as const;
   const restarted = (own: Partial<TimelineVerdict>, other: Partial<TimelineVerdict> = {}) => {
@@ -33,5 +33,9 @@ test("a rescue that has its quorum back leaves another timeline's survivor runni
   expect(restarted(committing)).toEqual([]);
   expect(restarted(committing, { rescue: 'Running' })).toEqual([1]);
   expect(restarted(committing, { sealed: ids(2, 3) })).toEqual([1]);
-  expect(restarted({ witnesses: ids(2), conditions: quorum('False') })).toEqual([1]);
+  const stopped = { witnesses: ids(2), conditions: quorum('False') };
+  expect(restarted(stopped, { isRescuable: true })).toEqual([]);
+  // No decision is possible, or the one bad voter is no majority.
+  expect(restarted(stopped)).toEqual([1]);
+  expect(restarted(stopped, { isRescuable: true, sealed: ids(2) })).toEqual([1]);
 });
