@@ -255,7 +255,7 @@ export class ClusterReconciler {
     now: PodDiscovery,
     signal: AbortSignal,
   ): Promise<Map<SafekeeperId, Place | undefined>> {
-    if (podSearch === undefined) return foundBefore(object);
+    if (podSearch === undefined) return await foundBefore(this.options.client, object, now, signal);
     const selectors = { before: podSearch.settings, now };
     const { namespace } = object.metadata;
     const found = discovery ?? { safekeepers: [] };

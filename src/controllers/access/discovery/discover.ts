@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { SafekeeperClusterStatus } from '../../../api/cluster-status.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
+import { matchesSelector } from '../../../api/pod-selection.ts';
 import type { SafekeeperCluster } from '../../../api/resources.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { describeError } from '../../../base/failure.ts';
@@ -100,17 +101,38 @@ function describeRefusal(error: unknown, namespace: string): string | undefined 
 }
 
 /**
- * Safekeepers that a former operator found. Those of another spec have to respond again, except during the outage of a node: then they
- * may have no pod that could.
+ * Safekeepers that a former operator found. After a change of the spec their ids remain, unless the selector now excludes their
+ * pods. Throws when the API server is unreachable.
  */
-export function foundBefore(object: SafekeeperCluster): Map<SafekeeperId, Place | undefined> {
+export async function foundBefore(
+  client: Pick<KubeClient, 'list'>,
+  object: SafekeeperCluster,
+  { selector }: PodDiscovery,
+  signal: AbortSignal,
+): Promise<Map<SafekeeperId, Place | undefined>> {
+  const { namespace, generation } = object.metadata;
   const { observedGeneration, protection, internal } = object.status ?? {};
-  const found =
-    observedGeneration === object.metadata.generation
-      ? valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }))
-      : new Map<SafekeeperId, Place>();
-  if (found.size > 0 || protection?.outages === undefined) return found;
-  return new Map(internal?.places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
+  const placed = valuesInStatus(object, ({ url, podUid }) => ({ url, podUid }));
+  if (observedGeneration === generation && placed.size > 0) return placed;
+  // The status of an unusable spec lists no safekeepers.
+  const places = protection?.outages === undefined ? [] : internal?.places;
+  const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
+  for (const [id, name] of valuesInStatus(object, ({ pod }) => pod)) {
+    const pod = await findPod(client, namespace, name, signal);
+    if (pod === undefined || matchesSelector(selector, pod.metadata.labels ?? {})) found.set(id, undefined);
+  }
+  return found;
+}
+
+/** The search that follows reports a missing permission. */
+async function findPod(client: Pick<KubeClient, 'list'>, namespace: string, name: string, signal: AbortSignal) {
+  try {
+    const { items } = await client.list(PODS, { namespace, fieldSelector: `metadata.name=${name}` }, undefined, signal);
+    return items.find(({ metadata }) => metadata.name === name);
+  } catch (error) {
+    if (!isApiError(error, 'Forbidden')) throw error;
+    return undefined;
+  }
 }
 
 /** Number of timelines in each safekeeper's last list, as a former operator saw it. */
