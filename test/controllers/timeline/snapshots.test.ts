@@ -27,6 +27,6 @@ test('a snapshot is reported before any number of empty seals', async () => {
 });
 
 test('disks with too many snapshots to report are ordered by the reported ones', async () => {
-  const pods = [podWith(SEALED, 800n), podWith(SEALED, 900n, [...SEALED].reverse()), podWith(SEALED, 700n)];
+  const pods = [podWith(SEALED, 800n), podWith(SEALED, 900n, SEALED.toReversed()), podWith(SEALED, 700n)];
   expect((await snapshotsOfLast(...pods)).uninspected).toEqual([3n, 1n, 2n]);
 });

@@ -16,7 +16,7 @@ export function findSnapshots(
     uninspected: hiding
       .sort(([, a], [, b]) => countLeads(b, a) - countLeads(a, b))
       .map(([id]) => id)
-      .reverse(),
+      .toReversed(),
   };
 }
 
