@@ -15,11 +15,17 @@ export function uploadBeforeCopy(input: RescueInput, rescue: Rescue): RescueStep
   const status = survivor?.status;
   if (status === undefined || status.flushLsn < rescue.keepLsn) return enter(input, rescue, 'Abandoned');
   if (pageserver.kind === 'Unknown') return { kind: 'Wait', on: 'Pageserver' };
-  // A compute has created the timeline again, where the pageserver would not find it after a crash.
-  const isExposed =
-    pageserver.kind === 'Position' && !pageserver.isUploaded && pageserver.uploadedLsn < status.timelineStartLsn;
-  if (!isExposed || emptyRecords === 'Needed') return enter(input, rescue, 'Copying', { lsn: status.flushLsn });
+  if (!isExposedToCrash(input, status) || emptyRecords === 'Needed')
+    return enter(input, rescue, 'Copying', { lsn: status.flushLsn });
   return emptyRecords === undefined ? { kind: 'ForceUpload' } : { kind: 'ForceUpload', dropsEmptyRecords: true };
+}
+
+/** A crash would take the pageserver to before the survivor's start, or to where it can take another replica's history. */
+function isExposedToCrash({ pageserver, replicas }: RescueInput, survivor: Log): boolean {
+  if (pageserver.kind !== 'Position' || pageserver.isUploaded) return false;
+  const { uploadedLsn, lowestLsn } = pageserver;
+  const forks = replicas.flatMap(({ status }) => (status === undefined ? [] : (forkBetween(survivor, status) ?? [])));
+  return uploadedLsn < survivor.timelineStartLsn || forks.some(({ lsn }) => uploadedLsn <= lsn && lsn < lowestLsn);
 }
 
 export function copySurvivor(input: RescueInput, rescue: Rescue): RescueStep {
