@@ -17,6 +17,7 @@ test.each<[string, boolean, Partial<Debt>, Partial<typeof PLAIN>?]>([
   ['one of which nobody has said whether it has a generation', true, { hasGeneration: undefined }],
   ['one with a generation', false, { hasGeneration: true }, { isManaged: true }],
   ['one with a generation beside another loss', true, { hasGeneration: true, others: ['Lost'] }, { isManaged: true }],
+  ['one with a generation and unknown members', true, { hasGeneration: true, others: [] }, { isManaged: true }],
   ['a seal with a generation', true, { own: 'Sealed', hasGeneration: true }],
   ['a hollow one, even alone', true, { own: 'Unfit', hasGeneration: true, others: [] }, { isOrdered: true }],
   ['one that could not be compared', false, { own: 'Unjudged' }],
