@@ -1,5 +1,5 @@
 import { assert, assertNever } from '../base/assert.ts';
-import type { SafekeeperId } from '../domain/ids.ts';
+import type { SafekeeperId, TenantTimelineId } from '../domain/ids.ts';
 import type { Members } from '../domain/members/members.ts';
 import type { Observation } from '../domain/observation.ts';
 import { describePlan, type BlockedReason, type Plan, type WaitReason } from '../domain/recovery/plan.ts';
@@ -13,6 +13,7 @@ import {
 import type { Planned } from '../domain/recovery/recovery-plan.ts';
 import type { Replica } from '../domain/replicas/replica-state.ts';
 import { describeUnheard, type Peers } from './access/peers.ts';
+import type { MemberReaderOptions } from './access/member-reader.ts';
 
 /** What the rules allow for our own replica now. Messages are one sentence for people. */
 export type OwnDecision =
@@ -47,8 +48,7 @@ export interface OpenWait {
 export function toOwnDecision(
   { plan, members, replicas, commitsWait = false }: Planned,
   observation: Observation,
-  ownId: SafekeeperId,
-  peers: Peers,
+  { ownId, peers, timeline }: Pick<MemberReaderOptions, 'ownId' | 'peers' | 'timeline'>,
 ): Exclude<OwnDecision, { kind: 'Wait' }> | OpenWait {
   if (members !== undefined && !members.all.includes(ownId)) {
     const message = `Safekeeper ${ownId} is not among the timeline's members (${members.all.join(', ')})`;
@@ -83,7 +83,7 @@ export function toOwnDecision(
         const unnamed = membersToName(members, replicas, ownId, peers);
         if (unnamed.length > 0) return { kind: 'Refused', reason: plan.reason, message: askForPeers(unnamed) };
       }
-      return { kind: 'Refused', reason: plan.reason, message: explainRefusal(plan, replicas) };
+      return { kind: 'Refused', reason: plan.reason, message: explainRefusal(plan, replicas, timeline) };
     case 'Settled':
     case 'Inspect':
     case 'Propose':
@@ -136,7 +136,11 @@ function askForPeers(unnamed: readonly SafekeeperId[]): string {
 }
 
 /** Explains a refusal to the user of a command, who has no object to annotate or delete. */
-function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: readonly Replica[]): string {
+function explainRefusal(
+  plan: Extract<Plan, { kind: 'Blocked' }>,
+  replicas: readonly Replica[],
+  timeline: TenantTimelineId,
+): string {
   const states = summary(replicas);
   const rescue = 'Bring a lost disk back, or rescue the timeline once the safekeeper runs: its status has the command.';
   switch (plan.reason) {
@@ -160,6 +164,6 @@ function explainRefusal(plan: Extract<Plan, { kind: 'Blocked' }>, replicas: read
     case 'RecipientDiskFull':
     case 'StormBrake':
     case 'RecoveryDisabled':
-      return describePlan(plan);
+      return describePlan(plan, timeline);
   }
 }

@@ -138,7 +138,7 @@ export class OwnRecovery {
 
   /** Reads the members once and decides. Throws only the signal's reason. */
   async decide(signal: AbortSignal): Promise<OwnDecision> {
-    const { clock, ownId, peers, isNamedMember } = this.options;
+    const { clock, ownId, isNamedMember } = this.options;
     const observation = await this.reader.read(signal);
     this.observed = observation;
     if (yieldsToPeer(observation, ownId)) this.unknownTimeoutMs = this.options.unknownTimeoutMs + YIELD_MS;
@@ -155,7 +155,7 @@ export class OwnRecovery {
     const problem = planned.plan.kind === 'Wait' ? await this.probe(planned.plan.probes ?? [], signal) : undefined;
     if (problem !== undefined)
       return this.limit(waitForWitnesses(`Whether the compute lives cannot be tested: ${problem}.`));
-    const decision = toOwnDecision(planned, observation, ownId, peers);
+    const decision = toOwnDecision(planned, observation, this.options);
     return decision.kind === 'OpenWait' ? this.limit(decision) : decision;
   }
 

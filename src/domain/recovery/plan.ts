@@ -1,6 +1,6 @@
 import type { Baseline } from '../replicas/baseline.ts';
 import type { Fence } from './fence.ts';
-import type { SafekeeperId } from '../ids.ts';
+import type { SafekeeperId, TenantTimelineId } from '../ids.ts';
 import { INVALID_LSN, type Lsn } from '../lsn.ts';
 import type { MemberSources } from '../members/members.ts';
 import type { Membership } from '../membership.ts';
@@ -216,6 +216,9 @@ export function blocked(
 }
 
 /** The message with its advice, where no object is known. */
-export function describePlan({ message, advice }: Extract<Plan, { kind: 'Wait' | 'Blocked' }>): string {
-  return advice === undefined ? message : `${message} ${describeAdvice(advice, ANYWHERE)}`;
+export function describePlan(
+  { message, advice }: Extract<Plan, { kind: 'Wait' | 'Blocked' }>,
+  timeline?: TenantTimelineId,
+): string {
+  return advice === undefined ? message : `${message} ${describeAdvice(advice, { ...ANYWHERE, timeline })}`;
 }
