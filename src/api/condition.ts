@@ -22,7 +22,9 @@ const conditionSchema = z.object({
     .string()
     .max(316)
     .meta({ pattern: '^[A-Za-z][A-Za-z0-9]*$' })
-    .describe(`Type of the condition: ${CONDITION_TYPES.join(', ')}. A cluster also has Protected, and one for each notice.`),
+    .describe(
+      `Type of the condition: ${CONDITION_TYPES.join(', ')}. A cluster also has Protected, and one for each notice.`,
+    ),
   status: choice(['True', 'False', 'Unknown']).describe('Status of the condition.'),
   observedGeneration: count().describe('The metadata.generation of the spec that it is based on.').optional(),
   lastTransitionTime: timestamp().describe('When status last changed.'),

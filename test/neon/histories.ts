@@ -9,6 +9,7 @@ import { REMOTE_WAL_HISTORIES } from './remote-wal.ts';
 import { RESCUE_HISTORIES } from './rescues.ts';
 import { ROLLBACK_HISTORIES } from './rollbacks.ts';
 import type { Mode, Site, SiteOptions } from './site.ts';
+import { STUCK_PAGESERVER_HISTORIES } from './stuck-pageserver.ts';
 
 export interface History extends SiteOptions {
   /** With the operator; by default `Protected`. */
@@ -334,4 +335,5 @@ export const HISTORIES: Readonly<Record<string, History>> = {
   ...REMOTE_WAL_HISTORIES,
   ...ONE_NODE_HISTORIES,
   ...ROLLBACK_HISTORIES,
+  ...STUCK_PAGESERVER_HISTORIES,
 };
