@@ -135,6 +135,20 @@ describe('the final read', () => {
     expect(confirm(intent, missed, known)).toMatchObject(discarded(/too few witnesses/));
   });
 
+  test('goes on beside an older generation only if that replica is known to be hollow', () => {
+    const membership = configuration(4, [1, 2, 3, 4, 5]);
+    const answers = (values: StatusValues = {}) => {
+      const member = present({ membership, ...values });
+      return { 1: member, 2: present({ flushLsn: 890, ...values }), 3: LOST, 4: member, 5: member };
+    };
+    const recorded = new Map([
+      [id(2), { ...statusOf({ flushLsn: 500, commitLsn: 500 }), generation: NO_MEMBERSHIP.generation, isHollow: true }],
+    ]);
+    const [intent, reads] = [intentOf(answers(), { recorded }), readAgain(answers({ term: FENCE_TERM }))];
+    expect(confirm(intent, reads, { recorded })).toMatchObject({ kind: 'Confirmed' });
+    expect(confirm(intent, reads)).toMatchObject(discarded(/different membership generations/));
+  });
+
   test('discards the plan when a member was not read', () => {
     for (const missing of [1, 2, 3]) {
       const reads = new Map(readAgain(RAISED));
