@@ -180,6 +180,8 @@ class Game {
     for (const timeline of timelines) neon.startCompute(timeline);
     this.tell('the pageserver crashes, and new computes start');
     await world.within(30, () => stuck().length === 0);
+    // The pageserver also has to catch up where no compute was started.
+    if (timelines.length === 0) await world.pass(1);
     referee.checkRescues();
     referee.findings.add(stuck().map(({ name }) => ({ kind: 'a safe timeline does not go on', detail: name })));
     // So long an untrue "Safe" has to last, to be one.
