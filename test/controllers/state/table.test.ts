@@ -166,7 +166,7 @@ test('a loss that a list shows counts in every scan until its timeline is read',
   const views = new Map(table.inventory.views);
   views.set(id(2), { ...views.get(id(2))!, timelines: new Map() });
   const scanAt = (startedMs: number) => {
-    const found = table.follow({ views, startedMs } as never, [...views.values()], undefined);
+    const found = table.follow({ views, startedMs }, [...views.values()], undefined);
     return [found.contradicted.length, found.stillContradicted.length];
   };
   expect(scanAt(2)).toEqual([1, 0]);
