@@ -234,14 +234,18 @@ export class TimelineRestore implements AsyncDisposable {
   }
 
   private refuse(outcome: Extract<TimelineOutcome, { kind: 'Refused' }>): Step {
-    const { map, peers, log } = this.context;
+    const { map, peers, told, log } = this.context;
     const [holder] = this.known.listedBy;
     if (outcome.reason === 'AllReplicasLost' && holder !== undefined) {
       const message = `Safekeeper ${holder} lists the timeline but does not serve it. If it is being restored, too, it has the last replica: keep its disk.`;
       return ended({ ...outcome, message });
     }
     const { observation } = this.recovery;
-    if (outcome.reason !== 'TimelineDeleted' || !isLeftover(observation, map.safekeeperId, peers.silent.length === 0))
+    const isWanted = told.timelines.get(formatTenantTimelineId(this.known))?.isDeleted === false;
+    if (
+      outcome.reason !== 'TimelineDeleted' ||
+      !isLeftover(observation, map.safekeeperId, peers.silent.length === 0, isWanted)
+    )
       return ended(outcome);
     if (this.known.isNamed) return { kind: 'Ended', outcome, isOwed: false };
     log.warn({ tenant: this.known.tenantId, timeline: this.known.timelineId }, 'deleted timeline is not restored');

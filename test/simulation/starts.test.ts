@@ -243,3 +243,34 @@ test('the seals of a loss that was forgotten are not "Safe", and the advised com
     expect(await world.within(35, () => resources.condition('LeftoverSeals') === 'True')).toBe(true);
   });
 });
+
+test('with generations, two empty disks that start without seeing each other elect no compute', async () => {
+  await scenario({ ...TYPICAL, busy: 1, generations: 'OnSafekeepers' }, async (world) => {
+    const [[timeline], [first, second, third]] = [world.neon.timelines, world.inService];
+    await world.pass(120);
+    timeline!.compute = undefined;
+    world.deletePod(second!);
+    world.wipe(third!);
+    expect(await world.within(120, () => third!.isReachable)).toBe(true);
+    third!.partition = 'All';
+    world.wipe(second!);
+    expect(await world.within(120, () => second!.isReachable)).toBe(true);
+    [first!.partition, third!.partition] = ['All', 'None'];
+    world.neon.startCompute(timeline!);
+    await world.pass(10);
+    expect(timeline!.hasLostCommits).toBe(false);
+  });
+});
+
+test('a deletion that the operator does not know of leaves no place for an empty replica beside the last one', async () => {
+  await scenario(TYPICAL, async (world) => {
+    const [[timeline], [, second, third]] = [world.neon.timelines, world.inService];
+    await world.pass(120);
+    world.wipe(third!);
+    world.operator.kill();
+    second!.disk.delete(timeline!);
+    second!.process!.tombstones.set(timeline!, 0);
+    expect(await world.within(120, () => third!.isReachable)).toBe(true);
+    expect([...third!.seals]).toEqual([timeline]);
+  });
+});

@@ -9,12 +9,19 @@ import type { Observation } from '../observation.ts';
  * in docs/guides/restore.md). The storage controller or the operator says so, or a peer does and only a minority still has
  * it. That a peer merely lacks it says nothing: it may have been down when the timeline was created.
  *
- * Never while a compute uses the timeline, because it would create an empty replica here that can vote.
+ * Never while a compute uses the timeline, because it would create an empty replica here that can vote. Nor beside a replica
+ * of a timeline that `isWanted` by the operator's last word: a rescue that has begun since then leaves the same tombstones.
  */
-export function isLeftover(observation: Observation, ownId: SafekeeperId, areAllReachable: boolean): boolean {
+export function isLeftover(
+  observation: Observation,
+  ownId: SafekeeperId,
+  areAllReachable: boolean,
+  isWanted = false,
+): boolean {
   const peers = [...observation.values()].filter(({ id }) => id !== ownId);
   if (peers.some(({ answer }) => answer.kind === 'Status' && answer.status.computes > 0)) return false;
   if (peers.every(({ answer }) => answer.kind !== 'Deleted')) return true;
+  if (isWanted && peers.some(({ answer }) => answer.kind === 'Status')) return false;
   const announced = peers.flatMap(({ answer }) => (answer.kind === 'Status' ? (answer.status.peers ?? []) : []));
   // The broker knows a holder that was not named as a peer.
   if (announced.some((id) => !observation.has(id))) return false;

@@ -51,8 +51,8 @@ export function mustSeal(
   if (isOrdered && refusal === 'AllReplicasLost') return false;
   if (own === 'Sealed' || hasGeneration !== true) return true;
   // What a compute creates lacks the generation, and has a vote only beside others of its kind. The operator can pull a
-  // missing replica, but needs a restart for a sealed one. Unknown members may all have lost it.
-  return isManaged && (others.length === 0 || others.some((state) => state === 'Lost' || state === 'Hollow'));
+  // missing replica, but needs a restart for a sealed one. Members that are unknown or away may have lost it too.
+  return isManaged && (others.length === 0 || others.some((state) => state !== 'Present' && state !== 'Damaged'));
 }
 
 /**

@@ -15,7 +15,8 @@ const PLAIN = { isManaged: false, isOrdered: false };
 test.each<[string, boolean, Partial<Debt>, Partial<typeof PLAIN>?]>([
   ['a missing replica', true, {}],
   ['one of which nobody has said whether it has a generation', true, { hasGeneration: undefined }],
-  ['one with a generation', false, { hasGeneration: true }, { isManaged: true }],
+  ['one with a generation', false, { hasGeneration: true, others: ['Present', 'Present'] }, { isManaged: true }],
+  ['one with a generation beside a member that is away', true, { hasGeneration: true }, { isManaged: true }],
   ['one with a generation beside another loss', true, { hasGeneration: true, others: ['Lost'] }, { isManaged: true }],
   ['one with a generation and unknown members', true, { hasGeneration: true, others: [] }, { isManaged: true }],
   ['a seal with a generation', true, { own: 'Sealed', hasGeneration: true }],
