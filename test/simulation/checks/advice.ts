@@ -85,6 +85,11 @@ export class AdviceChecks {
     if (lost) this.add('advice loses commits that it has not named', `${last.name}: ${describeReplicas(world, lost)}`);
   }
 
+  /** Whether the last piece of advice is a repair that keeps its disk. */
+  isRestarting({ id }: Safekeeper): boolean {
+    return this.last?.name.startsWith(`kubectl safekeepers repair ${id} -n`) === true;
+  }
+
   ofFlaw({ lead }: Piece, flaw: string): void {
     this.add('an advised command cannot be pasted', `${flaw}: ${lead}`);
   }

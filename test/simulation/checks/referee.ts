@@ -96,7 +96,9 @@ export class Referee {
     const { neon, network, kubernetes } = this.world;
     neon.on('pod', () => this.noteDisturbance());
     neon.on('fault', () => this.rescues?.noteFault());
-    neon.on('disruption', (safekeeper) => findings.add(reports.ofDisruption(safekeeper)));
+    neon.on('disruption', (safekeeper) =>
+      findings.add(reports.ofDisruption(safekeeper, this.advice.isRestarting(safekeeper))),
+    );
     neon.on('fence', (timeline, term) => {
       counts.fences++;
       this.knowledge.noteFence(timeline, term);

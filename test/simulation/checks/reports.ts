@@ -91,7 +91,7 @@ export class Reports {
   }
 
   /** No timeline may depend on a pod that is taken away, as far as the operator has had time to know. */
-  *ofDisruption({ id, process }: Safekeeper): Generator<Finding> {
+  *ofDisruption({ id, process }: Safekeeper, isAdvisedRepair: boolean): Generator<Finding> {
     const { world } = this;
     this.update();
     for (const timeline of world.neon.liveTimelines) {
@@ -105,7 +105,7 @@ export class Reports {
       // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
       const isHarmless = (other: number) =>
         this.isGoneForRescue(other) || votesHonestlyOrNever(world.neon.safekeeper(other), timeline);
-      if (isRepair && lacking.every(isHarmless)) continue;
+      if ((isRepair || isAdvisedRepair) && lacking.every(isHarmless)) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
       yield {
