@@ -1,12 +1,13 @@
 import { assert } from '../../base/assert.ts';
 import type { SafekeeperId } from '../ids.ts';
-import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { NO_MEMBERSHIP } from '../membership.ts';
 import { answersOf } from '../observation.ts';
 import { survivorDecision } from '../recovery/proposal.ts';
 import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
 import { acceptLog, type Baseline } from '../replicas/baseline.ts';
-import { statusOf } from '../replicas/replica-state.ts';
+import { soundEnd } from '../replicas/history.ts';
+import { isWitness, statusOf } from '../replicas/replica-state.ts';
 import { INITIAL_TERM, type Term } from '../term.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from './rescue-plan.ts';
 import type { Seed } from './seed.ts';
@@ -158,17 +159,19 @@ export function replacesReplicas({ phase }: Rescue): boolean {
 
 /**
  * The record from this phase on, in place of all that was remembered; undefined when that stays. With it, replicas that lack
- * commits of the survivor cannot pass for witnesses.
+ * commits of the survivor cannot pass for witnesses. One that has merely lagged stays a witness, unless a majority needs its disk.
  */
 export function baselineAfter(
-  { observation, pageserver, membership, baseline, wallTimeMs }: RescueInput,
+  { observation, replicas, pageserver, membership, baseline, wallTimeMs }: RescueInput,
   rescue: Rescue,
 ): Baseline | undefined {
   const status = rescue.survivor === undefined ? undefined : statusOf(observation, rescue.survivor);
   if (rescue.phase === 'Copying' && status !== undefined) {
     const commitLsn = maxLsn(status.commitLsn, pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN);
     const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
-    return { ...accepted, commitLsn: accepted.endLsn, generation: status.membership.generation, rescue: rescue.id };
+    const lagging = rescue.absent.length === 0 ? replicas.filter(isWitness) : [];
+    const owedLsn = lagging.map((each) => soundEnd(accepted, each.status)).reduce(minLsn, accepted.endLsn);
+    return { ...accepted, commitLsn: owedLsn, generation: status.membership.generation, rescue: rescue.id };
   }
   if (rescue.phase !== 'Done' || rescue.survivor !== undefined) return undefined;
   const { id, lsn, term } = rescue;
