@@ -91,6 +91,20 @@ test('one command protects the safekeepers, and turns the replacement of volumes
   await setDelay(`${DELAY_S}s`);
 });
 
+test('a claim that is deleted under its pod gets its volume back', async () => {
+  await kubectl('delete pvc wal-sk-0 --wait=false');
+  await follow('docs/guides/dead-nodes.md', 'Keeping the volume of a deleted claim');
+  await expect
+    .poll(() => kubectl('get pvc wal-sk-0 -o jsonpath={.status.phase}{..deletionTimestamp}'), SLOW)
+    .toBe('Bound');
+  await kubectl('delete pod sk-0');
+  await expect.poll(() => kubectl('get pod sk-0 -o jsonpath={.status.phase}'), SLOW).toBe('Running');
+  await untilSafe();
+  expect(await volumeOf(0)).toBe('first-node2');
+  // A later step expects the operator to retain it.
+  await run(`kubectl patch pv first-node2 -p 'spec: {persistentVolumeReclaimPolicy: Delete}'`);
+});
+
 test('a partition replaces nothing', async () => {
   await compute.expectNoPause('a partition', async () => {
     await onNode('node2', 'cut api');

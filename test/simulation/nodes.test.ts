@@ -198,6 +198,19 @@ test.each([
   });
 });
 
+test('a volume that is needed after its claim was deleted is not offered for deletion, and a new claim keeps it', async () => {
+  await onNodes(ON, async (world, nodes) => {
+    nodes.onWrite = (write) => write === DELETE_CLAIM && (nodes.fail('node-2', 'Off'), world.operator.start());
+    nodes.fail('node-3', 'Off');
+    await world.pass(2 * DELAY_S);
+    expect(world.resources.status.protection?.retainedVolumes).toBeUndefined();
+    nodes.claimAgain(world.neon.safekeeper(3));
+    for (const node of ['node-2', 'node-3']) nodes.bringBack(node);
+    await expectHealed(world, 120);
+    expect([nodes.writes, world.resources.status.internal?.newDisk?.isOver]).toEqual([[RETAIN, DELETE_CLAIM], true]);
+  });
+});
+
 test.each(['nothing', RETAIN, DELETE_CLAIM, DELETE_POD])(
   'without the setting the status names the node and a command, which is interrupted after %s',
   async (last) => {

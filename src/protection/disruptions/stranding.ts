@@ -18,6 +18,9 @@ interface Obstacle {
 }
 
 const HOSTNAME = 'kubernetes.io/hostname';
+const KEEP_VOLUME: Advice = {
+  text: 'To keep its volume, bind a new claim to it (docs/guides/dead-nodes.md#keeping-the-volume-of-a-deleted-claim)',
+};
 
 /** Undefined while the pod's site has not been read. A pod without a node has nothing to lose. */
 export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefined {
@@ -60,7 +63,7 @@ function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstac
         : { message: `PVC ${name} of its successor does not exist`, isCertain };
     return claim.metadata.deletionTimestamp === undefined
       ? []
-      : { message: `PVC ${name} is being deleted, and would go with the pod`, isCertain };
+      : { message: `PVC ${name} is being deleted, and would go with the pod`, advice: KEEP_VOLUME, isCertain };
   });
 }
 

@@ -33,7 +33,7 @@ import {
   type Surroundings,
 } from './facts.ts';
 import { PodKeeper } from './keep-pods.ts';
-import { type DiskStep, type DiskWrite, dueAtMs, notSilent, planNewDisk } from './new-disk-plan.ts';
+import { type DiskStep, type DiskWrite, dueAtMs, hasOldVolume, notSilent, planNewDisk } from './new-disk-plan.ts';
 import { isWrite, takeStep } from './new-disk-steps.ts';
 import { Outages, type OutagesOptions } from './outages.ts';
 import { type OutageFacts, withRemedies } from './remedies.ts';
@@ -239,7 +239,7 @@ export class DeadNodes {
 
   /** A volume is listed from the end of its claim until somebody deletes it. */
   private async readRetained({ signal }: Round, before: readonly RetainedVolume[], facts: DiskFacts | undefined) {
-    const added = facts === undefined || isIntact(facts) ? undefined : facts.decided?.volume;
+    const added = facts === undefined || hasOldVolume(facts) ? undefined : facts.decided?.volume;
     const all = [added ?? [], before.filter(({ volume }) => volume !== added?.volume)]
       .flat()
       .slice(0, RETAINED_VOLUMES_MAX);

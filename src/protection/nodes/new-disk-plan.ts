@@ -95,6 +95,7 @@ export function dueAtMs({ view, outage, operator }: DiskFacts): number {
 
 /** The old claim is gone. */
 function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
+  if (hasOldVolume(facts)) return { kind: 'Done' };
   const users = usersOf(facts, decided);
   // Somebody has removed the claim's finalizer, so the old pod may have outlived it.
   const old = users.find((pod) => pod.metadata.uid === decided.podUid && isScheduled(pod));
@@ -103,6 +104,11 @@ function finish(facts: DiskFacts, decided: NewDisk): DiskStep {
   if (pod !== undefined) return why === undefined ? deletePod(facts, pod) : { kind: 'Hold', why };
   if (facts.claim === undefined) return { kind: 'CreateClaim', disk: decided };
   return users.some(isScheduled) ? { kind: 'Done' } : { kind: 'Await', what: 'Successor' };
+}
+
+/** The old claim still has it, or a person has bound a new one to it. */
+export function hasOldVolume({ claim, decided }: DiskFacts): boolean {
+  return decided?.volume !== undefined && claim?.spec.volumeName === decided.volume.volume;
 }
 
 function whyNotOurs({ view, id, foreign }: DiskFacts, { metadata: { name } }: Claim): string | undefined {

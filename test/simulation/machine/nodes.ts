@@ -158,6 +158,17 @@ export class Nodes {
     safekeeper.disk = disk;
   }
 
+  /** A person puts a new claim for the same volume in the place of the safekeeper's. */
+  claimAgain(safekeeper: Safekeeper): void {
+    const { kubernetes } = this.world;
+    const { metadata, spec, ...type } = this.claimOf(safekeeper)!;
+    kubernetes.delete(CLAIMS, metadata.name);
+    kubernetes.put(CLAIMS, { ...type, metadata: { name: metadata.name }, spec });
+    kubernetes.patch(VOLUMES, spec.volumeName!, {
+      spec: { claimRef: { uid: this.claimOf(safekeeper)!.metadata.uid } },
+    });
+  }
+
   private nodeOf(name: string): Node | undefined {
     return this.world.kubernetes.get('nodes', name);
   }

@@ -150,6 +150,10 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     perform: (world, { timeline }) =>
       world.resources.annotate(timeline!, annotations.rescue, `${rescueOf(world, timeline!)?.id} retire`),
   },
+  'keeps the volume': {
+    words: /bind a new claim to it/,
+    ...forEach(({ nodes }, each) => nodes!.claimAgain(each)),
+  },
   'adds a node': { words: /Add a node/, perform: addNode },
   'provides a free node': {
     words: /make sure that a node without a safekeeper can take the pod/,
