@@ -122,9 +122,9 @@ function mayBeRestarted(world: World, id: number): boolean {
   const mayVote = (each: Timeline, other: number) =>
     !witnessesOf(world, each).includes(other) && !world.neon.safekeeper(other).seals.has(each);
   const isNeeded = (each: Timeline) =>
-    witnessesOf(world, each).includes(id) &&
+    world.isIntact(each, id) &&
     !hasEnoughWitnesses(world, each) &&
-    each.members.some((other) => mayVote(each, other));
+    each.members.some((other) => other !== id && mayVote(each, other));
   const seemsNeeded = (each: Timeline) => {
     const others = each.members.filter((other) => other !== id);
     return world.neon.holdersOf(each).includes(id) && seemsDetached(world, each, others);
