@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { configMapName } from '../../src/api/ledger.ts';
 import { NAMED_TIMELINES_MAX } from '../../src/api/protection.ts';
+import { json, type Server } from './machine/network.ts';
 import { PLAIN_SETUP, type Setup } from './setup.ts';
 import { World } from './world.ts';
 
@@ -75,4 +76,39 @@ test('a ledger that somebody deletes comes back, and goes with its cluster', () 
     expect(await world.within(70, exists)).toBe(true);
     world.kubernetes.delete('safekeeperclusters', 'main');
     expect(await world.within(10, () => !exists())).toBe(true);
+  }));
+
+/** Returns what gives the permission back. */
+function forbidLedger({ kubernetes }: World): () => void {
+  const { serve } = kubernetes;
+  const refuse: Server = (request) =>
+    request.path.includes('/configmaps/') ? json({ reason: 'Forbidden', message: 'no role' }, 403) : serve(request);
+  Object.assign(kubernetes, { serve: refuse });
+  return () => void Object.assign(kubernetes, { serve });
+}
+
+test('a ledger that is forbidden for a moment is not overwritten unread', () =>
+  protectedWorld({}, async (world) => {
+    const timeline = world.neon.timelines[0]!;
+    await world.pass(100);
+    world.backUp();
+    await world.pass(150);
+    timeline.compute = undefined;
+    world.operator.kill();
+    for (const each of world.inService) world.deletePod(each);
+    const allow = forbidLedger(world);
+    world.operator.start();
+    await world.pass(3);
+    allow();
+    await world.pass(60);
+    for (const each of world.inService) world.rollBack(each);
+    await world.pass(120);
+    expect([world.resources.saysSafe, world.neon.holdersOf(timeline).length]).toEqual([false, 0]);
+  }));
+
+test('an operator goes on without a ledger that stays forbidden', () =>
+  protectedWorld({}, async (world) => {
+    forbidLedger(world);
+    world.operator.start();
+    expect(await world.within(180, () => world.resources.condition('RecordsIncomplete') === 'True')).toBe(true);
   }));

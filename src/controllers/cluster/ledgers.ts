@@ -34,6 +34,8 @@ const SHARD_PAUSE_MS = 1_500;
 const IDLE_PAUSE_MS = 5_000;
 const CHECK_INTERVAL_MS = 60_000;
 const LAG_MS_MAX = 60_000;
+/** A permission that stays away must not stop all healing. */
+const PERMISSION_WAIT_MS = 60_000;
 /** The next leader waits for it. */
 const LAST_SAVE_TIMEOUT_MS = 2_000;
 
@@ -41,27 +43,32 @@ const LAST_SAVE_TIMEOUT_MS = 2_000;
 export class Ledgers {
   private readonly options: LedgersOptions;
   private readonly opened = new WeakMap<TimelineTable, Open>();
+  /** Monotonic. */
+  private readonly refusedSinceMs = new Map<ObjectKey, number>();
 
   constructor(options: LedgersOptions) {
     this.options = options;
   }
 
   /** Throws while the ledger cannot be read: without it, replicas that went back could be called safe. */
-  async load({ metadata }: SafekeeperCluster, table: TimelineTable, signal: AbortSignal): Promise<void> {
+  async load(cluster: SafekeeperCluster, table: TimelineTable, signal: AbortSignal): Promise<void> {
+    const { metadata } = cluster;
     const { client, clock } = this.options;
     const ledger = new Ledger(table, configMapPages(client, metadata.namespace, metadata.uid ?? ''));
     try {
       await ledger.load(signal);
     } catch (error) {
       // With roles that allow no ConfigMaps, nothing was stored either. The first write reports that.
-      if (!isApiError(error, 'Forbidden')) throw error;
+      if (!isApiError(error, 'Forbidden') || this.awaitsPermission(cluster)) throw error;
     }
+    this.refusedSinceMs.delete(keyOf(cluster));
     this.opened.set(table, { table, ledger, checkedAtMs: undefined, savedAtMs: clock.monotonicMs() });
   }
 
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
     const { clusters, clock } = this.options;
     if (clusters.get(key) === undefined) {
+      this.refusedSinceMs.delete(key);
       await this.removeOrphans(key, signal);
       return { kind: 'Done' };
     }
@@ -86,6 +93,14 @@ export class Ledgers {
     using deadline = startDeadline(LAST_SAVE_TIMEOUT_MS, 'the last write of the ledgers', signal);
     const ledgers = [...this.options.clusters.values()].flatMap((each) => this.writable(keyOf(each))?.ledger ?? []);
     await Promise.allSettled(ledgers.filter(({ isBehind }) => isBehind).map((each) => each.save(deadline.signal)));
+  }
+
+  /** A refusal may pass, as when roles are being replaced. The first write would then destroy a ledger that was never read. */
+  private awaitsPermission(cluster: SafekeeperCluster): boolean {
+    const nowMs = this.options.clock.monotonicMs();
+    const sinceMs = this.refusedSinceMs.get(keyOf(cluster)) ?? nowMs;
+    this.refusedSinceMs.set(keyOf(cluster), sinceMs);
+    return cluster.status?.protection?.timelines?.areAllStored === true && nowMs - sinceMs < PERMISSION_WAIT_MS;
   }
 
   /** Returns the pause in ms. */
