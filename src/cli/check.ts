@@ -8,13 +8,7 @@ import { listAll, unlessMissing } from '../protection/api-calls.ts';
 import { hasEnded, PODS } from '../protection/pods/pod.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import type { KubeObject } from '../kube/object.ts';
-import {
-  addNamespaceOptions,
-  connectionArguments,
-  connectionOf,
-  type NamespaceFlags,
-  namespaceOf,
-} from './options/kube-options.ts';
+import { addNamespaceOptions, connectionOf, type NamespaceFlags, namespaceOf } from './options/kube-options.ts';
 import { EXIT } from './process/errors.ts';
 import { withExamples } from './process/help.ts';
 import { print } from './process/output.ts';
@@ -26,6 +20,7 @@ import { awaitsProof } from '../protection/check/earlier-releases.ts';
 import { groupSafekeepers } from '../protection/check/find-safekeepers.ts';
 import { findInstallation } from '../protection/check/installation.ts';
 import { describeOutdated, patchCommands } from '../protection/check/patches.ts';
+import { connectionArguments, forReader } from '../status/model/commands.ts';
 
 interface CheckFlags extends NamespaceFlags {
   readonly allNamespaces?: boolean;
@@ -71,7 +66,7 @@ async function check(flags: CheckFlags): Promise<number> {
   for (const scope of scopes) {
     for (const checked of await checkNamespace(scope)) {
       const notes = [...(checked.notes ?? []), ...(await outdatedOf(scope, checked, flags))];
-      print(process.stderr, formatFindings({ ...checked, notes }));
+      print(process.stderr, formatFindings({ ...checked, notes }, flags));
       passes &&= checked.findings.every((each) => awaitsProof(each, checked.view?.pods ?? []));
       const documents = checked.manifests.map((each) => `---\n${stringify(each, { version: '1.1', lineWidth: 0 })}`);
       for (const text of flags.patch === true ? await patchesOf(scope, checked, flags) : documents) output.add(text);
@@ -150,21 +145,22 @@ async function outdatedOf(
 /** Nothing is known to be wrong: a check has no result, or the set-up has not begun. */
 const NOT_FAULTS: ReadonlySet<string> = new Set(['Undetermined', 'NoCluster']);
 
-function formatFindings({ title, findings, passed = [], notes = [] }: Checked): string {
+function formatFindings({ title, findings, passed = [], notes = [] }: Checked, flags: CheckFlags): string {
+  const shown = (text: string) => forReader(text, { connectionArguments: connectionArguments(flags) });
   const glyphs = knowsUnicode(process.env) ? UNICODE_GLYPHS : ASCII_GLYPHS;
   const width = lineWidthOf(process.stderr);
   const lines = findings.flatMap(({ reason, message, fix }) => {
-    const [glyph, text] = [NOT_FAULTS.has(reason) ? glyphs.unseen : glyphs.needsYou, `${reason}: ${message}`];
+    const [glyph, text] = [NOT_FAULTS.has(reason) ? glyphs.unseen : glyphs.needsYou, `${reason}: ${shown(message)}`];
     // A program that reads it gets one line for each finding.
-    if (width === Infinity) return `${glyph} ${text} ${glyphs.todo} ${fix}`;
-    return [...fold(`${glyph} `, text, width), ...fold(`  ${glyphs.todo} `, fix, width)];
+    if (width === Infinity) return `${glyph} ${text} ${glyphs.todo} ${shown(fix)}`;
+    return [...fold(`${glyph} `, text, width), ...fold(`  ${glyphs.todo} `, shown(fix), width)];
   });
   const body = lines.length > 0 ? lines : [`${glyphs.done} Protected: a lost disk would be healed.`];
   return [
     ...fold('', title, width),
     ...passed.flatMap((text) => fold(`${glyphs.done} `, text, width)),
     ...body,
-    ...notes.flatMap((note) => fold('  ', note, width)),
+    ...notes.flatMap((note) => fold('  ', shown(note), width)),
   ]
     .map((line) => `${printable(line)}\n`)
     .join('');

@@ -4,6 +4,7 @@ import { printableOutput } from '../base/text.ts';
 import { commandFirst } from './process/arguments.ts';
 import { EXIT, exitCodeOf, finalText } from './process/errors.ts';
 import { type Example, helpCommand, withExamples } from './process/help.ts';
+import { connectionArguments, forReader } from '../status/model/commands.ts';
 
 const NAME = 'safekeeper-operator';
 
@@ -128,6 +129,10 @@ function withoutSecretArgument(error: string): string {
 }
 
 async function execute(program: Command, argv: readonly string[]): Promise<number> {
+  const reader = { connectionArguments: '' };
+  program.hook('preAction', (_program, command) => {
+    reader.connectionArguments = connectionArguments(command.opts());
+  });
   try {
     await program.parseAsync(argv, { from: 'user' });
     return typeof process.exitCode === 'number' ? process.exitCode : EXIT.done;
@@ -136,7 +141,7 @@ async function execute(program: Command, argv: readonly string[]): Promise<numbe
     const isDebug = [program, ...program.commands].some(
       (command) => command.opts<{ debug?: boolean }>().debug === true,
     );
-    process.stderr.write(`${finalText(error, isDebug)}\n`);
+    process.stderr.write(`${forReader(finalText(error, isDebug), reader)}\n`);
     return exitCodeOf(error);
   }
 }

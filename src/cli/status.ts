@@ -10,7 +10,6 @@ import { withExamples } from './process/help.ts';
 import {
   addNamespaceOptions,
   type Connection,
-  connectionArguments,
   connectionOf,
   interactiveRuntime,
   type NamespaceFlags,
@@ -36,6 +35,7 @@ import { checkScope, type Scope, wantsDetails } from '../status/model/scope.ts';
 import { shownPart } from '../status/reading/slim.ts';
 import type { ViewContext } from '../status/model/view-context.ts';
 import { watchStatus } from '../status/text/watch.ts';
+import { connectionArguments } from '../status/model/commands.ts';
 
 export interface StatusFlags extends NamespaceFlags {
   readonly allNamespaces?: boolean;

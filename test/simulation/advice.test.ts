@@ -67,6 +67,18 @@ test('all disks are lost before anybody has named the pageserver', async () => {
   expect(end.neon.timelines[0]!.hasLostCommits).toBe(false);
 });
 
+test('refusals that quote a status name the context in its commands', async () => {
+  await scenario({}, async (world, _referee, { terminal }) => {
+    await loseDisks(world, 1, 2, 3);
+    const { name } = world.resources.objectOf(world.neon.timelines[0]!)!.metadata;
+    world.operator.kill();
+    const status = { message: 'Run `kubectl get pods -n neon`.', rescue: null };
+    world.kubernetes.patch('safekeepertimelines', name, { status });
+    for (const verb of ['approve', 'rescue'])
+      expect((await terminal.runPlugin([verb, name, '-n', 'neon'])).text).toContain(status.message);
+  });
+});
+
 test('an operator that may not list nodes asks for a free one first', async () => {
   const end = await attend({ nodes: 'Parallel' }, async (world, person) => {
     for (const node of ['spare-1', 'spare-2', 'spare-3']) world.nodes!.deleteObject(node);

@@ -21,6 +21,7 @@ import {
 import { commandOf, consentFlags } from '../../domain/advice.ts';
 import { describeAbsent, NO_QUARANTINE } from '../../status/model/consent.ts';
 import { readCommand } from '../../api/command.ts';
+import { forReader } from '../../status/model/commands.ts';
 
 export interface RescueOptions extends Choice {
   /** Safekeepers that the person has given up. */
@@ -56,7 +57,7 @@ export async function rescue(session: Session, options: RescueOptions): Promise<
   const { console, clock } = session;
   const { isJson, dryRun, order } = options;
   const say = (lines: readonly string[]) => {
-    for (const line of lines) console[isJson ? 'warn' : 'print'](line);
+    for (const line of lines) console[isJson ? 'warn' : 'print'](forReader(line, session));
   };
   const { timelines, notes, restarting, automatic } = await survey(session, options, order !== 'Cancel');
   let cases = timelines.flatMap((timeline) =>

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { type Clock, systemClock } from '../../base/clock.ts';
 import { limits } from '../../base/limits.ts';
 import { createLogger } from '../../base/log.ts';
-import { isSet, shellWord } from '../../base/text.ts';
+import { isSet } from '../../base/text.ts';
 import type { PluginTerms } from '../../kube/access/credential-plugin.ts';
 import { type AccessSource, kubeConfigAccess } from '../../kube/access/kube-access.ts';
 import { KubeClient } from '../../kube/kube-client.ts';
@@ -78,10 +78,4 @@ export function interactiveRuntime(): Runtime {
 /** The given namespace, or the context's. As with kubectl, an empty one is none: variables of scripts may be unset. */
 export async function namespaceOf(flags: NamespaceFlags, access: AccessSource): Promise<string> {
   return isSet(flags.namespace) ? flags.namespace : ((await access.current()).namespace ?? 'default');
-}
-
-/** ` --context prod`: sends a suggested command to the same API server. */
-export function connectionArguments({ kubeconfig, context }: ConnectionFlags): string {
-  const argument = (flag: string, value: string | undefined) => (isSet(value) ? ` ${flag} ${shellWord(value)}` : '');
-  return argument('--kubeconfig', kubeconfig) + argument('--context', context);
 }

@@ -5,7 +5,7 @@ import { badUsage } from '../../base/failure.ts';
 import { shellWord } from '../../base/text.ts';
 import { parseNamed } from '../../status/objects/targets.ts';
 import { NameArgument } from '../completion/name-argument.ts';
-import { connectionArguments } from '../options/kube-options.ts';
+import { connectionArguments } from '../../status/model/commands.ts';
 import { durationOption, parseSafekeeperIdArgument } from '../options/values.ts';
 import { EXIT } from '../process/errors.ts';
 import { withExamples } from '../process/help.ts';

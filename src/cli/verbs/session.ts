@@ -4,18 +4,21 @@ import { type Command, Option } from 'commander';
 import type { Console, Session } from '../../admin/session.ts';
 import { NEVER_ABORTED } from '../../base/deadline.ts';
 import { printableOutput } from '../../base/text.ts';
-import { connectionArguments, connectionOf, type NamespaceFlags, namespaceOf } from '../options/kube-options.ts';
+import { connectionOf, type NamespaceFlags, namespaceOf } from '../options/kube-options.ts';
+import { connectionArguments, forReader } from '../../status/model/commands.ts';
 
 export async function openSession(flags: NamespaceFlags): Promise<Session & AsyncDisposable> {
   const { access, clock, openClient } = connectionOf(flags);
   const namespace = await namespaceOf(flags, access);
   const client = openClient();
+  const reader = { connectionArguments: connectionArguments(flags) };
+  const console = processConsole(process);
   return {
     client,
     context: (await access.current()).context,
-    connectionArguments: connectionArguments(flags),
+    ...reader,
     namespace,
-    console: processConsole(process),
+    console: { ...console, warn: (line) => console.warn(forReader(line, reader)) },
     clock,
     signal: NEVER_ABORTED,
     [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),

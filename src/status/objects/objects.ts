@@ -113,8 +113,7 @@ export function explained(error: unknown): unknown {
   if (isUnknownKind(error)) {
     return new Failure(
       'NotInstalled',
-      `the API server does not know safekeeper.dev/v1alpha1: install the kinds with "${ownCommand()} crds | kubectl ` +
-        'apply -f -"',
+      `the API server does not know safekeeper.dev/v1alpha1: install the kinds with \`${ownCommand()} crds | kubectl apply -f -\``,
       { retry: 'after-change', cause: error },
     );
   }

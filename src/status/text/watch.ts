@@ -17,6 +17,7 @@ import { unseenMessage } from '../model/words.ts';
 import type { LiveChange, LiveStore } from '../reading/live-store.ts';
 import type { OperatorWatch } from '../reading/operator-watch.ts';
 import { nothingFound, reportLines } from './report.ts';
+import { forReader } from '../model/commands.ts';
 
 export interface WatchOptions {
   readonly store: LiveStore;
@@ -121,7 +122,7 @@ async function append({ store, limit, contextOf, output, environment, ...rest }:
 }
 
 /** One line for a relevant change; undefined for others, such as arrived bytes. */
-function changeLine(change: LiveChange, context: Pick<ViewContext, 'glyphs' | 'nowMs'>): Line | undefined {
+function changeLine(change: LiveChange, context: ViewContext): Line | undefined {
   const { object } = change;
   if (change.kind === 'Deleted') {
     return [plain(`${context.glyphs.unseen} `), span(keyOf(object), 'bold'), plain('  deleted')];
@@ -130,7 +131,7 @@ function changeLine(change: LiveChange, context: Pick<ViewContext, 'glyphs' | 'n
   const severity = severityOf(object);
   const style = severityStyle(severity);
   const redundancy = isTimeline(object) ? `${object.status?.redundancy ?? '?/?'}  ` : '';
-  const message = printable(object.status?.message ?? unseenMessage(object, context.nowMs));
+  const message = printable(forReader(object.status?.message ?? unseenMessage(object, context.nowMs), context));
   return [
     span(`${severityMark(severity, context.glyphs)} ${redundancy}`, style),
     span(keyOf(object), 'bold'),

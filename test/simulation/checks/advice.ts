@@ -90,7 +90,7 @@ export class AdviceChecks {
     return this.last?.name.startsWith(`kubectl safekeepers repair ${id} -n`) === true;
   }
 
-  ofFlaw({ lead }: Piece, flaw: string): void {
+  ofFlaw({ lead }: Pick<Piece, 'lead'>, flaw: string): void {
     this.add('an advised command cannot be pasted', `${flaw}: ${lead}`);
   }
 

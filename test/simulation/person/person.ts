@@ -39,6 +39,7 @@ export class Person {
     this.checks = checks;
     this.tell = tell;
     this.terminal = new Terminal(world);
+    this.terminal.onStray = (lead) => checks.ofFlaw({ lead }, "it lacks the reader's context");
   }
 
   /** Follows the first piece of advice, if there is one. */

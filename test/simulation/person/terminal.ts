@@ -1,6 +1,7 @@
 import { PassThrough, Writable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { NEVER_ABORTED } from '../../../src/base/deadline.ts';
+import { shellWordsOf } from '../../../src/base/text.ts';
 import { type Connection, interactiveRuntime, useConnection } from '../../../src/cli/options/kube-options.ts';
 import { kubectlProgram } from '../../../src/cli/kubectl-program.ts';
 import { runLoadedPlugin } from '../../../src/cli/program.ts';
@@ -22,13 +23,18 @@ export interface Result {
 const ACCESS = fixedAccess({ server: KUBERNETES_URL, namespace: 'default', headers: {}, tls: { verify: true } });
 const RUNTIME = interactiveRuntime();
 const PROMPT = /^Type .*, (\S+), to go on: $/;
+/** Wherever it stands, up to the end of kubectl's own arguments. */
+const KUBECTL_CALL = /kubectl .*?(?=`| -- |kubectl |$)/gm;
 const TYPING_MS = 2_000;
+const CONTEXT = ' --context prod';
 
 /** A person's terminal, with the real `kubectl safekeepers`. Its own network leaves the world's random numbers alone. */
 export class Terminal {
   readonly client: KubeClient;
   /** While a command runs. */
   isBusy = false;
+  /** Gets each printed call of kubectl that would go to another cluster. */
+  onStray: ((call: string) => void) | undefined;
   private readonly world: World;
   private readonly connection: Connection;
 
@@ -43,7 +49,7 @@ export class Terminal {
     this.client = openClient();
   }
 
-  /** Confirms every prompt. `onConfirm` gets all that was printed before it. */
+  /** Confirms every prompt. `onConfirm` gets all that was printed before it. The context is added here, and left out of the result. */
   async runPlugin(argv: readonly string[], onConfirm?: (text: string) => void): Promise<Result> {
     let text = '';
     const input = Object.assign(new PassThrough(), { isTTY: true });
@@ -62,10 +68,11 @@ export class Terminal {
     using _connection = useConnection(this.connection);
     using _process = replaceInProcess({ stdin: input, stdout: output, stderr: output, env: {} });
     this.isBusy = true;
-    const code = await runLoadedPlugin(kubectlProgram(), argv);
+    const code = await runLoadedPlugin(kubectlProgram(), [...argv, ...shellWordsOf(CONTEXT)]);
     this.isBusy = false;
     process.exitCode = undefined;
-    return { code, text };
+    for (const [call] of text.matchAll(KUBECTL_CALL)) if (call.split(CONTEXT).length !== 2) this.onStray?.(call);
+    return { code, text: text.replaceAll(CONTEXT, '') };
   }
 
   /** The text of the first status page. */

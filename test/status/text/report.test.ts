@@ -124,6 +124,17 @@ describe('the report', () => {
     expect(report(seen, { width: 159, connectionArguments: ' --context prod' })).toContain(`       → ${line}`);
   });
 
+  test.each([60, 80, 159])(
+    'a command in a stored sentence can be copied from %i columns, with the context',
+    (width) => {
+      const command = 'kubectl delete -n neon skt neon-7c1f0e8a-4f2a9b1c7d3e8056a1b94c0e62d7f385';
+      const message = `If it was deleted on purpose, delete this object: \`${command}\`.`;
+      const seen = overview([], [timelineObject('a', { ...quorumLostStatus(), message })]);
+      const [, copied] = report(seen, { width, connectionArguments: ' --context prod' }).join('\n').split('`');
+      expect(execFileSync('sh', ['-c', `echo ${copied}`], { encoding: 'utf8' })).toBe(`${command} --context prod\n`);
+    },
+  );
+
   test('suggests commands that can be copied, with their cost', () => {
     const seen = overview([], [timelineObject('a', proposedStatus()), timelineObject('b', quorumLostStatus())]);
     const lines = report(seen, { width: 159, connectionArguments: ' --context prod' });
