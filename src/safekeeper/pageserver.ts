@@ -4,7 +4,7 @@ import { printable } from '../base/text.ts';
 import { parseTenantId, type TenantId, type TenantTimelineId, type TimelineId } from '../domain/ids.ts';
 import { formatLsn, INVALID_LSN, type Lsn, maxLsn } from '../domain/lsn.ts';
 import type { BranchPoint } from '../domain/rescue/pageserver.ts';
-import type { HttpRequest, HttpSender } from '../http/client.ts';
+import type { HttpRequest, HttpResponse, HttpSender } from '../http/client.ts';
 import { parseErrorMessage } from './http-api/api.ts';
 import { anything, type Decode, list, optional, record, scalar, text } from './http-api/decode.ts';
 import { decodeResponse, decoders } from './http-api/wire.ts';
@@ -33,6 +33,8 @@ export interface ShardTimeline {
   readonly isStartable: boolean;
   readonly pgVersion: number;
   readonly ancestor: BranchPoint | undefined;
+  /** Wall time of the pageserver's start, if it says so. */
+  readonly startedMs?: number | undefined;
 }
 
 export type Lineage = Pick<ShardTimeline, 'timelineId' | 'ancestor'>;
@@ -109,8 +111,11 @@ export class PageserverClient {
   }
 
   /** Without those that are offloaded. */
-  timelinesOf(shard: Shard, signal: AbortSignal): Promise<ShardTimeline[]> {
-    return this.read(`/v1/tenant/${shard.id}/timeline`, timelines, signal);
+  async timelinesOf(shard: Shard, signal: AbortSignal): Promise<ShardTimeline[]> {
+    const path = `/v1/tenant/${shard.id}/timeline`;
+    const response = await this.send(path, { method: 'GET' }, signal);
+    const startedMs = startOf(response);
+    return decodeResponse(timelines, this.url + path, response.text).map((each) => ({ ...each, startedMs }));
   }
 
   /** The archived timelines, which {@link timelinesOf} leaves out. */
@@ -123,10 +128,9 @@ export class PageserverClient {
     const path = `/v1/tenant/${shard.id}/timeline/${timeline}/get_timestamp_of_lsn?lsn=${formatLsn(at)}`;
     const bounds = { timeoutMs: limits.probeTimeoutMs, bodyBytesMax: TIME_BYTES_MAX };
     const response = await this.http.request({ ...bounds, method: 'GET', url: this.url + path }, signal);
-    const started = response.headers['pageserver_launch_timestamp'];
     return {
       lastCommitMs: response.status === 200 ? parseTime(response.text.replaceAll('"', '')) : undefined,
-      startedMs: typeof started === 'string' ? parseTime(started) : undefined,
+      startedMs: startOf(response),
     };
   }
 
@@ -160,23 +164,29 @@ export class PageserverClient {
   }
 
   private async read<Value>(path: string, decode: Decode<Value>, signal: AbortSignal): Promise<Value> {
-    return decodeResponse(decode, `${this.url}${path}`, await this.send(path, { method: 'GET' }, signal));
+    return decodeResponse(decode, `${this.url}${path}`, (await this.send(path, { method: 'GET' }, signal)).text);
   }
 
   private async send(
     path: string,
     request: Omit<HttpRequest, 'url' | 'timeoutMs'>,
     signal: AbortSignal,
-  ): Promise<string> {
+  ): Promise<HttpResponse> {
     const bounds = { timeoutMs: limits.timelineListTimeoutMs, bodyBytesMax: limits.timelineListBytesMax };
-    const { status, text: body } = await this.http.request({ ...request, ...bounds, url: this.url + path }, signal);
-    if (status === 200) return body;
+    const response = await this.http.request({ ...request, ...bounds, url: this.url + path }, signal);
+    const { status, text: body } = response;
+    if (status === 200) return response;
     const words = printable(parseErrorMessage(body) ?? body).slice(0, 200);
     const reason =
       status === 401 || status === 403 ? 'CredentialsInvalid' : status === 404 ? 'TenantNotFound' : 'PageserverRefused';
     const hint = reason === 'CredentialsInvalid' ? ' (it needs a token with the scope pageserverapi)' : '';
     throw new Failure(reason, `${this.url}: responded ${status}${words === '' ? '' : `: ${words}`}${hint}`);
   }
+}
+
+function startOf({ headers }: HttpResponse): number | undefined {
+  const started = headers['pageserver_launch_timestamp'];
+  return typeof started === 'string' ? parseTime(started) : undefined;
 }
 
 /** `2026-01-02T03:04:05.678Z`, or `2026-01-02 03:04:05.678 UTC`. */

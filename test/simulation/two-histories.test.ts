@@ -151,3 +151,41 @@ test.each(['stopped', 'writing'])('a rollback that only the pageserver shows is 
     expect(pageserver.corrupted.size).toBe(0);
   }),
 );
+
+test.each([
+  'alone',
+  'with the operator',
+  'during the rescue',
+  'before a compute starts',
+  'before a compute overtakes it',
+])('commits that only the pageserver had are a known loss when it crashes %s', (how) =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    pageserver.upload();
+    world.operator.kill();
+    await world.pass(5);
+    world.backUp();
+    await world.pass(how === 'before a compute starts' ? 400 : 40);
+    await it.stopComputes();
+    for (const each of world.inService) world.deletePod(each);
+    world.operator.start();
+    await world.pass(10);
+    for (const each of world.inService) world.rollBack(each);
+    await it.untilPlanned();
+    await world.pass(40);
+    if (how === 'during the rescue') {
+      it.decide();
+      await world.within(10, () => it.entryOf(timeline)?.phase === 'Uploading');
+    }
+    pageserver.crash();
+    if (how === 'with the operator') world.operator.start();
+    if (how.startsWith('before a compute')) await it.restartComputes(1);
+    expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(false);
+    expect(it.entryOf(timeline)?.walLostBytes, it.describe()).toBeGreaterThan(0);
+    await it.decideUntilSafe();
+    const kept = pageserver.of(timeline).memory;
+    await it.restartComputes(70);
+    expect([world.resources.saysSafe, pageserver.of(timeline).memory > kept], it.describe()).toEqual([true, true]);
+  }),
+);

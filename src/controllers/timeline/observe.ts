@@ -1,12 +1,12 @@
 import { toSafekeeperId } from '../../api/fields.ts';
 import { withTombstones } from '../../domain/members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
-import { type Lsn, parseLsn } from '../../domain/lsn.ts';
+import { type Lsn, maxLsn, minLsn, parseLsn } from '../../domain/lsn.ts';
 import { deletionQuery } from '../../domain/members/absence.ts';
 import { answersOf, hasAnswered, type Observation } from '../../domain/observation.ts';
 import { resolveMembers } from '../../domain/members/recovery-members.ts';
 import { EMPTY_MEMORY, isStillMissing } from '../../domain/recovery/recovery-memory.ts';
-import type { Ingested, Shortfall } from '../../domain/rescue/pageserver.ts';
+import type { Ingested, PageserverPosition, Shortfall } from '../../domain/rescue/pageserver.ts';
 import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { withoutTraces } from '../../domain/rescue/seed.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
@@ -93,7 +93,16 @@ function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested
   const leftLsn = rescue.walLostBytes > 0 ? parseLsn(rescue.lsn) : undefined;
   const ingested = { ...(read ?? { lowestLsn: lsn, highestLsn: lsn }), leftLsn };
   if (rescue.survivor !== undefined) return ingested;
-  return { ...ingested, shortfall: { lsn, absent, source: sourceOf(rescue) } };
+  return {
+    ...ingested,
+    shortfall: { lsn, forgottenLsn: forgottenLsnOf(rescue, lsn, read), absent, source: sourceOf(rescue) },
+  };
+}
+
+function forgottenLsnOf(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): Lsn | undefined {
+  const committedLsn = maxLsn(plannedLsn, parseLsn(rescue.committedLsn) ?? plannedLsn);
+  const hasRestarted = (read?.startedMs ?? 0) > Date.parse(rescue.times?.pageserverStarted ?? '');
+  return hasRestarted || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn ? committedLsn : undefined;
 }
 
 /** Whether the pageserver still stands before the plan's replicas. To retire the timeline does not make it take their WAL. */

@@ -9,6 +9,7 @@ import {
   withoutOldHorizons,
 } from '../replicas/baseline.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
+import { withForgottenCommits } from '../replicas/forgotten-commits.ts';
 import { soundEnd } from '../replicas/history.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { commitsWait } from './commits-wait.ts';
@@ -95,6 +96,8 @@ export function planRecovery(given: PlanInput): Planned {
   const conflict = findConflict(input.baseline, logs, hasWitnessBound(members, witnessesOf(byRecord)), input);
   if (conflict !== undefined) return planRecovery({ ...input, baseline: conflict });
   const judged = extendBaseline(input.baseline, byRecord, input.wallTimeMs);
+  const lacking = withForgottenCommits(input, members, judged);
+  if (lacking !== undefined) return planRecovery({ ...input, baseline: lacking });
   const replicas = nameNotArrived(members, judged.replicas);
   const baseline = extendByCompute(judged.baseline, statuses, input.ingested);
   // A proposal names one donor, which must not change while a person decides.

@@ -24,6 +24,8 @@ export interface Ingested {
 export interface Shortfall {
   /** The pageserver's position at that time. */
   readonly lsn: Lsn;
+  /** The furthest commit that the plan knew of, once the pageserver may have lost it in a restart. */
+  readonly forgottenLsn?: Lsn | undefined;
   /** Members that did not say what they have. */
   readonly absent: readonly SafekeeperId[];
   /** The plan's source, and the end of the WAL that it had already. */
@@ -39,6 +41,8 @@ export interface PageserverPosition extends Ingested {
   readonly isStartable: boolean;
   /** Major version. */
   readonly pgVersion: number;
+  /** Wall time at which the pageserver of shard 0 has started. */
+  readonly startedMs?: number | undefined;
 }
 
 export interface BranchPoint {

@@ -130,7 +130,8 @@ export class Pageserver {
     if (this.isDown) return 'Dropped';
     const tenant = `/v1/tenant/${TENANT_ID}`;
     if (path === '/v1/tenant') return json([{ id: TENANT_ID, generation: 1, state: { slug: 'Active' } }]);
-    if (path === `${tenant}/timeline`) return json(this.listed().map((each) => this.infoOf(each)));
+    if (path === `${tenant}/timeline`)
+      return { ...json(this.listed().map((each) => this.infoOf(each))), headers: this.headers };
     if (path === `${tenant}/timeline_and_offloaded`) {
       const infos = [...this.archived].map((each) => this.infoOf(each));
       return json({
@@ -163,14 +164,17 @@ export class Pageserver {
     }
   }
 
-  private timeOf(timeline: Timeline) {
-    const { timesMs, memory } = this.of(timeline);
-    const headers = {
+  private get headers() {
+    return {
       pageserver_launch_timestamp: new Date(this.startedMs).toISOString().replace('T', ' ').replace('Z', ' UTC'),
     };
+  }
+
+  private timeOf(timeline: Timeline) {
+    const { timesMs, memory } = this.of(timeline);
     return {
       ...(timesMs[memory] ? json(new Date(timesMs[memory]).toISOString()) : refusal(412, 'not found')),
-      headers,
+      headers: this.headers,
     };
   }
 

@@ -351,6 +351,7 @@ function sumUp(shards: readonly ShardTimeline[], branches: Ingested['branches'])
     // A compute starts from shard 0.
     isStartable: first.isStartable,
     pgVersion: first.pgVersion,
+    startedMs: first.startedMs,
     branches,
   };
 }
