@@ -423,11 +423,14 @@ export class TimelineRestore implements AsyncDisposable {
   }
 }
 
-/** Beside `--repair`, `--members` is about the repaired timelines. It holds for another one only if it names all its holders. */
-function declaredFor(known: KnownTimeline, { declared, repair = [] }: RestoreContext): RestoreContext['declared'] {
+/** Beside `--repair`, `--members` is about the repaired timelines. It holds for another one only if it names all peers. */
+function declaredFor(
+  known: KnownTimeline,
+  { declared, repair = [], peers }: RestoreContext,
+): RestoreContext['declared'] {
   if (declared === undefined || repair.length === 0) return declared;
   const isRepaired = repair.some((id) => formatTenantTimelineId(id) === formatTenantTimelineId(known));
-  return isRepaired || known.listedBy.every((id) => declared.includes(id)) ? declared : undefined;
+  return isRepaired || peers.known.every(({ id }) => declared.includes(id)) ? declared : undefined;
 }
 
 function ended(outcome: TimelineOutcome): Step {
