@@ -54,6 +54,8 @@ export class Referee {
       (timeline) =>
         !hasEnoughWitnesses(world, timeline) ||
         timeline.members.length < 3 ||
+        // A compute has begun it again, and nothing shows that the lost disks had no more.
+        (timeline.hasEverForked && !timeline.hasAcceptedLoss) ||
         hasDiskFromBeforeSeeds(world, timeline) ||
         isStillHollow(world, knowledge, timeline),
     );
