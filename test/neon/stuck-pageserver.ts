@@ -2,7 +2,7 @@ import { formatLsn, type Lsn, lsn, parseLsn } from '../../src/domain/lsn.ts';
 import { byteOfDigest } from '../../src/safekeeper/http-api/wal-digest.ts';
 import { isWithinRecord } from '../../src/safekeeper/wal/record-boundary.ts';
 import type { History } from './histories.ts';
-import { ask, sleep, within } from './machine.ts';
+import { ask, sleep, until, within } from './machine.ts';
 import { IDS, urlOf } from './neon.ts';
 import { untilPlanned } from './one-node.ts';
 import type { Site } from './site.ts';
@@ -51,10 +51,12 @@ async function loseBroker(site: Site): Promise<void> {
   await neon.local('storage-broker', 'start', '--start-timeout=120s');
 }
 
-async function rollBackUnseen(site: Site): Promise<void> {
-  const { main, neon } = site;
+/** Ends with the plan. Returns the rows that the snapshots have. */
+async function rollBackUnseen(site: Site): Promise<number[]> {
+  const { main } = site;
   const kubernetes = site.kubernetes!;
   await kubernetes.killOperator();
+  const early = [...main.rows];
   await main.commits();
   const paths = IDS.map((id) => site.safekeeper(id).snapshot());
   await main.commits(50);
@@ -74,7 +76,28 @@ async function rollBackUnseen(site: Site): Promise<void> {
   main.keepOnly(rows);
   await kubernetes.restartOperator();
   await untilPlanned(site, main);
-  await kubernetes.command('rescue', '--yes');
+  return early;
+}
+
+/** The replicas then fit the pageserver again. */
+async function crashAfterRollback(site: Site): Promise<void> {
+  const { main, neon } = site;
+  const kubernetes = site.kubernetes!;
+  main.keepOnly(await rollBackUnseen(site));
+  await neon.killPageserver();
+  await neon.startPageserver();
+  await until('the known loss', async () => {
+    const { state, rescue } = (await kubernetes.timelineObject(main.timeline)).status;
+    site.check(state !== 'AllReplicasPresent', 'the loss is forgotten');
+    return rescue?.walLostBytes > 0 && rescue.decision !== undefined;
+  });
+  const saysSafe = async () => (await kubernetes.clusterStatus()).message.startsWith('Safe');
+  site.check(!(await within(2 * WATCHED_S, saysSafe)), 'the status says Safe before the rescue');
+  await rescueAndCrash(site);
+}
+
+async function rescueAndCrash({ kubernetes, neon }: Site): Promise<void> {
+  await kubernetes!.command('rescue', '--yes');
   await neon.killPageserver();
   await neon.startPageserver();
 }
@@ -83,5 +106,9 @@ const COMMON = { isRescue: true, needsOperator: true };
 
 export const STUCK_PAGESERVER_HISTORIES: Readonly<Record<string, History>> = {
   'a pageserver without a broker stays behind': { ...COMMON, play: loseBroker },
-  'rescue: all volumes go back by seconds while no operator runs': { ...COMMON, play: rollBackUnseen },
+  'rescue: all volumes go back by seconds while no operator runs': {
+    ...COMMON,
+    play: (site) => rollBackUnseen(site).then(() => rescueAndCrash(site)),
+  },
+  'rescue: the pageserver that has shown a rollback crashes': { ...COMMON, play: crashAfterRollback },
 };
