@@ -44,3 +44,11 @@ test.each([
 test('a pod with restore is restarted by repair', () => {
   expect(reopen(observedWith()).action).toEqual({ kind: 'Repair', safekeeper: 2 });
 });
+
+test('a replica that a waiting compute has put in the place of a seal is moved away after that compute has stopped', () => {
+  const status = { term: 0n, lastLogTerm: 0n, flushLsn: 0n, timelineStartLsn: 0n };
+  const observed = { ...observedWith(), observation: new Map([[ID, { answer: { kind: 'Status', status } }]]) };
+  Object.assign(observed.cluster, { sealOf: () => 'Unmanaged' });
+  const { problem, action } = moveAway(observed as unknown as Observed);
+  expect([problem, action]).toEqual([expect.stringMatching(/^A compute .* stop it/), { kind: 'Quarantine' }]);
+});

@@ -3,7 +3,9 @@ import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { nameAll } from '../../../base/text.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
-import { formatLsn } from '../../../domain/lsn.ts';
+import type { ReplicaStatus } from '../../../domain/observation.ts';
+import { INITIAL_TERM } from '../../../domain/term.ts';
+import { formatLsn, INVALID_LSN } from '../../../domain/lsn.ts';
 import { summary } from '../../../domain/recovery/quorum-lost.ts';
 import { successorOf } from '../../../domain/rescue/branches.ts';
 import type { RescueInput, RescuePlan, RescueRefusal } from '../../../domain/rescue/rescue-plan.ts';
@@ -125,8 +127,10 @@ export function describeRetirement({ refusal }: RescueEntry): string {
 }
 
 export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle {
-  const { timeline, cluster } = observed;
-  const pod = cluster.sealOf(id, timeline) === undefined ? undefined : cluster.podOf(id);
+  const { timeline, cluster, observation } = observed;
+  // The pod still reports a seal in whose place a compute has created a replica.
+  const isSealed = observation.get(id)?.answer.kind !== 'Status' && cluster.sealOf(id, timeline) !== undefined;
+  const pod = isSealed ? cluster.podOf(id) : undefined;
   const lifting = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
   if (lifting !== undefined)
     return {
@@ -267,10 +271,15 @@ function toPageserver({ cluster, timeline }: Observed, method: string, path: str
 /** Empty unless a compute would bring back what a person moves away. */
 function describeComputeInTheWay({ observation, rescue, record }: Observed, id: SafekeeperId): string {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
-  if (rescue?.phase !== 'Copying' || status === undefined) return '';
+  // Beside seeds only a compute that was never elected has nothing to give.
+  if (status === undefined || (rescue?.phase !== 'Copying' && !isOnlyGreeted(status))) return '';
   const isGivenUp =
     status.compute === 'Streaming' && baseline !== undefined && relate(baseline, status).kind === 'Other';
   if (hasWal(status) && !isGivenUp) return '';
   const does = hasWal(status) ? 'writes the history that is given up' : 'sends no WAL';
   return `A compute that ${does} would create the replica again before its copy. If one runs, save its rows with pg_dump, and stop it after all. `;
+}
+
+function isOnlyGreeted({ term, flushLsn }: ReplicaStatus): boolean {
+  return term === INITIAL_TERM && flushLsn === INVALID_LSN;
 }
