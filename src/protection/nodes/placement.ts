@@ -4,7 +4,7 @@ import { err, ok, type Result } from '../../base/result.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import type { Claim } from '../../kube/core-objects.ts';
 import { isAccepted } from '../findings/finding.ts';
-import { type ClusterView, idOf, memberSetsOf, neededIds } from '../pods/cluster-view.ts';
+import { type ClusterView, idOf, isReplaced, memberSetsOf, neededIds } from '../pods/cluster-view.ts';
 import { HOSTNAME, isUp, type Node, nodeOfVolume, type PersistentVolume, stateOf, zoneOf } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { amountOf, matchesNode, whyNotOn } from '../pods/scheduling.ts';
@@ -129,9 +129,12 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const unseen = others.length + 1 < USUAL_MEMBER_COUNT ? nodesOfIdleSiblings(facts, claim) : [];
   // Also of pods without a known id, and of spares, which get timelines later.
   const occupied = view.pods.flatMap((pod) => (idOf(view, pod) === id ? [] : (pod.spec.nodeName ?? [])));
+  const awaited = (view.status.safekeepers ?? []).flatMap((each) =>
+    each.id === id || isReplaced(view, each.id) ? [] : (lastNodeOf(view, each.id) ?? []),
+  );
   const zones = isAccepted(view.spec, { reason: 'MajorityInOneZone' }) ? [] : others.flatMap(({ zone }) => zone ?? []);
   return {
-    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen, ...occupied])]
+    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen, ...occupied, ...awaited])]
       .filter((node) => node !== home)
       .sort(),
     avoidZones: [...new Set(zones)].filter((zone) => zone !== zoneOfNode(home) && tipsOver(zone)).sort(),
