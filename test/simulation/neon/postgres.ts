@@ -28,7 +28,8 @@ export class Postgres extends Compute {
       .sort(compareLogs)
       .at(-1)!;
     const best = voted.history.length > 0 ? voted : prefixOf(voted, ingested?.memory ?? 0);
-    if (this.lastElected !== undefined && lastTermOf(best) !== this.lastElected) {
+    // At the position of its base backup it goes on from any log.
+    if (this.lastElected !== undefined && best.end !== this.startedAt && lastTermOf(best) !== this.lastElected) {
       this.hasPanicked = true;
       this.timeline.compute = undefined;
       return undefined;
