@@ -137,7 +137,7 @@ class Game {
     await this.expectAdviceToHelp();
     if (world.pageserver && !this.hasFailed) this.referee.findings.add(this.referee.unfinishedRescues());
     if (world.pageserver && !this.hasFailed) await this.expectToGoOn(world.pageserver);
-    if (!world.setup.startsOver || !world.resources.saysSafe || this.hasFailed) return;
+    if (!world.setup.startsOver || world.pageserver || !world.resources.saysSafe || this.hasFailed) return;
     this.referee.advice.noteChange();
     startOver(world);
     this.tell('Neon is wiped on purpose, and installed again');

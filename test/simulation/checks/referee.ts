@@ -21,7 +21,7 @@ export class Referee {
   private readonly knowledge: Knowledge;
   private readonly safety: Safety;
   private readonly reports: Reports;
-  private readonly rescues: RescueChecks | undefined;
+  private rescueChecks: RescueChecks | undefined;
 
   constructor(world: World) {
     this.world = world;
@@ -30,7 +30,6 @@ export class Referee {
     this.knowledge = new Knowledge(world);
     this.safety = new Safety(world, this.knowledge);
     this.reports = new Reports(world, this.knowledge);
-    this.rescues = world.pageserver && new RescueChecks(world, world.pageserver, this.knowledge);
     if (world.nodes) world.nodes.lacksWal = (safekeeper) => this.reports.lacksWal(safekeeper);
     if (world.nodes) world.nodes.isWatched = () => this.knowledge.seconds('watching') > SCAN_S;
     this.subscribe();
@@ -76,6 +75,12 @@ export class Referee {
   noteDisturbance(): void {
     this.reports.noteDisturbance();
     this.check();
+  }
+
+  /** A pageserver may join the world when a person names it. */
+  private get rescues(): RescueChecks | undefined {
+    const { world, knowledge } = this;
+    return (this.rescueChecks ??= world.pageserver && new RescueChecks(world, world.pageserver, knowledge));
   }
 
   private check(): void {

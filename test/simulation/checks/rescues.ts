@@ -110,6 +110,7 @@ export class RescueChecks {
       .some(
         (each) =>
           (each.start ?? 0) > pageserver.of(timeline).memory ||
+          (each.damage !== undefined && each.log.end > pageserver.of(timeline).memory) ||
           (takesNoSeeds && pageserver.contradicts(timeline, each)),
       );
     return rescueOf(world, timeline)?.refusal === 'WalBehindGap' && hasGap && !this.hasQuorum(timeline);

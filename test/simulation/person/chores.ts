@@ -5,7 +5,7 @@ import type { Timeline } from '../neon/timeline.ts';
 import { needingNewList, updateComputeLists } from '../steps/members.ts';
 import { bringBack } from '../steps/outages.ts';
 import type { World } from '../world.ts';
-import { PAGESERVER_URL } from '../neon/pageserver.ts';
+import { Pageserver, PAGESERVER_URL } from '../neon/pageserver.ts';
 
 /** What a sentence is about. */
 export interface Subject {
@@ -187,9 +187,16 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       await restartAll(world);
     },
   },
-  'name a pageserver': {
+  'finds the pageserver': {
     words: /spec.pageservers does not say where the pageserver is/,
     applies: ({ pageserver }) => !pageserver,
+    // It has crashed before its first upload. The computes of such a world keep no WAL, so they end with it.
+    async perform(world) {
+      for (const timeline of world.neon.timelines) timeline.compute = undefined;
+      new Pageserver(world).hasRemoteStorage = false;
+      await world.pass(2);
+      world.resources.edit({ pageservers: { urls: [PAGESERVER_URL] } });
+    },
   },
   'give the pods a volume': {
     words: /NoPersistentVolume: /,

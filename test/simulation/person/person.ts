@@ -116,7 +116,7 @@ export class Person {
   private isLastResort({ name, chore }: Piece): boolean {
     return (
       (chore && !chore.perform) ||
-      /start-now|lets the safekeeper start|uncordon|force-donor|skip-partial|gives up/.test(name)
+      /start-now|lets the safekeeper start|uncordon|force-donor|skip-partial|gives up|finds the pageserver/.test(name)
     );
   }
 
