@@ -423,14 +423,19 @@ export class TimelineRestore implements AsyncDisposable {
   }
 }
 
-/** Beside `--repair`, `--members` is about the repaired timelines. It holds for another one only if it names all peers. */
+/**
+ * Beside `--repair`, `--members` is about the repaired timelines. It holds for another one only if it names all its holders. A seal
+ * may be there because the members were unknown, so for that it has to name all peers.
+ */
 function declaredFor(
   known: KnownTimeline,
-  { declared, repair = [], peers }: RestoreContext,
+  { declared, repair = [], peers, faults }: RestoreContext,
 ): RestoreContext['declared'] {
   if (declared === undefined || repair.length === 0) return declared;
   const isRepaired = repair.some((id) => formatTenantTimelineId(id) === formatTenantTimelineId(known));
-  return isRepaired || peers.known.every(({ id }) => declared.includes(id)) ? declared : undefined;
+  const isSealed = faults.get(formatTenantTimelineId(known))?.state === 'Sealed';
+  const possible = isSealed ? peers.known.map(({ id }) => id) : known.listedBy;
+  return isRepaired || possible.every((id) => declared.includes(id)) ? declared : undefined;
 }
 
 function ended(outcome: TimelineOutcome): Step {

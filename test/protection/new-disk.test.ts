@@ -48,7 +48,7 @@ const CLAIM = {
 const VOLUME = volumeOn('old-volume', 'node-3');
 const RETAINED = { ...VOLUME, spec: { ...VOLUME.spec, persistentVolumeReclaimPolicy: 'Retain' } };
 const ENDING = { ...CLAIM, metadata: { ...CLAIM.metadata, deletionTimestamp: NOW } };
-const FRESH = { ...CLAIM, metadata: { ...CLAIM.metadata, uid: 'new' } };
+const FRESH = { ...CLAIM, metadata: { ...CLAIM.metadata, uid: 'new' }, spec: {} };
 const OLD_POD = pod(3, { status: UNREADY });
 const PENDING = pod(3, { metadata: { uid: 'next' }, spec: { nodeName: undefined }, status: UNREADY });
 

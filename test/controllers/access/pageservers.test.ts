@@ -98,7 +98,7 @@ function watched(attached: Record<string, unknown>, found: Array<string | Failur
     const { hostname, pathname } = new URL(url);
     if (pathname.endsWith('_offloaded')) return { status: 404, text: '' };
     const body = pathname.endsWith('/timeline') ? [info('0/30')] : attached[hostname];
-    return { status: 200, text: JSON.stringify(body ?? 'nonsense') };
+    return { status: 200, headers: {}, text: JSON.stringify(body ?? 'nonsense') };
   };
   const [clock, closing] = [new FakeClock(), new AbortController()];
   const findUrls = async () => found.map((each) => (typeof each === 'string' ? `http://${each}` : each));
