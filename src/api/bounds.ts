@@ -46,5 +46,7 @@ export const bounds = {
 
 /** Truncates a text, because the API server would refuse the whole status when one text is too long. */
 export function cut(text: string, lengthMax: number = bounds.messageLengthMax): string {
-  return text.length > lengthMax ? `${text.slice(0, lengthMax - 1)}…` : text;
+  if (text.length <= lengthMax) return text;
+  // Half a command would run without the flags that narrow it.
+  return `${text.slice(0, lengthMax - 1).replace(/`kubectl [^`]*$/, '')}…`;
 }
