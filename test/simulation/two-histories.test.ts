@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { annotations } from '../../src/api/names.ts';
 import { storyOf } from '../../src/status/model/rescue-story.ts';
 import { Hour, hour, TYPICAL } from './hour.ts';
+import { PAGESERVER_URL } from './neon/pageserver.ts';
 
 /** One protected timeline with a compute. autoRescue is on, and must not decide any of this. */
 async function play(script: (it: Hour) => Promise<void>): Promise<void> {
@@ -187,5 +189,104 @@ test.each([
     const kept = pageserver.of(timeline).memory;
     await it.restartComputes(70);
     expect([world.resources.saysSafe, pageserver.of(timeline).memory > kept], it.describe()).toEqual([true, true]);
+  }),
+);
+
+/** All volumes go back, but not behind the record. Returns the disks from before. */
+async function rollBackUnseen(it: Hour, { isElected = false, lateCount = 0 } = {}) {
+  const { world, pageserver } = it;
+  pageserver.upload();
+  world.operator.kill();
+  await world.pass(5);
+  world.backUp();
+  await world.pass(20);
+  await (isElected ? it.restartComputes(20) : world.pass(20));
+  await it.stopComputes();
+  for (const each of world.inService) world.deletePod(each);
+  const disks = new Map(world.inService.map((each) => [each, each.disk]));
+  world.operator.start();
+  await world.pass(10);
+  for (const each of world.inService.slice(lateCount)) world.rollBack(each);
+  await it.untilPlanned();
+  return disks;
+}
+
+async function crashWithout({ world, pageserver }: Hour, count: number): Promise<void> {
+  const away = world.inService.slice(0, count);
+  for (const each of away) world.deletePod(each);
+  await world.pass(40);
+  pageserver.crash();
+  await world.pass(40);
+  for (const each of away) world.restart(each);
+}
+
+const CRASHES: Record<string, (it: Hour) => Promise<void>> = {
+  async 'that lasts, and a new operator'({ world, pageserver }) {
+    pageserver.isDown = true;
+    await world.pass(60);
+    world.operator.start();
+    await world.pass(60);
+    pageserver.start();
+  },
+  'while one safekeeper is away': (it) => crashWithout(it, 1),
+  'while all safekeepers are away': (it) => crashWithout(it, 3),
+  async 'before the third disk returns'({ world, pageserver }) {
+    world.operator.kill();
+    pageserver.crash();
+    world.rollBack(world.inService[0]!);
+    await world.pass(30);
+    world.operator.start();
+  },
+  async 'while the spec does not name it'({ world, pageserver }) {
+    world.resources.edit({ pageservers: null });
+    await world.pass(60);
+    pageserver.crash();
+    world.resources.edit({ pageservers: { urls: [PAGESERVER_URL] } });
+  },
+  async 'in a rescue that is then cancelled'(it) {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    it.decide();
+    await world.within(10, () => it.entryOf(timeline)?.phase === 'Uploading');
+    pageserver.isDown = true;
+    world.resources.annotate(timeline, annotations.rescue, `${it.entryOf(timeline)!.id} cancel`);
+    await world.pass(60);
+    pageserver.start();
+  },
+  async 'and a compute that no operator sees'(it) {
+    it.world.operator.kill();
+    it.pageserver.crash();
+    await it.restartComputes(80);
+    await it.stopComputes();
+    it.world.operator.start();
+  },
+};
+
+test.each(Object.keys(CRASHES))('a loss that only the pageserver showed outlasts its crash %s', (how) =>
+  play(async (it) => {
+    const { world } = it;
+    await rollBackUnseen(it, { lateCount: how.includes('third disk') ? 1 : 0 });
+    await CRASHES[how]!(it);
+    expect(await world.within(120, () => world.resources.saysSafe), it.describe()).toBe(false);
+    expect(it.entryOf(it.timelines[0]!)?.walLostBytes, it.describe()).toBeGreaterThan(0);
+    await it.decideUntilSafe();
+  }),
+);
+
+test.each(['runs', 'has crashed'])('the right disks return with an unseen election, and the pageserver %s', (state) =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    const timeline = it.timelines[0]!;
+    const disks = await rollBackUnseen(it, { isElected: true });
+    const kept = pageserver.of(timeline).memory;
+    if (state === 'has crashed') pageserver.crash();
+    await world.pass(90);
+    for (const each of world.inService) world.deletePod(each);
+    await world.pass(30);
+    for (const [each, disk] of disks) world.restart(each, disk);
+    await world.pass(60);
+    expect(world.neon.holdersOf(timeline).length, it.describe()).toBe(3);
+    await (state === 'runs' ? it.untilSafe() : it.decideUntilSafe());
+    expect(pageserver.of(timeline).memory).toBeGreaterThanOrEqual(kept);
   }),
 );

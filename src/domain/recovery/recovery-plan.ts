@@ -9,7 +9,8 @@ import {
   withoutOldHorizons,
 } from '../replicas/baseline.ts';
 import { findConflict, followConflict } from '../replicas/conflict.ts';
-import { withForgottenCommits } from '../replicas/forgotten-commits.ts';
+import type { Lsn } from '../lsn.ts';
+import { findOwedLsn, withForgottenCommits } from '../replicas/forgotten-commits.ts';
 import { soundEnd } from '../replicas/history.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { commitsWait } from './commits-wait.ts';
@@ -72,6 +73,8 @@ export interface Planned {
   readonly donor: SafekeeperId | undefined;
   /** A configuration to deliver now, whatever the plan is. */
   readonly missed?: MissedMembership | undefined;
+  /** Result of `findOwedLsn`. */
+  readonly owedLsn?: Lsn | undefined;
   /** Result of `commitsWait`. */
   readonly commitsWait?: boolean;
 }
@@ -82,7 +85,7 @@ export interface Planned {
  */
 export function planRecovery(given: PlanInput): Planned {
   const statuses = answersOf(given.observation).map(({ status }) => status);
-  const input = { ...given, baseline: followNeon(given, statuses) };
+  const input = { ...given, baseline: withForgottenCommits(followNeon(given, statuses), given) };
   const resolution = resolveMembers(input.observation, input.sources);
   if (resolution.kind === 'MembersUnknown' || resolution.kind === 'GenerationConflict') {
     const replicas = judgeAll(input);
@@ -96,8 +99,6 @@ export function planRecovery(given: PlanInput): Planned {
   const conflict = findConflict(input.baseline, logs, hasWitnessBound(members, witnessesOf(byRecord)), input);
   if (conflict !== undefined) return planRecovery({ ...input, baseline: conflict });
   const judged = extendBaseline(input.baseline, byRecord, input.wallTimeMs);
-  const lacking = withForgottenCommits(input, members, judged);
-  if (lacking !== undefined) return planRecovery({ ...input, baseline: lacking });
   const replicas = nameNotArrived(members, judged.replicas);
   const baseline = extendByCompute(judged.baseline, statuses, input.ingested);
   // A proposal names one donor, which must not change while a person decides.
@@ -112,7 +113,8 @@ export function planRecovery(given: PlanInput): Planned {
   const isAnyLost = replicas.some(({ state }) => state === 'Lost');
   const donor = isAnyLost ? chooseDonor(witnessesOf(replicas), donorTurn)?.id : undefined;
   const missed = dueDelivery(input, members, replicas);
-  return { plan, members, replicas, baseline, donor, missed, commitsWait: isUrgent(input, members, replicas) };
+  const owedLsn = findOwedLsn(input, members, replicas);
+  return { plan, members, replicas, baseline, owedLsn, donor, missed, commitsWait: isUrgent(input, members, replicas) };
 }
 
 /** The record after what Neon has done by itself, which cannot be undone. */

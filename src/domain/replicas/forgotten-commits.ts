@@ -1,29 +1,58 @@
-import { INVALID_LSN, maxLsn } from '../lsn.ts';
+import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
+import { answersOf } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
-import type { Baseline, extendBaseline } from './baseline.ts';
+import type { Ingested } from '../rescue/pageserver.ts';
+import { INITIAL_TERM, maxTerm } from '../term.ts';
+import { type Baseline, baselineFrom } from './baseline.ts';
+import { relate } from './history.ts';
+import type { Replica } from './replica-state.ts';
 
-// "The pageserver's position" in docs/internals/safety.md.
+// "The pageserver's position" in docs/internals/safety.md. Replicas that only the pageserver has shown to be hollow fit it again
+// after its crash. So they owe its position, as if they had committed it. The record cannot take it, because its terms are unknown.
 
-/**
- * Replicas that only the pageserver has shown to be hollow fit it again after its crash, and a compute can start on them. Returns
- * the record with the commits that the pageserver had; undefined if it has them already, or a witness does.
- */
-export function withForgottenCommits(
-  { baseline, recorded, ingested }: Pick<PlanInput, 'baseline' | 'recorded' | 'ingested'>,
+/** The pageserver's position, if neither the record nor a replica has it and the quorum is lost. */
+export function findOwedLsn(
+  { baseline, ingested }: Pick<PlanInput, 'baseline' | 'ingested'>,
   members: Members,
-  { baseline: extended, replicas }: ReturnType<typeof extendBaseline>,
-): Baseline | undefined {
-  const endLsn = ingested?.shortfall?.forgottenLsn ?? INVALID_LSN;
-  if (extended === undefined || (baseline?.endLsn ?? INVALID_LSN) >= endLsn) return undefined;
-  const witnesses = witnessesOf(replicas);
-  if (!hasWitnessBound(members, witnesses) || witnesses.some(({ id }) => recorded.get(id)?.isHollow !== true))
+  replicas: readonly Replica[],
+): Lsn | undefined {
+  if (ingested === undefined || isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas)))
     return undefined;
-  const leftLsn = witnesses.reduce((far, { id }) => maxLsn(far, recorded.get(id)?.commitLsn ?? far), INVALID_LSN);
-  const elected = witnesses
-    .flatMap(({ status }) => (status.compute === 'Streaming' ? (status.termHistory?.at(-1) ?? []) : []))
-    .find(({ lsn }) => lsn >= leftLsn && lsn < endLsn);
-  if (elected !== undefined) return { ...extended, replacedBytes: endLsn - elected.lsn };
-  return witnesses.some(({ status }) => status.flushLsn >= endLsn) ? undefined : { ...extended, endLsn };
+  const ends = replicas.flatMap(({ status }) => status?.flushLsn ?? []);
+  return ends.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN) < ingested.highestLsn ? ingested.highestLsn : undefined;
+}
+
+/** The record with the owed commits counted as replaced, once a compute was elected before their end. */
+export function withForgottenCommits(
+  known: Baseline | undefined,
+  { observation, recorded, ingested }: Pick<PlanInput, 'observation' | 'recorded' | 'ingested'>,
+): Baseline | undefined {
+  const endLsn = known?.endLsn ?? INVALID_LSN;
+  const owing = [...recorded.values()].filter(
+    ({ isHollow, flushLsn, commitLsn = INVALID_LSN }) => isHollow === true && commitLsn > maxLsn(flushLsn, endLsn),
+  );
+  const owedLsn = owing.reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), INVALID_LSN);
+  if (owing.length === 0 || isContested(known) || stillHas(ingested, owedLsn)) return known;
+  const lastTerm = owing.map(({ lastLogTerm }) => lastLogTerm).reduce(maxTerm, INITIAL_TERM);
+  for (const { id, status } of answersOf(observation)) {
+    const before = owing.find((each) => each === recorded.get(id));
+    if (before === undefined || status.timelineStartLsn >= before.flushLsn) continue;
+    if (known !== undefined && relate(known, status).kind !== 'Extension') continue;
+    const elected = status.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < status.flushLsn);
+    if (elected !== undefined && elected.lsn < owedLsn)
+      return { ...(known ?? baselineFrom(status, 0)), replacedBytes: owedLsn - elected.lsn };
+  }
+  return known;
+}
+
+function isContested(baseline: Baseline | undefined): boolean {
+  return (baseline?.replacedBytes ?? baseline?.conflict) !== undefined;
+}
+
+/** Such a pageserver takes only WAL that continues those commits, and so tells the histories apart by itself. */
+function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
+  const { shortfall, highestLsn } = ingested ?? {};
+  return shortfall === undefined ? highestLsn === owedLsn : shortfall.forgottenLsn === undefined;
 }

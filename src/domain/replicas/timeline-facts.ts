@@ -1,5 +1,5 @@
 import { acceptLog, type Baseline, withAllMembers } from './baseline.ts';
-import { latestOf, type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
+import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
@@ -143,8 +143,21 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   const isWhole = plan.kind === 'Settled' && baseline !== undefined;
   return {
     baseline: isDeleted ? undefined : isWhole ? withAllMembers(baseline, witnesses) : baseline,
-    replicas: new Map(replicas.map((replica) => [replica.id, positionOf(replica)])),
+    replicas: new Map(replicas.map((replica) => [replica.id, withOwed(positionOf(replica), replica, planned)])),
   };
+}
+
+/** A hollow replica that has all of the record owes the pageserver's position, until a person gives that up. */
+function withOwed(known: KnownPosition, { state, status }: Replica, planned: Planned): KnownPosition {
+  if (!('term' in known)) return known;
+  const { owedLsn = INVALID_LSN, baseline } = planned;
+  const { commitLsn = INVALID_LSN } = known;
+  const endLsn = baseline?.endLsn ?? INVALID_LSN;
+  if (isForced(planned.plan))
+    return commitLsn > maxLsn(known.flushLsn, endLsn) ? { ...known, commitLsn: endLsn } : known;
+  if (state !== 'Hollow' || status === undefined || owedLsn <= commitLsn) return known;
+  const { lastLogTerm, flushLsn } = status;
+  return hasWal(status) && flushLsn >= endLsn ? { ...known, lastLogTerm, flushLsn, commitLsn: owedLsn } : known;
 }
 
 /**
