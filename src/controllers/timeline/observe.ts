@@ -95,14 +95,14 @@ function lastIngested({ cluster, timeline, status }: ReconcileContext): Ingested
   if (rescue.survivor !== undefined) return ingested;
   return {
     ...ingested,
-    shortfall: { lsn, forgottenLsn: forgottenLsnOf(rescue, lsn, read), absent, source: sourceOf(rescue) },
+    shortfall: { lsn, mayHaveForgotten: mayHaveForgotten(rescue, lsn, read), absent, source: sourceOf(rescue) },
   };
 }
 
-function forgottenLsnOf(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): Lsn | undefined {
+function mayHaveForgotten(rescue: RescueEntry, plannedLsn: Lsn, read: PageserverPosition | undefined): boolean {
   const committedLsn = maxLsn(plannedLsn, parseLsn(rescue.committedLsn) ?? plannedLsn);
   const hasRestarted = (read?.startedMs ?? 0) > Date.parse(rescue.times?.pageserverStarted ?? '');
-  return hasRestarted || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn ? committedLsn : undefined;
+  return hasRestarted || minLsn(plannedLsn, read?.highestLsn ?? plannedLsn) < committedLsn;
 }
 
 /** Whether the pageserver still stands before the plan's replicas. To retire the timeline does not make it take their WAL. */

@@ -54,5 +54,5 @@ function isContested(baseline: Baseline | undefined): boolean {
 /** Such a pageserver takes only WAL that continues those commits, and so tells the histories apart by itself. */
 function stillHas(ingested: Ingested | undefined, owedLsn: Lsn): boolean {
   const { shortfall, highestLsn } = ingested ?? {};
-  return shortfall === undefined ? highestLsn === owedLsn : shortfall.forgottenLsn === undefined;
+  return shortfall === undefined ? highestLsn === owedLsn : shortfall.mayHaveForgotten !== true;
 }

@@ -24,8 +24,8 @@ export interface Ingested {
 export interface Shortfall {
   /** The pageserver's position at that time. */
   readonly lsn: Lsn;
-  /** The furthest commit that the plan knew of, once the pageserver may have lost it in a restart. */
-  readonly forgottenLsn?: Lsn | undefined;
+  /** Whether the pageserver has restarted since, or lacks a commit that the plan knew of. */
+  readonly mayHaveForgotten?: boolean | undefined;
   /** Members that did not say what they have. */
   readonly absent: readonly SafekeeperId[];
   /** The plan's source, and the end of the WAL that it had already. */
