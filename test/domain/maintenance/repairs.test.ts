@@ -39,3 +39,11 @@ test("a rescue leaves another timeline's survivor running until that is decided 
   expect(restarted(stopped)).toEqual([1]);
   expect(restarted(stopped, { isRescuable: true, sealed: ids(2) })).toEqual([1]);
 });
+
+test('a damaged last replica does not keep its safekeeper from replacing the seal of another timeline', () => {
+  const records = [
+    judged('sealed', { repair: safekeeperId(3), allowsRestart: true, witnesses: ids(1, 2), sealed: ids(3) }),
+    judged('lost', { witnesses: [], sealed: ids(1, 2), broken: ids(3) }),
+  ];
+  expect([...findRepairs(records, () => true).keys()]).toEqual([3]);
+});
