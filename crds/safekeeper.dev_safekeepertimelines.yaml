@@ -804,7 +804,8 @@ spec:
                   items:
                     properties:
                       commitLsn:
-                        description: End of the WAL that it knew to be committed at observedAt.
+                        description: End of the WAL that it knew to be committed at observedAt. A hollow replica shows the commits that it has
+                          to reach.
                         maxLength: 17
                         pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
                         type: string

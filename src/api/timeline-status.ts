@@ -67,7 +67,11 @@ const replicaSchema = z.object({
   term: decimal().describe('The highest term that it has voted in.').optional(),
   lastLogTerm: decimal().describe('Term of its last WAL record.').optional(),
   flushLsn: lsn().describe('End of its durable WAL at observedAt.').optional(),
-  commitLsn: lsn().describe('End of the WAL that it knew to be committed at observedAt.').optional(),
+  commitLsn: lsn()
+    .describe(
+      'End of the WAL that it knew to be committed at observedAt. A hollow replica shows the commits that it has to reach.',
+    )
+    .optional(),
   observedAt: timestamp()
     .describe('When the terms and LSNs were read. Growing WAL alone updates them once an hour at most.')
     .optional(),
