@@ -20,12 +20,18 @@ export interface ForgottenSeals {
   readonly areAllThereIs: boolean;
 }
 
-export function findForgottenSeals({ podSearch, timelines, presence }: ClusterRuntime): ForgottenSeals | undefined {
+export function findForgottenSeals({
+  podSearch,
+  timelines,
+  presence,
+  spec,
+}: ClusterRuntime): ForgottenSeals | undefined {
   const all = podSearch?.pods ?? [];
   const forgotten = new Set(all.flatMap(sealsLeftIn));
   if (forgotten.size === 0 || timelines.unnamedCount > 0) return undefined;
   // One that is away may list them.
-  if ([...presence.views.values()].some(({ state }) => state.kind === 'Unreachable')) return undefined;
+  if ([...presence.views.values()].some(({ id, state }) => state.kind === 'Unreachable' && !spec.replace.has(id)))
+    return undefined;
   const known = [...timelines.values()];
   for (const { name } of known) forgotten.delete(name.timelineId);
   if (forgotten.size === 0) return undefined;

@@ -206,8 +206,11 @@ export class TimelineTable {
     if (verdict?.lostBranches?.isFinal === false && verdict.lostBranches.ids.length > 0) return;
     const hasNoList = (id: SafekeeperId) =>
       this.lastScan.views.has(id) && this.lastScan.views.get(id)?.timelines === undefined;
-    if (verdict?.having.length === 0 && !verdict.unanswered.some(hasNoList) && this.listers(record).length === 0)
-      this.remove(record);
+    if (verdict?.having.length !== 0) return;
+    const possible = [...verdict.unanswered.filter(hasNoList), ...this.listers(record).map(({ id }) => id)];
+    // A safekeeper that the timeline has left may never respond again.
+    const { replaced, hasMoved } = record.memberFacts;
+    if (possible.every((id) => hasMoved && replaced.includes(id))) this.remove(record);
   }
 
   /** Safekeepers whose last list has the timeline. */

@@ -189,7 +189,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
   },
   'finds the pageserver': {
     words: /spec.pageservers does not say where the pageserver is/,
-    applies: ({ pageserver }) => !pageserver,
+    applies: ({ pageserver, neon }) => !pageserver && !neon.timelines.some((each) => each.isWantedAgain),
     // It has crashed before its first upload. The computes of such a world keep no WAL, so they end with it.
     async perform(world) {
       for (const timeline of world.neon.timelines) timeline.compute = undefined;
