@@ -143,7 +143,11 @@ export class AdviceChecks {
     if (replica === undefined || this.accepted.has(decision)) return;
     this.accepted.add(decision);
     if (proposal) resources.agreed.set(timeline, proposal.recipient);
-    neon.acceptLoss(timeline, prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log))));
+    const kept = prefixOf(replica.log, Math.max(replica.commit, timeline.heldIn(replica.log)));
+    // A compute that is cut off would acknowledge the very commits again that were given up.
+    const acks = kept.end < timeline.acknowledged.end ? timeline.compute?.leader?.acks : undefined;
+    for (const [id, end] of acks ?? []) acks!.set(id, Math.min(end, kept.end));
+    neon.acceptLoss(timeline, kept);
     for (const promise of timeline.promises.values()) promise.term = 0;
   }
 
