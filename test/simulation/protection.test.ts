@@ -410,8 +410,21 @@ test.each(['Corrupt', 'Damaged'] as const)(
   },
 );
 
-test('hollow replicas of two timelines on two safekeepers need a person, and say so', async () => {
+test('hollow replicas of two idle timelines on two safekeepers are both repaired', async () => {
   await scenario({ ...PROTECTED, busy: 0 }, async (world, referee) => {
+    world.resources.edit({ recovery: { maxLost: '100%' } });
+    spoil(world, 1, 0, 'Hollow');
+    spoil(world, 2, 1, 'Hollow');
+    referee.noteDisturbance();
+    expect(await world.within(240, () => isAllWell(world)), world.resources.describe()).toBe(true);
+  });
+});
+
+test('beside a witness that lags they need a person, and say so', async () => {
+  await scenario({ ...PROTECTED, busy: 2 }, async (world, referee) => {
+    for (const { compute } of world.neon.timelines) compute!.cutOffFrom = [3];
+    await world.pass(3);
+    for (const timeline of world.neon.timelines) timeline.compute = undefined;
     spoil(world, 1, 0, 'Hollow');
     spoil(world, 2, 1, 'Hollow');
     referee.noteDisturbance();

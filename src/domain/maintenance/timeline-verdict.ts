@@ -22,6 +22,8 @@ export interface TimelineVerdict {
   readonly sealed?: Ids | undefined;
   /** Members whose replica is corrupt or damaged. */
   readonly broken?: Ids | undefined;
+  /** Result of `findOutvoted`. */
+  readonly outvoted?: Ids | undefined;
   /** Whether it was deleted or never existed, so that it needs no safekeeper. */
   readonly isObsolete: boolean;
   /** Its deletion is beyond doubt: the storage controller has said so, or only a minority still has it. */

@@ -1,3 +1,4 @@
+import { compareLogs } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -15,6 +16,7 @@ import {
   isUnderWay,
   rescueOf,
   revenantsOf,
+  witnessesOf,
 } from './truth.ts';
 
 /** WAL files are read in every sixth round, and what is missing is read again. */
@@ -102,9 +104,11 @@ export class Reports {
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
-      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt or damaged replicas.
+      // The one stated exception: a repair pauses a timeline that lacks nothing but sealed, corrupt, damaged or outvoted replicas.
       const isHarmless = (other: number) =>
-        this.isGoneForRescue(other) || votesHonestlyOrNever(world.neon.safekeeper(other), timeline);
+        this.isGoneForRescue(other) ||
+        votesHonestlyOrNever(world.neon.safekeeper(other), timeline) ||
+        isOutvoted(world, timeline, other);
       if ((isRepair || isAdvisedRepair) && lacking.every(isHarmless)) continue;
       if (!serves || lacking.length === 0 || isMajority(members, (other) => other !== id && !lacking.includes(other)))
         continue;
@@ -244,6 +248,16 @@ function cannotElect({ neon, setup }: World, timeline: Timeline): boolean {
   return (
     setup.generations === 'Everywhere' && !isMajority(timeline.members, (id) => neon.safekeeper(id).disk.has(timeline))
   );
+}
+
+/** Every election that it takes part in is won by a log with all commits. */
+function isOutvoted(world: World, timeline: Timeline, id: number): boolean {
+  const logOf = (each: number) => world.neon.safekeeper(each).replica(timeline)?.log;
+  const own = logOf(id);
+  if (own === undefined || !world.neon.isReachable(id) || !hasEnoughWitnesses(world, timeline)) return false;
+  return witnessesOf(world, timeline)
+    .map((each) => logOf(each)!)
+    .every((log) => timeline.heldIn(log) >= timeline.acknowledged.end && compareLogs(own, log) < 0);
 }
 
 function votesHonestlyOrNever(safekeeper: Safekeeper, timeline: Timeline): boolean {
