@@ -1,6 +1,7 @@
 import type { ContainerStatus, Pod } from './core-objects.ts';
 
 export const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull'];
+const RUNS_FIRST = 'runs first: see its log';
 
 /**
  * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
@@ -14,8 +15,13 @@ export function podTrouble({ status }: Pod): string | undefined {
   if (!waitsForOthers(stopped)) return containerTrouble(stopped);
   // Init containers run one after another.
   const current = status?.initContainerStatuses?.findLast((container) => !waitsForOthers(container));
-  if (current?.state?.running !== undefined) return `the container ${current.name} runs first: see its log`;
+  if (current?.state?.running !== undefined) return `the container ${current.name} ${RUNS_FIRST}`;
   return containerTrouble(current === undefined || current.state?.terminated?.exitCode === 0 ? stopped : current);
+}
+
+/** Of several troubles the one that may cause the others: an init container may only wait for a pod that cannot start. */
+export function rootTrouble<Each extends { readonly problem: string }>(troubles: readonly Each[]): Each | undefined {
+  return troubles.find(({ problem }) => !problem.endsWith(RUNS_FIRST)) ?? troubles[0];
 }
 
 function waitsForOthers({ state, lastState }: ContainerStatus): boolean {

@@ -1,3 +1,4 @@
+import { rootTrouble } from '../../kube/pod-trouble.ts';
 import type { Outage } from '../../api/outages.ts';
 import { findMissingPod, type ProtectionStatus } from '../../api/protection.ts';
 import { countOf, nameAll } from '../../base/text.ts';
@@ -266,9 +267,10 @@ function describeUnreachable(
   }
   // A new pod that has not reported its id is mostly that of an unreachable safekeeper.
   const named = unidentified.length > unreachable.length ? [first, ...others] : unreachable;
+  const cause = rootTrouble(unidentified) ?? first;
   const problem =
     describeDeadNodes(outages.filter(({ safekeeper }) => unreachable.some(({ name }) => name === `${safekeeper}`))) ??
-    (named.includes(first) ? first.problem : `${nameByKind([first])}: ${first.problem}`);
+    (cause === named[0] ? cause.problem : `${nameByKind([cause])}: ${cause.problem}`);
   return `${nameByKind(named)} ${named.length === 1 ? 'is' : 'are'} unreachable (${problem})`;
 }
 
