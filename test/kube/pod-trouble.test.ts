@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ContainerStatus, Pod } from '../../src/kube/core-objects.ts';
-import { podTrouble } from '../../src/kube/pod-trouble.ts';
+import { podTrouble, rootTrouble } from '../../src/kube/pod-trouble.ts';
 
 type State = NonNullable<ContainerStatus['state']>;
 
@@ -66,4 +66,10 @@ test('a pod that no node takes', () => {
     status: { conditions },
   };
   expect(podTrouble(pod)).toContain('0/1 nodes are available');
+});
+
+test('a pod that cannot start says more than one whose restore may wait for it', () => {
+  const restoring = { problem: troubleOf(RUNNING, INITIALIZING)! };
+  const stuck = { problem: troubleOf(ended(0), waiting('ErrImagePull'))! };
+  expect([rootTrouble([restoring, stuck]), rootTrouble([restoring])]).toEqual([stuck, restoring]);
 });
