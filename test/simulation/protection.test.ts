@@ -143,7 +143,6 @@ test.each([
     'Propose for the timeline',
     (world: World) => world.resources.editObject(world.neon.timelines[1]!, { recovery: { mode: 'Propose' } }),
   ],
-  ['another timeline that needs the pod', (world: World) => spoil(world, 1, 0, 'Hollow')],
 ])('no pod is restarted for a repair with %s', async (_, hinder) => {
   await scenario({ ...PROTECTED, busy: 0 }, async (world, referee) => {
     const kept = watchDisruptions(world);
@@ -422,6 +421,7 @@ test('hollow replicas of two idle timelines on two safekeepers are both repaired
 
 test('beside a witness that lags they need a person, and say so', async () => {
   await scenario({ ...PROTECTED, busy: 2 }, async (world, referee) => {
+    const kept = watchDisruptions(world);
     for (const { compute } of world.neon.timelines) compute!.cutOffFrom = [3];
     await world.pass(3);
     for (const timeline of world.neon.timelines) timeline.compute = undefined;
@@ -431,6 +431,7 @@ test('beside a witness that lags they need a person, and say so', async () => {
     await world.pass(120);
     for (const timeline of world.neon.timelines)
       expect(world.resources.describe(timeline)).toMatch(/Needs you.*another timeline in trouble cannot do without it/);
+    expect(kept).toEqual([]);
   });
 });
 
