@@ -18,6 +18,7 @@ const TIMELINE = TIMELINES[2]!;
 const LEFT_OUT: ReadonlyArray<readonly [RegExp, string]> = [
   [/^psql /, 'there is no compute'],
   [/storage-controller\./, 'there is no storage controller'],
+  [/^claim=/, 'no claim is being deleted: dead-nodes has one'],
   [/…/, 'the reader has to complete it'],
 ];
 
