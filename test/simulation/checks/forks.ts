@@ -1,4 +1,4 @@
-import { commonLength, commonLengthByTerms, type Log } from '../neon/log.ts';
+import { commonLength, commonLengthByTerms, EMPTY_LOG, type Log } from '../neon/log.ts';
 import type { Copy } from '../neon/neon.ts';
 import { committedOf, marksOf } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
@@ -16,7 +16,8 @@ export function* checkForks(world: World, knowledge: Knowledge): Generator<Findi
     const replicas = timeline.members
       .filter(neon.isReachable)
       .flatMap((id) => neon.safekeeper(id).replica(timeline) ?? []);
-    const evidence = isHushed ? [...knowledge.of(timeline).commits.read.values(), ...replicas.map(committedOf)] : [];
+    const { commits, named = EMPTY_LOG } = knowledge.of(timeline);
+    const evidence = isHushed ? [...commits.read.values(), named, ...replicas.map(committedOf)] : [];
     const shows = evidence.some((log) => replicas.some((each) => differ(log, committedOf(each), commonLengthByTerms)));
     const shownS = knowledge.watched(`${timeline.name} shows a fork`, shows);
     if (knowledge.watched(`${timeline.name} is safe with a fork`, isHushed) <= ROUND_S) continue;

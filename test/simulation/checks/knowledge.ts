@@ -1,11 +1,12 @@
-import type { Log } from '../neon/log.ts';
+import { type Log, prefixOf } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import { committedOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
+import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
 import { ALL_MEMBERS, CommitRecord, type Commits, exposes, ROUND_S, STORE_S } from './record.ts';
 import { Spells } from './spell.ts';
-import { hasGoneBack, isHealthy, straysOf, witnessesOf } from './truth.ts';
+import { hasGoneBack, isHealthy, rescueOf, straysOf, witnessesOf } from './truth.ts';
 
 /** One scan at its slowest: `inventory.interval`, the timeouts of a list and of a status, and the report. */
 export const SCAN_S = 35;
@@ -21,6 +22,8 @@ export interface Known {
   /** The members, as long as they are the same. */
   members: readonly number[];
   commits: CommitRecord;
+  /** The commits that a plan has named. Only the pageserver or the storage broker may have shown them. */
+  named?: Log | undefined;
   /** The generation that all members have had for a round. */
   generation: number;
   storedGeneration: number;
@@ -103,6 +106,7 @@ export class Knowledge {
   private forgetPositions(timeline: Timeline): void {
     Object.assign(this.of(timeline), {
       commits: new CommitRecord(this.world.time),
+      named: undefined,
       generation: 0,
       storedGeneration: 0,
     });
@@ -175,6 +179,7 @@ export class Knowledge {
       if (timeline.isDeleted) this.learnDeletion(timeline, known);
       else this.learn(timeline, known);
       this.noteHiddenRollback(timeline, known);
+      this.notePlan(timeline, known);
       known.holderCount = neon.holdersOf(timeline).length;
     }
   }
@@ -227,6 +232,14 @@ export class Knowledge {
     if (this.watched(`${name} stores generation ${known.generation}`, true) >= STORE_S)
       known.storedGeneration = known.generation;
     known.commits.update(this.isWatching ? this.commitsShown(timeline, known, isWhole) : undefined);
+  }
+
+  private notePlan(timeline: Timeline, known: Known): void {
+    const plan = rescueOf(this.world, timeline);
+    if (plan?.phase !== 'Planned' || timeline.hasLostCommits) return;
+    const end = Math.max(parsePosition(plan.committedLsn), parsePosition(plan.pageserverLsn ?? plan.committedLsn));
+    if (end > (known.named?.end ?? 0) && end <= timeline.acknowledged.end)
+      known.named = prefixOf(timeline.acknowledged, end);
   }
 
   private noteHiddenRollback(timeline: Timeline, known: Known): void {
