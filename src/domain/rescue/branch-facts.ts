@@ -80,10 +80,19 @@ export function replacedFrom(before: Baseline, after: Baseline): Lsn | undefined
   return maxLsn(INVALID_LSN, (before.endLsn - replacedBytes + (before.replacedBytes ?? 0n)) as Lsn);
 }
 
-/** Where a log has left the record, if the pageserver stands at its end, and so has taken it unseen. */
-export function forkOfPageserver(known: Baseline, logs: readonly Log[], ingestedLsn: Lsn): Lsn | undefined {
+/**
+ * Where a log has left the record, if the pageserver may have taken it unseen. It stands at the log's end then. Or it has restarted
+ * since the record was read, and is ahead: the disks of a later history can go back too.
+ */
+export function forkOfPageserver(
+  known: Baseline,
+  logs: readonly Log[],
+  ingestedLsn: Lsn,
+  startedMs: number,
+): Lsn | undefined {
+  const mayHaveGoneBack = ({ lastLogTerm }: Log) => lastLogTerm > known.term && startedMs > known.readAtMs;
   return logs
-    .filter(({ commitLsn, flushLsn }) => commitLsn <= ingestedLsn && ingestedLsn <= flushLsn)
+    .filter((log) => log.commitLsn <= ingestedLsn && (ingestedLsn <= log.flushLsn || mayHaveGoneBack(log)))
     .map((log) => relate(known, log))
     .find(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn !== INVALID_LSN && sharedLsn < ingestedLsn)?.sharedLsn;
 }

@@ -129,11 +129,18 @@ function cutByNeon(
       before,
       replicas.flatMap((each) => each.status ?? []),
       ingestedLsn,
+      pageserverStartedMs(status.rescue),
     );
   if (lostBranches === undefined) return undefined;
   // The plan's branch points may lie behind the end of the record, which a new compute then does not contradict.
   const lastWriter = before.terms.at(-1)?.term ?? before.term;
   return baseline.terms.find(({ term, lsn }) => term > lastWriter && lsn >= ingestedLsn)?.lsn;
+}
+
+/** A pageserver that does not say may have started just now. */
+function pageserverStartedMs(plan: RescueEntry | undefined): number {
+  const started = plan?.times?.pageserverStarted;
+  return started === undefined ? Infinity : Date.parse(started);
 }
 
 /** With what the timeline's last rescue says. A lost branch names itself, because Neon can detach it from its ancestor. */
