@@ -5,7 +5,9 @@ import { pause } from './start.ts';
 
 const SPEC = { recovery: { gracePeriod: '15s' }, inventory: { timelines: 'UnderReplicated', interval: '10s' } };
 const TIMEOUT_MS = 3_600_000;
-const POLL_MS = 2_000;
+const POLL_MS_MIN = 2_000;
+/** As often as Prometheus would ask: each look makes the operator read all its timelines. */
+const POLL_MS_MAX = 30_000;
 const never = new AbortController().signal;
 
 /**
@@ -28,7 +30,8 @@ export async function benchLostDisk(cluster: BenchCluster, count: number, lostCo
   let recovered = 0;
   let firstMs: number | undefined;
   while (recovered < lostCount) {
-    await pause(POLL_MS);
+    const restMs = firstMs === undefined ? 0 : ((performance.now() - firstMs) / recovered) * (lostCount - recovered);
+    await pause(Math.min(POLL_MS_MAX, Math.max(POLL_MS_MIN, restMs / 3)));
     recovered = await read('safekeeper_operator_recoveries_total', 'result="Recovered"');
     if (recovered > 0) firstMs ??= performance.now();
     peakMib = Math.max(peakMib, await etcdMib(cluster));

@@ -126,7 +126,7 @@ export async function runControllers(
     enqueue: (key) => timelineController.enqueue(key, 'user'),
     onChanged: (cluster, hasLostRedundancy) => {
       if (hasLostRedundancy) summary.prioritize(cluster);
-      summaryController.enqueue(cluster, 'routine');
+      summaryController.enqueue(cluster, 'routine', summary.waitMs(cluster));
       protection.noteChange(cluster);
     },
     signal: stop,

@@ -47,6 +47,14 @@ export class ClusterSummary {
     this.urgent.add(cluster);
   };
 
+  /** Time in ms until the cluster's next update may begin. */
+  waitMs(key: ObjectKey): number {
+    const turns = this.turns.get(key);
+    if (turns === undefined) return 0;
+    const atMs = this.urgent.has(key) ? Math.min(turns.urgentMs, turns.routineMs) : turns.routineMs;
+    return atMs - this.options.clock.monotonicMs();
+  }
+
   readonly reconcile = async (key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> => {
     const { clusters, registry, reporter, clock } = this.options;
     const [object, entry] = [clusters.get(key), registry.get(key)];
@@ -58,9 +66,8 @@ export class ClusterSummary {
       return { kind: 'Done' };
     }
     const startedMs = clock.monotonicMs();
-    const turns = this.turns.get(key) ?? { routineMs: startedMs, urgentMs: startedMs };
     const isUrgent = this.urgent.has(key);
-    const waitMs = (isUrgent ? Math.min(turns.urgentMs, turns.routineMs) : turns.routineMs) - startedMs;
+    const waitMs = this.waitMs(key);
     if (waitMs > 0) return { kind: 'RequeueAfter', delayMs: waitMs };
     const { cluster } = entry;
     if (!isUrgent && cluster.schedule.isSettling) return { kind: 'RequeueAfter', delayMs: INTERVAL_MIN_MS };
@@ -71,7 +78,7 @@ export class ClusterSummary {
     const routinePauseMs = Math.max(urgentPauseMs, Math.min(ROUTINE_INTERVAL_MS, tookMs / ROUTINE_SHARE_MAX));
     this.turns.set(key, {
       routineMs: startedMs + routinePauseMs,
-      urgentMs: isUrgent ? startedMs + urgentPauseMs : turns.urgentMs,
+      urgentMs: isUrgent ? startedMs + urgentPauseMs : (this.turns.get(key)?.urgentMs ?? startedMs),
     });
     try {
       await reporter.report(object, status, signal);

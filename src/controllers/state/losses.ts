@@ -68,6 +68,14 @@ export function lossEntry(
   };
 }
 
+/** Losses with the same key have the same entries. */
+export function lossesKey(losses: Losses): string {
+  let key = '';
+  for (const [id, { since, sinceMs, process, reportedSinceMs, unloadableUntilMs }] of losses)
+    key += `${id} ${since} ${process} ${reportedSinceMs === sinceMs} ${unloadableUntilMs === undefined};`;
+  return key;
+}
+
 export function parseLosses(entries: readonly LossEntry[], clock: Now): Losses {
   const losses = new Map<SafekeeperId, Loss>();
   const nowMs = clock.monotonicMs();

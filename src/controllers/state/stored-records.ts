@@ -19,9 +19,10 @@ import {
   type Positions,
   type MemberFacts,
 } from '../../domain/replicas/timeline-facts.ts';
-import { lossEntry, type Losses, NO_LOSSES, parseLosses } from './losses.ts';
+import { lossEntry, lossesKey, type Losses, NO_LOSSES, parseLosses } from './losses.ts';
 import { packPositions, unpackPositions } from '../../api/packed-positions.ts';
 import type { Facts, TimelineRecord } from './record.ts';
+import { memoized } from './shared.ts';
 import { parseBaseline } from './stored-facts.ts';
 
 type Grouped = Pick<Facts, 'memberFacts' | 'losses'>;
@@ -130,7 +131,8 @@ export class StoredRecords {
 /** Timelines by their facts, within the bounds of the status. */
 class Groups {
   private readonly byFacts = new Map<string, string[]>();
-  private readonly keys = new Map<MemberFacts, string>();
+  /** In a mass loss thousands of timelines have the same entry. */
+  private readonly keysOf = memoized((_memberFacts: MemberFacts) => new Map<string, string>());
   private count = 0;
 
   get isFull(): boolean {
@@ -139,9 +141,9 @@ class Groups {
 
   /** Returns whether it fits. */
   add({ memberFacts, losses }: Grouped, print?: string): boolean {
-    const key =
-      (losses.size === 0 ? this.keys.get(memberFacts) : undefined) ?? JSON.stringify(groupEntry(memberFacts, losses));
-    if (losses.size === 0) this.keys.set(memberFacts, key);
+    const [keys, lost] = [this.keysOf(memberFacts), lossesKey(losses)];
+    const key = keys.get(lost) ?? JSON.stringify(groupEntry(memberFacts, losses));
+    keys.set(lost, key);
     const prints = this.byFacts.get(key) ?? (this.byFacts.size < bounds.recordGroupCountMax ? [] : undefined);
     if (prints === undefined || this.isFull) return false;
     this.byFacts.set(key, prints);

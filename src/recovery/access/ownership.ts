@@ -13,7 +13,7 @@ import {
   type TokenScope,
 } from './controller-cache.ts';
 import type { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
-import type { TimelineNames } from './timeline-names.ts';
+import type { TimelineName, TimelineNames } from './timeline-names.ts';
 
 const LIST_CONCURRENCY = 2;
 /** Longer than a restart of the storage controller. */
@@ -21,7 +21,7 @@ const LASTING_MS = 60_000;
 
 /** The last complete list for one safekeeper. */
 interface OwnedList {
-  readonly timelines: ReadonlyMap<string, TenantTimelineId>;
+  readonly timelines: ReadonlyMap<string, TimelineName>;
   /** Monotonic time in ms at which reading began. The list need not include later changes. */
   readonly startedMs: number;
 }

@@ -33,8 +33,8 @@ export class TimelineNames {
   /** Maps a whole list by key. Returns `before` when nothing has changed; the order of lists is not stable. */
   toMap(
     list: readonly TimelineName[],
-    before: ReadonlyMap<string, TenantTimelineId> | undefined,
-  ): ReadonlyMap<string, TenantTimelineId> {
+    before: ReadonlyMap<string, TimelineName> | undefined,
+  ): ReadonlyMap<string, TimelineName> {
     const mark = ++this.lists;
     let distinctCount = 0;
     let isKnown = before !== undefined;

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.ts';
 import { describeError, Failure } from '../../../base/failure.ts';
-import type { SafekeeperId, TenantTimelineId } from '../../../domain/ids.ts';
+import type { SafekeeperId } from '../../../domain/ids.ts';
 import type { ProcessStart } from '../../../domain/observation.ts';
 import type { TimelineName, TimelineNames } from '../../../recovery/access/timeline-names.ts';
 import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
@@ -20,7 +20,7 @@ export interface SafekeeperView {
     | { readonly kind: 'IdConflict'; readonly problem: string }
     | { readonly kind: 'Refused'; readonly problem: string };
   /** By `tenant/timeline`; undefined until its first list. */
-  readonly timelines: ReadonlyMap<string, TenantTimelineId> | undefined;
+  readonly timelines: ReadonlyMap<string, TimelineName> | undefined;
   readonly lastSeenMs: number | undefined;
   /** Start of its process, if it has reported one. */
   readonly process?: ProcessStart | undefined;
@@ -135,12 +135,19 @@ async function listTimelines(
   known: SafekeeperView['timelines'],
   { names }: ScanContext,
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, TenantTimelineId>> {
+): Promise<ReadonlyMap<string, TimelineName>> {
   const list: TimelineName[] = [];
+  // A list keeps its order until it changes, and a lookup among 100,000 names costs more than parsing one.
+  const expected = known?.values();
+  let isSame = true;
   for await (const batch of client.listTimelines(signal)) {
-    for (const timeline of batch) list.push(names.intern(timeline));
+    for (const timeline of batch) {
+      const next: TimelineName | undefined = isSame ? expected?.next().value : undefined;
+      isSame = next?.timelineId === timeline.timelineId && next.tenantId === timeline.tenantId;
+      list.push(isSame && next !== undefined ? next : names.intern(timeline));
+    }
   }
-  return names.toMap(list, known);
+  return isSame && known?.size === list.length ? known : names.toMap(list, known);
 }
 
 /** Safekeepers about which earlier reads say nothing any more, and those of them that have a new process. */
