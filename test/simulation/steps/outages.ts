@@ -12,12 +12,12 @@ const NOISES = [
 ];
 
 export function bringBack(world: World, safekeeper: Safekeeper): void {
+  safekeeper.noise = undefined;
+  safekeeper.refusesWrites = false;
   const node = world.nodes?.hostOf(safekeeper);
   if (node && world.nodes!.scrapped.has(node)) return;
   if (node && world.nodes!.down.includes(node)) world.nodes!.bringBack(node);
   safekeeper.partition = 'None';
-  safekeeper.noise = undefined;
-  safekeeper.refusesWrites = false;
   if (!safekeeper.process && !safekeeper.initContainer) world.restart(safekeeper);
 }
 
