@@ -44,6 +44,8 @@ export function unlessRefused({ outcome, verdict }: Judged, hasObject: boolean):
 export function withSetting(context: ReconcileContext, outcome: Outcome): Outcome {
   if (outcome.kind === 'Wait' && outcome.reason === 'WaitingForCompute' && context.settings.fencing === 'Never')
     return { ...outcome, advice: allowFence(context) };
+  if (outcome.kind === 'Wait' && outcome.stalled === 'ReplicaUnreachable')
+    return { ...outcome, advice: outcome.advice ?? undoReplacements(context) };
   if (outcome.kind !== 'Blocked') return outcome;
   if (outcome.reason === 'RecoveryDisabled') {
     const action = setRecovery(context, 'mode', 'Automatic');
@@ -57,6 +59,17 @@ export function withSetting(context: ReconcileContext, outcome: Outcome): Outcom
     maxUnavailable: spec.recovery.maxUnavailablePercent / 100,
   });
   return areAway ? outcome : { ...outcome, advice: RELEASE_BRAKE };
+}
+
+/** For a timeline with generations, of which too many members are gone for good. */
+function undoReplacements({ cluster, record }: ReconcileContext): Advice | undefined {
+  const { members, isConfigured } = record.memberFacts;
+  const gone = members.filter((id) => cluster.spec.replace.has(id));
+  if (!isConfigured || gone.length === 0 || 2 * gone.length < members.length) return undefined;
+  return {
+    text: `The storage controller moves no timeline without a majority of its members. Take safekeepers ${gone.join(' and ')} out of spec.replace, and start them with their old ids and with restore`,
+    note: 'Where a disk is gone for good, an empty one will do. Commits that only it had are lost, and a rescue follows.',
+  };
 }
 
 export function allowFence(context: ReconcileContext): Advice {

@@ -74,7 +74,8 @@ function clearGivenUp(input: RescueInput, present: readonly Replica[]): RescueSt
     relate(baseline, log).kind === 'Other' ||
     witnessesOf(present).some(({ status }) => forkBetween(status, log) !== undefined);
   const [first, second] = present.filter(({ status }) => status !== undefined && isOther(status));
-  return first === undefined || second === undefined || managed.includes(first.id) ? undefined : remove(input, first);
+  const isRepairedNext = second === undefined && first === present.find(({ state }) => state === 'Hollow');
+  return first === undefined || isRepairedNext || managed.includes(first.id) ? undefined : remove(input, first);
 }
 
 /** Another history that would win an election against the survivor's copies has to go before the first of them. */

@@ -120,6 +120,7 @@ export class AdviceChecks {
 
   private isOnSomeDisk(timeline: Timeline): boolean {
     return this.world.neon.safekeepers
+      .filter(({ id, process }) => process || !this.world.retired.has(id))
       .flatMap(({ disk }) => [disk.get(timeline), marksOf(disk).quarantine.get(timeline)])
       .some(
         (replica) =>

@@ -51,6 +51,18 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: ({ unlisted }, { safekeepers }) => safekeepers.some(({ id }) => unlisted.has(id)),
     ...forEach((world, each) => (world.setListed(each, true), world.retired.has(each.id) || bringBack(world, each))),
   },
+  'starts the replaced safekeepers on empty disks': {
+    words: /Take safekeepers [\d and]+ out of spec.replace/,
+    perform(world, { lead }) {
+      const ids = lead.slice(lead.lastIndexOf('Take')).match(/\d+/g)!.map(Number);
+      const rest = world.resources.spec.replace!.filter(({ safekeeper }) => !ids.includes(safekeeper));
+      world.resources.edit({ replace: rest.length > 0 ? rest : null });
+      for (const id of ids) {
+        world.retired.delete(id);
+        world.wipe(world.neon.safekeeper(id));
+      }
+    },
+  },
   'restarts with restore': {
     words: /run restore --repair( for this timeline with --members \S+)?|Restart safekeeper \d+ with restore/,
     applies: ({ protection }, { timeline, lead }) =>
