@@ -25,7 +25,7 @@ import { CreationBackoff } from './creation-backoff.ts';
 import type { PodSearch } from '../access/discovery/discover.ts';
 import type { Discovery } from '../access/discovery/pod-directory.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
-import type { Inventory, SafekeeperView } from '../access/inventory/inventory.ts';
+import { compareScans, type Inventory, type SafekeeperView } from '../access/inventory/inventory.ts';
 import { Ownership } from '../../recovery/access/ownership.ts';
 import { PodWatch } from '../access/discovery/pod-watch.ts';
 import { Pageservers } from '../access/pageservers/pageservers.ts';
@@ -333,6 +333,7 @@ export class ClusterRuntime {
   finishScan(now: Inventory): Invalidated {
     const expected =
       this.memberIds === undefined ? [] : [...now.views.values()].filter((view) => !isGoneForGood(this.spec, view));
+    const { changed } = compareScans(this.inventory, now);
     const voided = this.timelines.follow(now, expected, this.ownership);
     this.trackings.followScan([...voided.contradicted, ...voided.stillContradicted], this.admission.isBusy);
     // Not every safekeeper reports the start of its process.
@@ -340,7 +341,7 @@ export class ClusterRuntime {
     for (const record of renewed.length === 0 ? [] : this.timelines.values())
       if (!record.isStale && renewed.some((id) => record.involves(id)))
         record.invalidateVerdict(this.options.clock.monotonicMs());
-    if (this.lastScanAtMs === undefined || voided.restarted.length > 0) this.named?.positions.sweepSoon();
+    if (this.lastScanAtMs === undefined || changed.length + renewed.length > 0) this.named?.positions.sweepSoon();
     this.lastScanAtMs = this.options.clock.wallTimeMs();
     return voided;
   }

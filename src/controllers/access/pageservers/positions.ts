@@ -158,7 +158,7 @@ export class Positions {
     return typeof known === 'object' && known.lowestLsn === lsn ? known : undefined;
   }
 
-  /** WAL goes back only while a safekeeper is stopped, so call this when one has started. */
+  /** WAL goes back only while a safekeeper is stopped, so call this when one may have started. */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
   }
