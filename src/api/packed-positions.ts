@@ -20,9 +20,10 @@ export function packPositions({ baseline, replicas }: Positions): string {
     else if (at.commitLsn !== undefined) parts.push(pack(id, at.commitLsn));
   }
   // Earlier releases skip parts that have a name.
-  const { conflict, decidedLsn, replacedEndLsn } = baseline ?? {};
+  const { conflict, decidedLsn, replacedEndLsn, resumedTerm } = baseline ?? {};
   if (decidedLsn !== undefined) parts.push(`d=${pack(decidedLsn)}`);
   if (replacedEndLsn !== undefined) parts.push(`r=${pack(replacedEndLsn)}`);
+  if (resumedTerm !== undefined) parts.push(`t=${pack(resumedTerm)}`);
   if (conflict !== undefined) parts.push(`f=${pack(...conflict.flatMap((side) => [side.term, side.lsn]))}`);
   return parts.join(' ');
 }
@@ -51,10 +52,11 @@ export function unpackPositions(line: string): Positions {
 
 function unpackNamed(parts: readonly string[]): Partial<Baseline> {
   const named = (name: string) => numbersOf(parts.find((part) => part.startsWith(name))?.slice(name.length) ?? '');
-  const [[decided], [replacedEnd], sides] = [named('d='), named('r='), named('f=')];
+  const [[decided], [replacedEnd], [resumed], sides] = [named('d='), named('r='), named('t='), named('f=')];
   return {
     decidedLsn: decided === undefined ? undefined : lsn(decided),
     replacedEndLsn: replacedEnd === undefined ? undefined : lsn(replacedEnd),
+    resumedTerm: resumed === undefined ? undefined : term(resumed),
     conflict: sides.length === 4 ? termsOf(sides) : undefined,
   };
 }

@@ -333,6 +333,11 @@ spec:
                       description: Id of the last rescue, which has chosen this history.
                       maxLength: 64
                       type: string
+                    resumedTerm:
+                      description: Term of the running compute that the last rescue took over.
+                      maxLength: 20
+                      pattern: ^[0-9]+$
+                      type: string
                     startLsn:
                       description: Start of its WAL.
                       maxLength: 17

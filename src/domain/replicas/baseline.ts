@@ -2,7 +2,7 @@ import { formatLsn, INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
 import { type Generation, generation, INVALID_GENERATION, witnessBound } from '../membership.ts';
 import { answersOf, type Observation, type RecordedReplica, type ReplicaStatus } from '../observation.ts';
 import { hasFed, type Ingested } from '../rescue/pageserver.ts';
-import type { TermLsn } from '../term.ts';
+import type { Term, TermLsn } from '../term.ts';
 import {
   beginsEarlier,
   beginsLater,
@@ -38,6 +38,8 @@ export interface Baseline extends History {
   readonly conflict?: readonly TermLsn[] | undefined;
   /** Where a person has last chosen the history. What has left it up to here is given up. */
   readonly decidedLsn?: Lsn | undefined;
+  /** The term of the compute that the last rescue took over. A disk from before the seeds has the same bytes, as far as that wrote it. */
+  readonly resumedTerm?: Term | undefined;
 }
 
 /** The record of a log that nothing is known of but what it says itself. */
@@ -56,7 +58,8 @@ export function followPageserver(
 ): Baseline | undefined {
   if (known === undefined) return undefined;
   const related = logs.filter(hasWal).map((log) => ({ ...log, ...relate(known, log) }));
-  const sources = related.filter((log) => hasFed(log, ingested));
+  const isResumed = (log: Log) => beginsEarlier(log, known) && log.lastLogTerm === known.resumedTerm;
+  const sources = related.filter((log) => hasFed(log, ingested) && !isResumed(log));
   const isLeft = sources.every(({ kind, sharedLsn }) => kind === 'Other' && sharedLsn < (ingested?.lowestLsn ?? 0n));
   const next = latestOf(related.filter((log) => beginsLater(log, known) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;

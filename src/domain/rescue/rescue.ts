@@ -187,6 +187,7 @@ export function baselineAfter(
     readAtMs: wallTimeMs,
     rescue: id,
     decidedLsn: lsn,
+    resumedTerm: rescue.compute === 'Resumed' ? term : undefined,
   };
 }
 
