@@ -28,6 +28,12 @@ const GUIDES: Readonly<Record<string, string>> = {
 /** An option that is the same in this many commands is explained once. */
 const SHARING_COMMANDS_MIN = 3;
 
+/** All commands of the kubectl plugin have these, so the page says that once. */
+const CONNECTION = ['--kubeconfig', '--context', '--namespace'].map((name) => `\`${name}\``);
+
+/** The end of the help for `--remote-storage`, which input.md has in full. */
+const STORAGE_FORMS = /: the TOML table .*/;
+
 const EXIT_CODES = [
   '## Exit codes',
   '',
@@ -46,7 +52,12 @@ export async function commandsPage(): Promise<string> {
   const program = await loadProgram(undefined);
   const commands = program.commands.filter((command) => command.name() !== 'help');
   const plugin = kubectlProgram().commands;
-  const ofPlugin = plugin.map((command) => code(command.name()));
+  const ofPlugin = new Set(plugin.map((command) => command.name()));
+  const links = (isOfPlugin: boolean) =>
+    commands
+      .filter((command) => ofPlugin.has(command.name()) === isOfPlugin)
+      .map((command) => `[${code(command.name())}](#${command.name()})`)
+      .join(', ');
   // The plugin's `inspect` is another command than the program's.
   const inspectPod = plugin.filter((command) => command.name() === 'inspect');
   const rows = commands.flatMap(optionsOf).map(optionRow);
@@ -56,15 +67,13 @@ export async function commandsPage(): Promise<string> {
     '',
     '# Commands',
     '',
-    'One program, `safekeeper-operator`, has all of them; [installing](../start/install.md#the-commands-on-your-machine) says how to get it.',
-    'Every command also has `--help` and `--debug`, and the [exit codes](#exit-codes) below.',
+    'One [program](../start/install.md#the-commands-on-your-machine), `safekeeper-operator`, has all commands. Each has `--debug`,',
+    '`--help` with more examples, and the same [exit codes](#exit-codes).',
     '',
-    `\`kubectl safekeepers\` has ${ofPlugin.join(', ')}.`,
-    'Its `inspect` takes a pod instead of a directory, and has [options of its own](#kubectl-safekeepers-inspect).',
-    '',
-    '| command | |',
-    '|---|---|',
-    ...commands.map((command) => `| [\`${command.name()}\`](#${command.name()}) | ${cell(command.description())} |`),
+    `- These also run as \`kubectl safekeepers\`: ${links(true)}.`,
+    `  They all take the [shared options](#shared-options) ${CONNECTION.join(', ')}.`,
+    "  The plugin's `inspect` takes a pod instead of a directory, and has [options of its own](#kubectl-safekeepers-inspect).",
+    `- The others are ${links(false)}.`,
     '',
     ...commands.flatMap((command) => section(command, shared)),
     ...inspectPod.flatMap((command) => section(command, shared, 'kubectl safekeepers inspect')),
@@ -79,18 +88,22 @@ export async function commandsPage(): Promise<string> {
 function section(command: Command, shared: ReadonlySet<string>, title = command.name()): string[] {
   const guide = GUIDES[command.name()];
   const options = optionsOf(command);
-  const sharedNames = options.filter((option) => shared.has(optionRow(option))).map(({ long = '' }) => code(long));
+  const names = options.filter((option) => shared.has(optionRow(option))).map(({ long = '' }) => code(long));
+  const isOfPlugin = CONNECTION.every((name) => names.includes(name));
+  const sharedNames = isOfPlugin ? names.filter((name) => !CONNECTION.includes(name)) : names;
   return [
     `## ${title}`,
     '',
     `${capitalize(command.description())}.${guide === undefined ? '' : ` [More](${guide})`}`,
     '',
     '```sh',
-    ...examples(command),
+    // A guide shows the other uses.
+    examples(command)
+      .slice(0, guide === undefined ? undefined : 1)
+      .join('\n\n'),
     '```',
     '',
-    ...argumentsOf(command),
-    ...optionTable(options.map(optionRow).filter((row) => !shared.has(row))),
+    ...optionTable([...argumentsOf(command), ...options.map(optionRow).filter((row) => !shared.has(row))]),
     ...(sharedNames.length === 0 ? [] : [`[Shared options](#shared-options): ${sharedNames.join(', ')}.`, '']),
   ];
 }
@@ -100,24 +113,23 @@ function optionsOf({ options }: Command): Option[] {
 }
 
 function optionTable(rows: readonly string[]): string[] {
-  return rows.length === 0 ? [] : ['| option | default | |', '|---|---|---|', ...rows, ''];
+  return rows.length === 0 ? [] : ['| argument | meaning |', '|---|---|', ...rows, ''];
 }
 
 function argumentsOf({ registeredArguments }: Command): string[] {
-  if (registeredArguments.length === 0) return [];
-  const rows = registeredArguments.map((argument) => {
+  return registeredArguments.map((argument) => {
     const { argChoices = [] } = argument;
     const choices = argChoices.length === 0 ? '' : `: ${argChoices.map(code).join(', ')}`;
     return `| ${code(argument.name())} | ${cell(argument.description)}${choices} |`;
   });
-  return ['| argument | |', '|---|---|', ...rows, ''];
 }
 
 function optionRow({ flags, description, defaultValue, defaultValueDescription, argChoices = [] }: Option): string {
   const isSet = defaultValue !== undefined && defaultValue !== true && String(defaultValue) !== '';
   const fallback = defaultValueDescription ?? (isSet ? String(defaultValue) : '');
   const choices = argChoices.length === 0 ? '' : `: ${argChoices.map(code).join(', ')}`;
-  return `| ${code(flags)} | ${fallback === '' ? '' : code(fallback)} | ${cell(description)}${choices} |`;
+  const meaning = cell(description).replace(STORAGE_FORMS, ', in one of [these forms](input.md#remote-storage)');
+  return `| ${code(flags)} | ${meaning}${choices}${fallback === '' ? '' : `; default ${code(fallback)}`} |`;
 }
 
 /** The examples below the options of `--help`, without their indentation. */
@@ -132,7 +144,7 @@ function examples(command: Command): string[] {
     .map((line) => line.slice(2))
     .join('\n')
     .trimEnd()
-    .split('\n');
+    .split('\n\n');
 }
 
 const code = (text: string) => `\`${text}\``;

@@ -63,7 +63,7 @@ async function table(registry: Registry): Promise<string[]> {
   const rows = registry.getMetricsAsArray().map(async (metric) => {
     const { name, help, type } = await (metric as unknown as Metric).get();
     const { labelNames = [] } = metric as unknown as { readonly labelNames?: readonly string[] };
-    return `| \`${name}\` | ${type} | ${labelNames.join(', ')} | ${help} |`;
+    return `| \`${name}\` | ${type} | ${labelNames.join(', ')} | ${help.replace(/.+ (?=The same as )/, '')} |`;
   });
   return ['| metric | type | labels | |', '|---|---|---|---|', ...(await Promise.all(rows)).toSorted()];
 }
