@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { CLUSTER_RESOURCE, TIMELINE_RESOURCE } from '../../src/api/names.ts';
 import type { SafekeeperTimeline } from '../../src/api/resources.ts';
-import type { Stored } from '../simulation/machine/kubernetes.ts';
 import { STORAGE_CONTROLLER_URL } from '../simulation/neon/storage-controller.ts';
 import { ExampleCluster } from '../support/docs/example-cluster.ts';
 import { expectSample, readSample } from '../support/docs/samples.ts';
@@ -14,8 +13,13 @@ const CLUSTERS = CLUSTER_RESOURCE.plural;
 const TIMELINES = TIMELINE_RESOURCE.plural;
 const manifest = (name: string) => parse(readSample(name));
 
-function yamlOf({ metadata: { name, namespace, labels }, apiVersion, kind, spec, status }: Stored): string {
-  return stringify({ apiVersion, kind, metadata: { name, namespace, labels }, spec, status }, { lineWidth: 100 });
+/** The manual has a table of the conditions, and one replica stands for all. */
+function yamlOf({ metadata: { name, namespace, labels }, apiVersion, kind, spec, status }: SafekeeperTimeline): string {
+  const shown = { ...status, conditions: undefined, replicas: status!.replicas!.slice(1, 2) };
+  return stringify(
+    { apiVersion, kind, metadata: { name, namespace, labels }, spec, status: shown },
+    { lineWidth: 100 },
+  );
 }
 
 /** A column for each version of the object. */
@@ -29,26 +33,20 @@ function conditionTable(versions: readonly SafekeeperTimeline[]): string {
 
 async function samplesOfRecovery(seed: number) {
   await using cluster = await ExampleCluster.start(manifest('cluster'), { generations: 'Everywhere', busy: 1, seed });
-  const before = [
-    ['get-cluster', kubectlGet(cluster, 'skc')],
-    ['whole-cluster', yamlOf(cluster.list(CLUSTERS)[0]!)],
-  ] as const;
+  const before = kubectlGet(cluster, 'skc');
   const watched = kubectlWatch(cluster);
   const versions = cluster.list(TIMELINES);
   cluster.watch(TIMELINES, (version) => versions.push(version));
 
   await cluster.loseDisks(2);
-  await cluster.pass(15);
-  const waiting = await type('kubectl safekeepers -n neon', { cluster });
-  await cluster.pass(45);
+  await cluster.pass(60);
   expect(watched()).toMatch(/3\/3[^]*2\/3.*GracePeriod[^]*2\/3.*Pulling[^]*3\/3/);
   return new Map([
-    ...before,
-    ['status-grace-period', waiting],
+    ['get-cluster', before],
     ['watch', watched()],
     ['conditions', conditionTable(versions as never)],
     ['events', eventTable(cluster, versions[0]!.metadata.name)],
-    ['whole-timeline', yamlOf(versions.at(-1)!)],
+    ['whole-timeline', yamlOf(versions.at(-1) as never)],
   ]);
 }
 
@@ -67,8 +65,7 @@ test('the operator restores a replica while a compute writes', async () => {
 test('a protected pod refills its disk while a compute writes', async () => {
   await using cluster = await ExampleCluster.start(manifest('protected-cluster'), { busy: 1 });
   expect(cluster.world.resources.condition('Protected')).toBe('True');
-  expectSample('get-protected', kubectlGet(cluster, 'skc'));
-  expectSample('check-protected', await type('kubectl safekeepers check -n neon', { cluster }));
+  expect(await type('kubectl safekeepers check -n neon', { cluster })).toContain('✔ Protected');
   const watched = kubectlWatch(cluster);
   await cluster.change((world) => world.deletePod(world.neon.safekeeper(2)));
   await cluster.pass(10);
@@ -94,20 +91,21 @@ test('one timeline waits for approval', async () => {
   await using cluster = await ExampleCluster.start(manifest('cluster'), setup, [manifest('timeline')]);
   await cluster.loseDisks(2);
   await cluster.pass(60);
-  expectSample('status-approval', await type('kubectl safekeepers -n neon', { cluster }));
+  const [, ...timelines] = (await type('kubectl safekeepers -n neon', { cluster })).split('\n\n');
+  expectSample('status-approval', timelines.join('\n\n'));
   expectSample('approve', await type('kubectl safekeepers approve shop-main -n neon', { cluster }));
   await cluster.until(() => cluster.world.resources.saysSafe);
 });
 
 test('a safekeeper goes away, and is replaced', async () => {
   await using cluster = await ExampleCluster.start(manifest('protected-cluster'), { timelines: 3 });
-  expectSample('status-healthy', await type('kubectl safekeepers -n neon', { cluster }));
   const pause = await type('kubectl safekeepers pause skc/neon --for 2h -n neon', { cluster });
   expectSample('pause', pause + (await type('kubectl safekeepers resume skc/neon -n neon', { cluster })));
 
   await cluster.change((world) => world.deletePod(world.neon.safekeeper(3)));
   await cluster.pass(60);
-  expectSample('status-unreachable', await type('kubectl safekeepers -n neon --limit 1', { cluster }));
+  const [head = ''] = (await type('kubectl safekeepers -n neon', { cluster })).split('\n\n');
+  expectSample('status-unreachable', head);
 
   await cluster.change((world) => world.restart(world.neon.addSafekeeper()));
   await cluster.pass(60);
@@ -138,8 +136,7 @@ test('check prints the SafekeeperCluster that the walk through a recovery recomm
     kubernetes.put('deployments', deployment);
   });
   const [findings, ...documents] = (await type('kubectl safekeepers check -n neon', { cluster })).split('---\n');
-  const last = documents.pop()!;
-  expect(parse(last)).toMatchObject(manifest('protected-cluster'));
+  expect(parse(documents.at(-1)!)).toMatchObject(manifest('protected-cluster'));
   const kinds = new Set(documents.map((document) => parse(document).kind));
-  expectSample('check-unprotected', `${findings}[left out here: ${[...kinds].join(', ')}]\n---\n${last}`);
+  expectSample('check-unprotected', `${findings}[left out here: ${[...kinds].join(', ')}]`);
 });

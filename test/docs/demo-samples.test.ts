@@ -16,7 +16,7 @@ test('the demo rescues the timelines of two lost disks', async () => {
   const { code, output, errors } = await runBuilt(['demo', '--rescue']);
   expect(code, errors).toBe(0);
   const text = output.toString();
-  const [plan = ''] = /^\$ safekeeper-operator rescue --yes\n(.+\n)+/m.exec(text) ?? [];
+  expect(text).toMatch(/^\$ safekeeper-operator rescue --yes\n[^]*Goes on +from safekeeper 3/m);
   const [summary = ''] = /^Rescued\.\n(.+\n)+/m.exec(text) ?? [];
-  expectSample('demo-rescue', `${plan}\n[left out here: its progress]\n\n${summary}`, VARIES);
+  expectSample('demo-rescue', summary, VARIES);
 });

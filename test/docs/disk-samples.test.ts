@@ -62,18 +62,12 @@ test('a timeline goes through a file', async () => {
   expectSample('install', await type(`safekeeper-operator ${install}`, { places }), VARIES);
 });
 
-test('inspect shows sound, lagging and damaged replicas', async () => {
-  const [lagging, whole] = [emptyDirectory(), emptyDirectory()];
-  await fill(lagging, 1);
+test('inspect shows sound and damaged replicas', async () => {
+  const whole = emptyDirectory();
   await fill(whole, 2);
   const inspect = (path: string, shown: string, flags = '') =>
     type(`safekeeper-operator inspect ${shown}${flags}`, { places: { [shown]: path } });
   expectSample('inspect-sound', await inspect(whole, '/data', ' --deep'), VARIES);
-  expectSample(
-    'inspect-two',
-    `${await inspect(lagging, '/mnt/disk-1')}\n${await inspect(whole, '/mnt/disk-2')}`,
-    VARIES,
-  );
   rmSync(join(whole, NAME, '000000010000000000000050'));
   expectSample('inspect-damaged', await inspect(whole, '/data'), VARIES);
 });

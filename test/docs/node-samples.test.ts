@@ -3,13 +3,10 @@ import { Nodes } from '../simulation/machine/nodes.ts';
 import { scenario } from '../simulation/play.ts';
 import { expectSample } from '../support/docs/samples.ts';
 
-test.each([
-  ['node-down', {}],
-  ['node-replaced', { replaceVolumesAfter: '10m' }],
-])('%s', async (name, protection) => {
+test('the status says when the volume of a dead node is replaced', async () => {
   let message = '';
   await scenario({ isProtected: true, source: 'Pods' }, async (world, referee) => {
-    world.resources.edit({ protection });
+    world.resources.edit({ protection: { replaceVolumesAfter: '10m' } });
     new Nodes(world, 1).fail('node-3', 'Off');
     referee.noteDisturbance();
     await world.pass(70);
@@ -20,5 +17,5 @@ test.each([
     .slice(message.indexOf('Node '))
     .replaceAll(/:\d\dZ/g, ':00Z')
     .replaceAll('Z. ', 'Z.\n');
-  expectSample(name, lines);
+  expectSample('node-replaced', lines);
 });

@@ -15,6 +15,7 @@ test('all disks are lost, and one command brings the timelines back', async () =
   );
   expect(screen.split('\n\n')[0]).toMatch(/compute[^]*pageserver[^]*kubectl safekeepers rescue -n neon/);
   expect(screen).not.toContain('maxLost');
-  expectSample('rescue', await type('kubectl safekeepers rescue -n neon --yes', { cluster }));
+  const rescue = await type('kubectl safekeepers rescue -n neon --yes', { cluster });
+  expectSample('rescue', rescue.replace(/^2 timelines\n(.+\n)+/m, '[left out here: the plan for 2 idle timelines]\n'));
   await cluster.until(() => cluster.world.resources.saysSafe);
 });
