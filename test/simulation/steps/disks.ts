@@ -72,7 +72,7 @@ export const DISK_ACTIONS = {
 
   damageWal(world, { safekeeper, timeline }) {
     const replica = safekeeper.replica(timeline);
-    if (!safekeeper.process || !replica?.commit) return;
+    if (!safekeeper.process || !replica || replica.commit <= (replica.start ?? 0)) return;
     replica.damage ??= { atMs: world.time.nowMs, position: replica.commit };
     return `safekeeper ${safekeeper.id} loses WAL files of ${timeline.name}`;
   },
