@@ -115,7 +115,7 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
   const zoneOfNode = (name: string | undefined) => zoneOf(nodes.find(({ metadata }) => metadata.name === name));
   const others = neededIds(view).flatMap((other) => {
     const node = lastNodeOf(view, other);
-    return other === id || node === undefined ? [] : { id: other, node, zone: zoneOfNode(node) };
+    return other === id || node === undefined ? [] : { id: other, zone: zoneOfNode(node) };
   });
   const sets = memberSetsOf(view).filter((members) => members.includes(id));
   // Where the members are not known, any two safekeepers may be two of a timeline's three.
@@ -127,18 +127,20 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
       : sets.some((members) => countIn(members) === Math.floor(members.length / 2));
   };
   const unseen = others.length + 1 < USUAL_MEMBER_COUNT ? nodesOfIdleSiblings(facts, claim) : [];
-  // Also of pods without a known id, and of spares, which get timelines later.
-  const occupied = view.pods.flatMap((pod) => (idOf(view, pod) === id ? [] : (pod.spec.nodeName ?? [])));
-  const awaited = (view.status.safekeepers ?? []).flatMap((each) =>
-    each.id === id || isReplaced(view, each.id) ? [] : (lastNodeOf(view, each.id) ?? []),
-  );
   const zones = isAccepted(view.spec, { reason: 'MajorityInOneZone' }) ? [] : others.flatMap(({ zone }) => zone ?? []);
   return {
-    avoidNodes: [...new Set([...others.map(({ node }) => node), ...unseen, ...occupied, ...awaited])]
-      .filter((node) => node !== home)
-      .sort(),
+    avoidNodes: [...new Set([...nodesOfOthers(facts), ...unseen])].filter((node) => node !== home).sort(),
     avoidZones: [...new Set(zones)].filter((zone) => zone !== zoneOfNode(home) && tipsOver(zone)).sort(),
   };
+}
+
+/** Also of spares, which get timelines later, and of pods without a known id. */
+function nodesOfOthers({ view, id }: DiskFacts): string[] {
+  const staying = (view.status.safekeepers ?? []).flatMap((each) => (isReplaced(view, each.id) ? [] : each.id));
+  return [
+    ...[...neededIds(view), ...staying].flatMap((other) => (other === id ? [] : (lastNodeOf(view, other) ?? []))),
+    ...view.pods.flatMap((pod) => (idOf(view, pod) === id ? [] : (pod.spec.nodeName ?? []))),
+  ];
 }
 
 /** Under `OrderedReady` a safekeeper may have had no pod since the operator's installation. Its volume still shows its node. */
