@@ -1,27 +1,36 @@
 import type { ContainerStatus, Pod } from './core-objects.ts';
 
 export const IMAGE_REASONS = ['ErrImagePull', 'ImagePullBackOff', 'InvalidImageName', 'ErrImageNeverPull'];
-const RUNS_FIRST = 'runs first: see its log';
+
+export interface PodTrouble {
+  readonly problem: string;
+  /** An init container runs, which may only wait for a pod that cannot start. */
+  readonly isInitializing?: true;
+}
 
 /**
  * Why a pod's safekeeper does not run, by what the kubelet reports; undefined while its containers run. Changes only with
  * the cause: the kubelet's own messages alternate between an attempt and the pause after it.
  */
-export function podTrouble({ status }: Pod): string | undefined {
+export function podTrouble({ status }: Pod): PodTrouble | undefined {
   const scheduled = status?.conditions?.find(({ type }) => type === 'PodScheduled');
-  if (scheduled?.status === 'False') return `the pod cannot be scheduled: ${scheduled.message ?? scheduled.reason}`;
+  if (scheduled?.status === 'False')
+    return { problem: `the pod cannot be scheduled: ${scheduled.message ?? scheduled.reason}` };
   const stopped = status?.containerStatuses?.find(({ state }) => state?.running === undefined);
   if (stopped === undefined) return undefined;
-  if (!waitsForOthers(stopped)) return containerTrouble(stopped);
+  if (!waitsForOthers(stopped)) return { problem: containerTrouble(stopped) };
   // Init containers run one after another.
   const current = status?.initContainerStatuses?.findLast((container) => !waitsForOthers(container));
-  if (current?.state?.running !== undefined) return `the container ${current.name} ${RUNS_FIRST}`;
-  return containerTrouble(current === undefined || current.state?.terminated?.exitCode === 0 ? stopped : current);
+  if (current?.state?.running !== undefined)
+    return { problem: `the container ${current.name} runs first: see its log`, isInitializing: true };
+  return {
+    problem: containerTrouble(current === undefined || current.state?.terminated?.exitCode === 0 ? stopped : current),
+  };
 }
 
-/** Of several troubles the one that may cause the others: an init container may only wait for a pod that cannot start. */
-export function rootTrouble<Each extends { readonly problem: string }>(troubles: readonly Each[]): Each | undefined {
-  return troubles.find(({ problem }) => !problem.endsWith(RUNS_FIRST)) ?? troubles[0];
+/** Of several troubles the one that may cause the others. */
+export function rootTrouble<Each extends PodTrouble>(troubles: readonly Each[]): Each | undefined {
+  return troubles.find(({ isInitializing }) => isInitializing !== true) ?? troubles[0];
 }
 
 function waitsForOthers({ state, lastState }: ContainerStatus): boolean {

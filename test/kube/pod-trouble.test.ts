@@ -12,7 +12,7 @@ const RUNNING: State = { running: {} };
 const INITIALIZING = waiting('PodInitializing');
 
 /** A pod of deploy/restore: the states of its containers, and how the first of them ended before. */
-function troubleOf(restore: State | undefined, safekeeper: State, lastState?: State): string | undefined {
+function troubleOf(restore: State | undefined, safekeeper: State, lastState?: State) {
   const status = (name: string, state: State) => ({ name, image: `registry/${name}:1`, state });
   const last = lastState === undefined ? {} : { lastState };
   const pod: Pod = {
@@ -41,7 +41,7 @@ test.each([
   ],
   ['is being made', waiting('ContainerCreating'), INITIALIZING, /restore has not started/],
 ])('a pod that %s', (_case, restore, safekeeper, trouble) => {
-  expect(troubleOf(restore, safekeeper)).toEqual(trouble && expect.stringMatching(trouble));
+  expect(troubleOf(restore, safekeeper)?.problem).toEqual(trouble && expect.stringMatching(trouble));
 });
 
 test('a container that ends again and again is described in one way throughout', () => {
@@ -50,7 +50,7 @@ test('a container that ends again and again is described in one way throughout',
     troubleOf(undefined, waiting('CrashLoopBackOff', 'back-off 10s restarting failed container'), ended(2)),
     troubleOf(undefined, waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), ended(2)),
     troubleOf(waiting('CrashLoopBackOff', 'back-off 20s restarting failed container'), INITIALIZING, ended(2)),
-  ];
+  ].map((trouble) => trouble?.problem);
   expect(new Set(texts.slice(0, 3))).toEqual(new Set([expect.stringMatching(/safekeeper .*code 2/)]));
   expect(texts[3]).toMatch(/restore .*code 2/);
 });
@@ -65,11 +65,11 @@ test('a pod that no node takes', () => {
     metadata: { namespace: 'neon', name: 'a' },
     status: { conditions },
   };
-  expect(podTrouble(pod)).toContain('0/1 nodes are available');
+  expect(podTrouble(pod)?.problem).toContain('0/1 nodes are available');
 });
 
 test('a pod that cannot start says more than one whose restore may wait for it', () => {
-  const restoring = { problem: troubleOf(RUNNING, INITIALIZING)! };
-  const stuck = { problem: troubleOf(ended(0), waiting('ErrImagePull'))! };
+  const restoring = troubleOf(RUNNING, INITIALIZING)!;
+  const stuck = troubleOf(ended(0), waiting('ErrImagePull'))!;
   expect([rootTrouble([restoring, stuck]), rootTrouble([restoring])]).toEqual([stuck, restoring]);
 });

@@ -259,7 +259,7 @@ function describeUnreachable(
   );
   const unidentified = (discovery?.unidentified ?? [])
     .filter(({ pod }) => !waitingPods.has(pod))
-    .map(({ pod, problem }) => ({ kind: 'pod', name: pod, problem }));
+    .map(({ pod, ...trouble }) => ({ kind: 'pod', name: pod, ...trouble }));
   // A pod that does not respond says more than its safekeeper, as which then no pod responds.
   const [first, ...others] = [...unidentified, ...unreachable];
   if (first === undefined) {

@@ -30,7 +30,7 @@ export async function findStartProblems(client: KubeClient, signal: AbortSignal)
     if (problem === undefined || deletionTimestamp !== undefined) return;
     notices.set(installationOf(object), { kind: 'NotStarting', namespace, problem });
   };
-  for (const pod of pods) note(pod, podTrouble(pod));
+  for (const pod of pods) note(pod, podTrouble(pod)?.problem);
   // A quota or an admission policy refuses the pods, so there are none.
   for (const each of deployments)
     note(each, each.status?.conditions?.find(({ type }) => type === 'ReplicaFailure')?.message);

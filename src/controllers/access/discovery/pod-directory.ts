@@ -5,6 +5,7 @@ import { BEING_RESTORED } from '../../../safekeeper/http-api/api.ts';
 import { FORMER_PROCESS } from '../connection/remedies.ts';
 import type { SafekeeperPod } from './pods.ts';
 import { toSafekeeperId } from '../../../api/fields.ts';
+import type { PodTrouble } from '../../../kube/pod-trouble.ts';
 
 /** Where a safekeeper was last found. */
 export interface Place {
@@ -22,13 +23,18 @@ export interface FoundSafekeeper extends Place {
   readonly trouble: string | undefined;
 }
 
+interface SilentPod extends PodTrouble {
+  readonly pod: string;
+  readonly isRestoring?: true;
+}
+
 /** Result of a search for pods. */
 export interface Discovery {
   readonly safekeepers: readonly FoundSafekeeper[];
   /** Ids that must not be used, and why ("Verified ids" in docs/internals/safety.md). */
   readonly conflicts: ReadonlyMap<SafekeeperId, string>;
   /** Pods that have not reported an id, and why, unless they belong to a known safekeeper. */
-  readonly unidentified: readonly { readonly pod: string; readonly problem: string; readonly isRestoring?: true }[];
+  readonly unidentified: readonly SilentPod[];
   /** Whether every pod is one of `safekeepers`. Otherwise the size of the cluster is unknown. */
   readonly isComplete: boolean;
   /** Safekeepers that were found and are used at a new address. */
@@ -117,7 +123,7 @@ export class PodDirectory {
     const homes = [...this.homes].map(([id, { url, podUid, goneSinceMs }]) => {
       return { id, url, podUid, isGone: goneSinceMs !== undefined };
     });
-    const troubles = new Map(pods.map(({ url, trouble }) => [url, trouble]));
+    const troubles = new Map(pods.map(({ url, trouble }) => [url, trouble?.problem]));
     const claimed = [...disputed].map(([id, url]) => ({ id, url, podUid: undefined, isGone: false }));
     const safekeepers = [...homes, ...claimed].map((safekeeper) => {
       return { ...safekeeper, trouble: troubles.get(safekeeper.url) };
@@ -136,11 +142,11 @@ export class PodDirectory {
   private async identify(pods: readonly SafekeeperPod[], signal: AbortSignal) {
     const settled = new Map([...this.homes].map(([id, { url, podUid }]) => [`${podUid} ${url}`, id]));
     const claims: Claim[] = [];
-    const unreachable: { pod: string; url: string | undefined; problem: string; isRestoring?: true }[] = [];
+    const unreachable: (SilentPod & Pick<SafekeeperPod, 'url'>)[] = [];
     await mapBounded(pods, ASK_CONCURRENCY, async (pod) => {
       const { name, uid, url, trouble } = pod;
       if (url === undefined) {
-        unreachable.push({ pod: name, url, problem: trouble ?? 'it has no address yet' });
+        unreachable.push({ pod: name, url, problem: 'it has no address yet', ...trouble });
         return;
       }
       const known = settled.get(`${uid} ${url}`);
@@ -150,7 +156,7 @@ export class PodDirectory {
         signal.throwIfAborted();
         const problem = describeError(error);
         const restoring = problem.includes(BEING_RESTORED) ? ({ isRestoring: true } as const) : {};
-        unreachable.push({ pod: name, url, problem: trouble ?? problem, ...restoring });
+        unreachable.push({ pod: name, url, problem, ...trouble, ...restoring });
       }
     });
     return { claims, unreachable: unreachable.sort((a, b) => (a.pod < b.pod ? -1 : 1)) };

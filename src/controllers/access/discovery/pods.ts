@@ -1,7 +1,7 @@
 import { bounds } from '../../../api/bounds.ts';
 import type { PodDiscovery } from '../../../api/discovery.ts';
 import { isTerminating, isUnready, type Pod, type PodLister, PODS, restartsOf } from '../../../kube/core-objects.ts';
-import { podTrouble } from '../../../kube/pod-trouble.ts';
+import { type PodTrouble, podTrouble } from '../../../kube/pod-trouble.ts';
 import { formatSelector, urlOf } from '../../../api/pod-selection.ts';
 import { podMarks } from '../../../api/protection.ts';
 import { parseRestoreReport, parseRoster, type RestoreReport } from '../../../api/roster.ts';
@@ -17,7 +17,7 @@ export interface SafekeeperPod {
   /** Undefined while it has no address. */
   readonly url: string | undefined;
   /** Why its safekeeper does not run, if that is known. */
-  readonly trouble?: string | undefined;
+  readonly trouble?: PodTrouble | undefined;
   readonly node?: string | undefined;
   readonly ip?: string | undefined;
   /** Of its containers. */
@@ -91,11 +91,12 @@ function waitingIdOf({ metadata, status }: Pod): number | undefined {
 }
 
 /** Why the `restore` container keeps the safekeeper from starting, in its own words. */
-function restoreTrouble({ status }: Pod): string | undefined {
+function restoreTrouble({ status }: Pod): PodTrouble | undefined {
   for (const { name, state, lastState } of status?.initContainerStatuses ?? []) {
     const { exitCode = 0, message = '' } = state?.terminated ?? lastState?.terminated ?? {};
     const failure = exitCode === 0 ? undefined : parseRestoreReport(message)?.failure;
-    if (failure !== undefined) return `the container ${name} has failed: ${failure.message.replace(/\.$/, '')}`;
+    if (failure !== undefined)
+      return { problem: `the container ${name} has failed: ${failure.message.replace(/\.$/, '')}` };
   }
   return undefined;
 }
