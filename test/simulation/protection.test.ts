@@ -419,19 +419,35 @@ test('hollow replicas of two idle timelines on two safekeepers are both repaired
   });
 });
 
-test('beside a witness that lags they need a person, and say so', async () => {
-  await scenario({ ...PROTECTED, busy: 2 }, async (world, referee) => {
+test.each([
+  ['Automatic', 'None', 4],
+  ['Automatic', 'Everywhere', 2],
+  ['Propose', 'None', 2],
+] as const)('beside a witness that lags, advice ends their wait: %s, %s, %i', async (mode, generations, timelines) => {
+  await scenario({ ...PROTECTED, timelines, busy: timelines, generations }, async (world, referee, person) => {
+    world.resources.edit({ recovery: { mode } });
     const kept = watchDisruptions(world);
     for (const { compute } of world.neon.timelines) compute!.cutOffFrom = [3];
     await world.pass(3);
     for (const timeline of world.neon.timelines) timeline.compute = undefined;
-    spoil(world, 1, 0, 'Hollow');
-    spoil(world, 2, 1, 'Hollow');
+    for (const index of world.neon.timelines.keys()) spoil(world, 1 + (index % 2), index, 'Hollow');
     referee.noteDisturbance();
     await world.pass(120);
     for (const timeline of world.neon.timelines)
-      expect(world.resources.describe(timeline)).toMatch(/Needs you.*another timeline in trouble cannot do without it/);
+      expect(world.resources.describe(timeline)).toMatch(/Needs you.*wait for each other\. Start a compute/);
     expect(kept).toEqual([]);
+
+    // The first votes decide an election, and that of the only complete replica may come late.
+    const start = world.neon.startCompute.bind(world.neon);
+    world.neon.startCompute = (timeline) => {
+      const complete = world.neon.safekeeper(2 - (world.neon.timelines.indexOf(timeline) % 2));
+      complete.partition = 'All';
+      world.time.after(3_000, () => (complete.partition = 'None'));
+      start(timeline);
+    };
+    expect(await person.attend(() => referee.findings.failures.size > 0), world.resources.describe()).toBe(true);
+    expect(world.neon.timelines.some((each) => each.hasLostCommits)).toBe(false);
+    expect(isAllWell(world)).toBe(true);
   });
 });
 

@@ -1,10 +1,14 @@
 import { BAD_REPLICAS_MAX, type RepairBackoff } from '../../api/protection.ts';
-import { sentence } from '../../base/text.ts';
+import { nameAll, sentence } from '../../base/text.ts';
 import type { Advice } from '../../domain/advice.ts';
 import type { Outcome } from '../../domain/conditions/conditions.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
+import { areMajority } from '../../domain/membership.ts';
+import { isConnected } from '../../domain/recovery/fence.ts';
 import { blocked } from '../../domain/recovery/plan.ts';
+import { witnessesOf } from '../../domain/recovery/recovery-intent.ts';
 import type { Planned } from '../../domain/recovery/recovery-plan.ts';
+import { findOutvoted } from '../../domain/replicas/refill.ts';
 import { interruptsCompute, repairTarget } from '../../domain/replicas/repair.ts';
 import { covers, isLasting, type RestoreFailure } from '../../domain/start/restore-failure.ts';
 import type { Blocker } from '../../protection/disruptions/blocker.ts';
@@ -64,9 +68,40 @@ export function withRepair(
       'With fencing Never it gets no copy while a compute is connected.',
       allowFence(context),
     );
-  if (target !== undefined && mayRestart && isAutomatic(context, outcome)) return byOperator(context, id, outcome);
+  const levelling = outcome.reason === 'ReplicaHollow' ? levelWitnesses(context, planned, id) : undefined;
+  if (levelling !== undefined)
+    return needsPerson(outcome, 'Its repair and that of another timeline wait for each other.', levelling);
+  return withRestart(context, id, outcome, target !== undefined && mayRestart);
+}
+
+function withRestart(context: ReconcileContext, id: SafekeeperId, outcome: Trouble, mayRestart: boolean): Outcome {
+  if (mayRestart && isAutomatic(context, outcome)) return byOperator(context, id, outcome);
   const isDue = outcome.kind === 'Blocked' || outcome.stalled !== undefined;
   return isDue ? { ...outcome, advice: byPerson(context, id, outcome) } : outcome;
+}
+
+/**
+ * Level witnesses outvote the hollow replica, so one of them can restart for the other timeline. Only a compute levels them, but an
+ * ordinary one could be elected by the hollow replica and the witness that lags. A shorter list would also lower its quorum.
+ */
+function levelWitnesses(
+  { cluster }: ReconcileContext,
+  { members, replicas }: Planned,
+  hollow: SafekeeperId,
+): Advice | undefined {
+  const isHeld = (id: SafekeeperId) =>
+    cluster.repairOutlooks.of(id).obstacles.some(({ reason }) => reason === 'Needed');
+  const witnesses = witnessesOf(replicas);
+  const ids = witnesses.map(({ id }) => id);
+  if (members === undefined || !isHeld(hollow) || !ids.some(isHeld) || !areMajority(ids, members.sets))
+    return undefined;
+  if (witnesses.some(isConnected) || findOutvoted(members, replicas) !== undefined) return undefined;
+  const others = members.all.filter((id) => !ids.includes(id));
+  return {
+    text:
+      `Start a compute whose neon.safekeepers has a closed port for ${nameAll('safekeeper', others)}: any other could drop commits. ` +
+      `Stop it when ${nameAll('safekeeper', ids)} have the same WAL, and put the port back`,
+  };
 }
 
 /** Only a person knows why a seal is not the operator's, or when to release the brake. */

@@ -41,6 +41,8 @@ export function groupKeyOf(timeline: SafekeeperTimeline): string {
     describeFaults(timeline),
     spec.recovery?.gracePeriod,
     obstacle,
+    // Of repairs that wait for each other only some have a way out.
+    reasonOf(timeline) === 'ReplicaHollow' ? status?.advice?.text : undefined,
   ]
     .join(' ')
     .trimEnd();

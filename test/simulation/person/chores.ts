@@ -110,10 +110,21 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: ({ setup }) => setup.source === 'List',
     ...forEach((world, each) => world.orderStart(each)),
   },
-  'starts a compute': {
-    words: /[Ss]tart a compute/,
+  'runs a compute that does not reach all': {
+    words: /Start a compute whose neon.safekeepers has a closed port for [^:]+/,
     applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
-    perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
+    async perform(world, { safekeepers, timeline }) {
+      world.neon.startCompute(timeline!);
+      const { compute } = timeline!;
+      if (compute === undefined) return;
+      compute.cutOffFrom = safekeepers.map(({ id }) => id);
+      await world.within(60, () => compute.leader !== undefined);
+      await world.pass(3);
+      // A shutdown sends the rest.
+      compute.uncommittedMax = 0;
+      await world.pass(3);
+      timeline!.compute = undefined;
+    },
   },
   'stops the compute': {
     words: /save its rows with pg_dump, and stop it/,
