@@ -19,11 +19,12 @@ function observedWith(...refusals: Blocker[]): Observed {
   const repairOutlooks = new RepairOutlooks();
   repairOutlooks.update(new Map([[2, { pod: 'sk-2', obstacles: [], refusals, backoff: undefined }]]));
   const cluster = { spec: { source: { kind: 'pods' } }, repairOutlooks, sealOf: () => undefined };
-  return { cluster, observation: new Map(), record: { positions: {} } } as unknown as Observed;
+  const timeline = { timelineId: 'abc' };
+  return { cluster, timeline, observation: new Map(), record: { positions: {} } } as unknown as Observed;
 }
 
 const reopen = (observed: Observed) => describeReopen(observed, {} as RescueInput, ID);
-const moveAway = (observed: Observed) => describeMoveAway(observed, ID);
+const moveAway = (observed: Observed) => describeMoveAway(observed, {} as RescueInput, ID);
 const upgrade = (observed: Observed) =>
   describeRefusal(observed, { members: { all: [1n, ID, 3n] } } as unknown as RescueInput, 'SafekeeperTooOld');
 
@@ -50,5 +51,8 @@ test('a replica that a waiting compute has put in the place of a seal is moved a
   const observed = { ...observedWith(), observation: new Map([[ID, { answer: { kind: 'Status', status } }]]) };
   Object.assign(observed.cluster, { sealOf: () => 'Unmanaged' });
   const { problem, action } = moveAway(observed as unknown as Observed);
-  expect([problem, action]).toEqual([expect.stringMatching(/^A compute .* stop it/), { kind: 'Quarantine' }]);
+  expect([problem, action]).toEqual([
+    expect.stringMatching(/^A compute .* on timeline abc, .* stop it/),
+    { kind: 'Quarantine' },
+  ]);
 });

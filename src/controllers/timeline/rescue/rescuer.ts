@@ -163,7 +163,7 @@ export class Rescuer {
       case 'Refuse':
         return { step, rescue, obstacle: describeRefusal(observed, input, step.refusal) };
       case 'MoveAway':
-        return { step, rescue, obstacle: describeMoveAway(observed, step.id) };
+        return { step, rescue, obstacle: describeMoveAway(observed, input, step.id) };
       case 'Reopen':
         return { step, rescue, obstacle: describeReopen(observed, input, step.id) };
       default:
@@ -260,7 +260,8 @@ async function attempt(
     const isInTheWay =
       (step.kind === 'Create' || step.kind === 'Exclude') && /not empty|already exists/i.test(error.message);
     if (!isInTheWay) return { step, rescue, obstacle: { problem } };
-    if (!observed.cluster.mayRepair(step.id)) return { step, rescue, obstacle: describeMoveAway(observed, step.id) };
+    if (!observed.cluster.mayRepair(step.id))
+      return { step, rescue, obstacle: describeMoveAway(observed, input, step.id) };
     learnSeal(observed, step.id);
     return { step: { kind: 'Wait', on: 'Member', id: step.id }, rescue };
   }

@@ -2,7 +2,7 @@ import { annotations } from '../../../api/names.ts';
 import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { nameAll } from '../../../base/text.ts';
-import type { SafekeeperId } from '../../../domain/ids.ts';
+import type { SafekeeperId, TenantTimelineId } from '../../../domain/ids.ts';
 import type { ReplicaStatus } from '../../../domain/observation.ts';
 import { INITIAL_TERM } from '../../../domain/term.ts';
 import { formatLsn, INVALID_LSN } from '../../../domain/lsn.ts';
@@ -126,7 +126,7 @@ export function describeRetirement({ refusal }: RescueEntry): string {
   return `It cannot go on under its id (${refusal}). Its data stays on the pageserver for its branches.`;
 }
 
-export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle {
+export function describeMoveAway(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
   const { timeline, cluster, observation } = observed;
   // The pod still reports a seal in whose place a compute has created a replica.
   const isSealed = observation.get(id)?.answer.kind !== 'Status' && cluster.sealOf(id, timeline) !== undefined;
@@ -134,7 +134,7 @@ export function describeMoveAway(observed: Observed, id: SafekeeperId): Obstacle
   const lifting = pod === undefined ? undefined : liftSeals(pod, [timeline.timelineId]);
   if (lifting !== undefined)
     return {
-      problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. Lift the seal. The rescue then goes on within a minute.`,
+      problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. ${describeComputeAtSeal(input)}Lift the seal. The rescue then goes on within a minute.`,
       action: lifting,
     };
   const first = beforeStop(observed, [id]);
@@ -269,7 +269,7 @@ function toPageserver({ cluster, timeline }: Observed, method: string, path: str
 }
 
 /** Empty unless a compute would bring back what a person moves away. */
-function describeComputeInTheWay({ observation, rescue, record }: Observed, id: SafekeeperId): string {
+function describeComputeInTheWay({ observation, rescue, record, timeline }: Observed, id: SafekeeperId): string {
   const [status, { baseline }] = [statusOf(observation, id), record.positions];
   // Beside seeds only a compute that was never elected has nothing to give.
   if (status === undefined || (rescue?.phase !== 'Copying' && !isOnlyGreeted(status))) return '';
@@ -277,7 +277,19 @@ function describeComputeInTheWay({ observation, rescue, record }: Observed, id: 
     status.compute === 'Streaming' && baseline !== undefined && relate(baseline, status).kind === 'Other';
   if (hasWal(status) && !isGivenUp) return '';
   const does = hasWal(status) ? 'writes the history that is given up' : 'sends no WAL';
-  return `A compute that ${does} would create the replica again before its copy. If one runs, save its rows with pg_dump, and stop it after all. `;
+  return `A compute that ${does} would create the replica again before its copy. ${stopCompute(timeline)}`;
+}
+
+/** Afterwards it would take a restart, which brings the seals of all timelines back. */
+function describeComputeAtSeal({ hasLastingTombstones, membership, timeline }: RescueInput): string {
+  return hasLastingTombstones === true && membership?.generation === 0
+    ? `A waiting compute would put a replica in its place, which a rescue can replace only since release-9129 of Neon. ${stopCompute(timeline)}`
+    : '';
+}
+
+/** The cluster's steps show this below the advice to stop no compute, and without the timeline's name. */
+function stopCompute({ timelineId }: TenantTimelineId): string {
+  return `If one runs on timeline ${timelineId}, save its rows with pg_dump, and stop it after all. `;
 }
 
 function isOnlyGreeted({ term, flushLsn }: ReplicaStatus): boolean {
