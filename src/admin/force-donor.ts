@@ -3,6 +3,7 @@ import { formatTarget, type Target } from '../status/objects/targets.ts';
 import { printable } from '../base/text.ts';
 import { decide, FORCE_DONOR, obstacles, type OpenProposal, openProposal } from './decide.ts';
 import { confirm, type Session } from './session.ts';
+import { ANYWHERE, commandOf } from '../domain/advice.ts';
 
 export interface ForceDonorOptions {
   readonly yes?: boolean;
@@ -52,7 +53,7 @@ export function consequences({ timeline, proposal }: OpenProposal): string[] {
     'Check these first (docs/runbooks/lost-timelines.md):',
     '  A running compute may have that WAL, and sends it to the donor by itself. Do not stop it.',
     '  Remote storage may have that WAL:',
-    `    safekeeper-operator inspect --remote-storage URL --tenant ${tenantId} --timeline ${timelineId}`,
+    `    ${commandOf({ kind: 'InspectRemoteStorage' }, { ...ANYWHERE, timeline: timeline.spec })}`,
     pageserverLsn === undefined
       ? `  No pageserver was asked (spec.pageservers). The timeline is unusable afterwards if one has WAL beyond ${printable(donorEnd)}.`
       : `  The pageserver, at ${printable(pageserverLsn)}, can go on from the donor. The command rescue also looks at remote storage.`,

@@ -6,6 +6,7 @@ import { explained, type FoundObject } from '../status/objects/objects.ts';
 import { formatTarget, type Target } from '../status/objects/targets.ts';
 import { clusterOf, findOne } from './find.ts';
 import type { Session } from './session.ts';
+import { describeAdvice } from '../domain/advice.ts';
 
 const ATTEMPTS_MAX = 10;
 
@@ -48,10 +49,10 @@ export async function resume(session: Session, target: Target): Promise<void> {
   if (found.kind !== 'timeline') return;
   const cluster = await clusterOf(session, found.object);
   const why = cluster === undefined ? undefined : describePause(pauseOf(cluster), 'cluster');
-  if (why !== undefined)
-    console.warn(
-      `Its cluster is paused, so nothing is restored yet: resume skc/${found.object.spec.clusterRef.name}. ${why}`,
-    );
+  if (why === undefined) return;
+  const text = 'Its cluster is paused, so nothing is restored yet';
+  const address = { namespace: session.namespace, cluster: found.object.spec.clusterRef.name };
+  console.warn(describeAdvice({ text, action: { kind: 'Resume', of: 'Cluster' }, note: why }, address));
 }
 
 /** Writes only if the object has not changed since it was read, and tries again while others write it. */

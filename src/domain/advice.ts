@@ -43,14 +43,16 @@ type KubectlAction =
   | { readonly kind: 'CreateToken'; readonly secret: string };
 
 type OtherAction =
-  | { readonly kind: 'Protect' | 'ListOperators' }
+  | { readonly kind: 'Protect' | 'ApplyInput' | 'ListOperators' | 'InspectRemoteStorage' }
+  /** `program` runs safekeeper-operator in the reader's shell. */
+  | { readonly kind: 'InstallKinds'; readonly program: string }
   | { readonly kind: 'Uncordon' | 'TaintOutOfService'; readonly nodes: readonly string[] }
   | { readonly kind: 'DeleteVolume'; readonly volume: string }
   | { readonly kind: 'Exec'; readonly pod: string; readonly container: string; readonly words: readonly string[] }
   | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
   | { readonly kind: 'PatchWorkload'; readonly type: string; readonly name: string; readonly patch: readonly object[] }
   /** In the data directory of a stopped safekeeper. */
-  | { readonly kind: 'Quarantine' }
+  | { readonly kind: 'Quarantine' | 'RestoreMissing' }
   /** Each step runs only if the one before has succeeded. */
   | { readonly kind: 'Sequence'; readonly steps: readonly Action[] }
   | { readonly kind: 'Get'; readonly url: string }
@@ -81,7 +83,7 @@ export interface Address extends Reader {
   readonly cluster?: string | undefined;
   /** Name of the SafekeeperTimeline. */
   readonly object?: string | undefined;
-  readonly timeline?: TenantTimelineId | undefined;
+  readonly timeline?: Readonly<Record<keyof TenantTimelineId, string>> | undefined;
 }
 
 /** For programs that know nothing of Kubernetes: the library, `restore` and `inspect`. */
@@ -160,7 +162,11 @@ function compose(action: Action, address: Address): Invocation | string {
     case 'PrintPatches':
       return own('check', ...inNamespace, '--patch');
     case 'Protect':
-      return `${line(own('check', ...inNamespace))} | ${line(kubectl('apply', '-f', '-'))}`;
+      return `${line(own('check', ...inNamespace))} | ${commandOf({ kind: 'ApplyInput' }, address)}`;
+    case 'InstallKinds':
+      return `${action.program} crds | ${commandOf({ kind: 'ApplyInput' }, address)}`;
+    case 'ApplyInput':
+      return kubectl('apply', '-f', '-');
     case 'SetCluster':
       return kubectl('patch', 'skc', cluster, ...patch(action.spec));
     case 'SetTimeline':
@@ -215,6 +221,10 @@ function compose(action: Action, address: Address): Invocation | string {
     }
     case 'Quarantine':
       return `mkdir -p quarantine && mv ${tenantId}/${timelineId} quarantine/${tenantId}_${timelineId}_$(date +%s)`;
+    case 'RestoreMissing':
+      return 'safekeeper-operator restore --missing';
+    case 'InspectRemoteStorage':
+      return `safekeeper-operator inspect --remote-storage URL --tenant ${tenantId} --timeline ${timelineId}`;
     case 'Sequence':
       return action.steps.map((step) => commandOf(step, address)).join(' && ');
     case 'Get':

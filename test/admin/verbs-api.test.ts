@@ -354,7 +354,9 @@ describe('pause and resume', () => {
     expect(console.warned).toEqual([expect.stringContaining('spec.paused')]);
     await pauseIt('main');
     await resumeIt('a');
-    expect(console.warned.at(-1)).toMatch(/^Its cluster is paused, so nothing is restored yet: resume skc\/main\./);
+    expect(console.warned.at(-1)).toMatch(
+      /^Its cluster is paused, so nothing is restored yet: `kubectl safekeepers resume skc\/main -n \S+`\./,
+    );
   });
 
   test('refuse an ambiguous name', async () => {

@@ -79,6 +79,18 @@ test('refusals that quote a status name the context in its commands', async () =
   });
 });
 
+test('warnings name the context in their commands', async () => {
+  await scenario({}, async (world, _referee, { terminal }) => {
+    world.resources.edit({ paused: true });
+    const { name } = world.resources.objectOf(world.neon.timelines[0]!)!.metadata;
+    const strays: string[] = [];
+    terminal.onStray = (call) => strays.push(call);
+    const { text } = await terminal.runPlugin(['resume', `skt/${name}`, '-n', 'neon']);
+    expect(text).toContain('nothing is restored yet: `kubectl safekeepers resume skc/main -n neon`');
+    expect(strays).toEqual([]);
+  });
+});
+
 test('an operator that may not list nodes asks for a free one first', async () => {
   const end = await attend({ nodes: 'Parallel' }, async (world, person) => {
     for (const node of ['spare-1', 'spare-2', 'spare-3']) world.nodes!.deleteObject(node);

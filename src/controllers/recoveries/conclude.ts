@@ -10,6 +10,7 @@ import type { WalPlacement } from '../../safekeeper/http-api/debug-dump.ts';
 import type { PullResult } from '../../safekeeper/http-api/pull-result.ts';
 import { explainLength } from '../../safekeeper/wal/wal-segment.ts';
 import { type Observer, readLast } from './replica-reads.ts';
+import { ANYWHERE, commandOf } from '../../domain/advice.ts';
 
 /** Result of a recovery. */
 export type RecoveryResult =
@@ -108,7 +109,7 @@ async function explainBrokenStream(
   const positions = { flushLsn, walSegmentSize, remoteConsistentLsn: horizonLsn, backupLsn: horizonLsn };
   const length = explainLength(positions);
   if (length !== undefined) {
-    const way = 'stop the recipient and run "safekeeper-operator restore --missing" on its disk';
+    const way = `stop the recipient and run "${commandOf({ kind: 'RestoreMissing' }, ANYWHERE)}" on its disk`;
     return {
       kind: 'Failed',
       reason: 'RecoveryFailed',
@@ -124,15 +125,16 @@ async function explainBrokenStream(
   return { kind: 'Failed', reason: 'RecoveryFailed', message: `${message}${hint}` };
 }
 
-function explainUploadedPartial(
-  { tenantId, timelineId }: TenantTimelineId,
-  { uploadedPartial, isOffloaded }: WalPlacement,
-): string {
+function explainUploadedPartial(timeline: TenantTimelineId, { uploadedPartial, isOffloaded }: WalPlacement): string {
   if (uploadedPartial === undefined) return '';
   const cause = `; if this happens again, ${uploadedPartial} is gone from remote storage, which the donor copies for the recipient`;
+  const reset = commandOf(
+    { kind: 'Request', method: 'POST', rest: '/backup_partial_reset' },
+    { ...ANYWHERE, timeline },
+  );
   return isOffloaded
     ? `${cause}: the timeline is offloaded, so bring that object back`
-    : `${cause}: have the donor upload it again, while its WAL is still on its disk, with POST /v1/tenant/${tenantId}/timeline/${timelineId}/backup_partial_reset`;
+    : `${cause}: have the donor upload it again, while its WAL is still on its disk, with ${reset}`;
 }
 
 async function verify(

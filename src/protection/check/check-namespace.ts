@@ -208,7 +208,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     'replaceVolumesAfter' in protection
       ? ` This also allows it to delete PersistentVolumeClaims in namespace ${namespace}.`
       : '';
-  const apply = `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into \`kubectl apply -f -\`. The operator then restarts the pods, one at a time.${deletions}`;
+  const apply = `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into ${command(view, { kind: 'ApplyInput' })}. The operator then restarts the pods, one at a time.${deletions}`;
   const pageservers = proposePageservers(scope.pods);
   const cluster = {
     apiVersion: API_VERSION,

@@ -8,6 +8,7 @@ import type { KubeClient, Selection } from '../../kube/kube-client.ts';
 import type { KubeObject, ResourceType } from '../../kube/object.ts';
 import { ownCommand } from '../../terminal/output.ts';
 import type { Target, TargetKind } from './targets.ts';
+import { ANYWHERE, commandOf } from '../../domain/advice.ts';
 
 export type FoundObject =
   | { readonly kind: 'cluster'; readonly object: SafekeeperCluster }
@@ -111,9 +112,10 @@ export async function notFound(
 export function explained(error: unknown): unknown {
   if (!(error instanceof KubeApiError)) return error;
   if (isUnknownKind(error)) {
+    const install = commandOf({ kind: 'InstallKinds', program: ownCommand() }, ANYWHERE);
     return new Failure(
       'NotInstalled',
-      `the API server does not know safekeeper.dev/v1alpha1: install the kinds with \`${ownCommand()} crds | kubectl apply -f -\``,
+      `the API server does not know safekeeper.dev/v1alpha1: install the kinds with \`${install}\``,
       { retry: 'after-change', cause: error },
     );
   }

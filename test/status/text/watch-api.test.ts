@@ -56,7 +56,7 @@ function output(isTTY: boolean): Output {
   };
 }
 
-async function start(isTTY: boolean, args: string[] = [], isWide = false): Promise<void> {
+async function start(isTTY: boolean, args: string[] = [], isWide = false, connectionArguments = ''): Promise<void> {
   const scope: Scope = { namespace: world.namespace, targets: parseTargets(args), isWide };
   const store = new LiveStore(world.access, world.runtime, scope);
   await store.start([], NEVER);
@@ -70,7 +70,12 @@ async function start(isTTY: boolean, args: string[] = [], isWide = false): Promi
     limit: 20,
     namespace: world.namespace,
     contextOf: (width: number) =>
-      viewContext({ width, nowMs: Date.now(), isDetailed: (timeline) => wantsDetails(scope, timeline) }),
+      viewContext({
+        width,
+        connectionArguments,
+        nowMs: Date.now(),
+        isDetailed: (timeline) => wantsDetails(scope, timeline),
+      }),
     output: output(isTTY),
     environment: { TERM: 'xterm', LANG: 'C.UTF-8' },
     clock: world.runtime.clock,
@@ -188,4 +193,12 @@ test('fails at once when nothing can be read', async () => {
   await expect(start(true)).rejects.toMatchObject({ reason: 'Forbidden' });
   world.api.door.react = () => undefined;
   await expect(start(true, ['skt/c'])).rejects.toMatchObject({ reason: 'NotFound' });
+});
+
+test("a command in the line of a change has the reader's context", async () => {
+  await start(false, [], false, ' --context prod');
+  await world.writeStatus('a', { ...proposedStatus(), message: 'Needs you: run `kubectl get pods -n neon`.' });
+  await expect
+    .poll(() => written)
+    .toContain('ApprovalNeeded  Needs you: run `kubectl get pods -n neon --context prod`.');
 });
