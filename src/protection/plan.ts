@@ -118,11 +118,14 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
   );
 }
 
-/** Statuses of many timelines quote them, so all that pass become one that does not change. */
+/** Statuses of many timelines quote them, so those that pass get words that do not change. */
 function steady(blockers: readonly Blocker[]): Blocker[] {
   const lasting = blockers.filter(({ isPassing }) => !isPassing);
+  if (lasting.length === blockers.length) return lasting;
   const message = 'it is not known that the others can spare it';
-  return lasting.length === blockers.length ? lasting : [...lasting, { reason: 'Needed', message, isPassing: true }];
+  const disk = { reason: 'DiskNeeded', message: `its data would go with it, and ${message}`, isPassing: true } as const;
+  const isDiskNeeded = blockers.some(({ reason }) => reason === disk.reason);
+  return [...lasting, { reason: 'Needed', message, isPassing: true }, ...(isDiskNeeded ? [disk] : [])];
 }
 
 function nextImageIn(observed: Observed): NextImage {

@@ -189,10 +189,10 @@ function byHand(advice: Advice | undefined, refusals: readonly Blocker[]): Advic
   return first.advice === undefined ? { text } : { ...first.advice, text: `${text}. ${first.advice.text}` };
 }
 
-/** What has to happen before a person may stop these safekeepers for work by hand. */
+/** What has to happen before a person may stop these safekeepers for work by hand. A rescue may pause commits, but lose no disk. */
 export function beforeStop({ cluster }: ReconcileContext, ids: readonly SafekeeperId[]): Advice | undefined {
   for (const { pod, refusals } of ids.map((id) => cluster.repairOutlooks.of(id))) {
-    const refusal = refusals.find((each) => !each.isPassing && !allowsWorkByHand(each));
+    const refusal = refusals.find((each) => (each.isPassing ? each.reason === 'DiskNeeded' : !allowsWorkByHand(each)));
     if (pod !== undefined && refusal !== undefined) return adviseAgainst(pod, refusal);
   }
   return undefined;

@@ -3,6 +3,7 @@ import { parseDecision } from '../../../domain/rescue/decision.ts';
 import type { RescueEntry } from '../../../api/rescue.ts';
 import { nameAll } from '../../../base/text.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../../domain/ids.ts';
+import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import type { ReplicaStatus } from '../../../domain/observation.ts';
 import { INITIAL_TERM } from '../../../domain/term.ts';
 import { formatLsn, INVALID_LSN } from '../../../domain/lsn.ts';
@@ -143,14 +144,27 @@ export function describeMoveAway(observed: Observed, input: RescueInput, id: Saf
       problem: `Safekeeper ${id} has a directory of this timeline, which takes a restart to move away. ${first.text}.`,
       action: first.action,
     };
+  const ids = movedTogether(observed, input, id);
+  const who = ids.length === 1 ? `Safekeeper ${id} has` : `Each of ${nameAll('safekeeper', ids)} has`;
   return {
     problem:
       describeComputeInTheWay(observed, id) +
-      `Safekeeper ${id} has a directory of this timeline, and no restore container that the operator could have move it away. ` +
+      `${who} a directory of this timeline, and no restore container that the operator could have move it away. ` +
+      (ids.length === 1
+        ? ''
+        : 'Take one at a time, and start no compute on the timeline until they have their copies. ') +
       'Stop the safekeeper, run the command in its data directory, and start it again without restore, which would seal the replica anew' +
       `${cluster.spec.source.kind === 'pods' && cluster.spec.protection?.injectRestore !== true ? '. Or set spec.protection.injectRestore' : ''}. The rescue then goes on.`,
     action: { kind: 'Quarantine' },
   };
+}
+
+/** Of five members up to four are in a survivor's way. Without a compute none of them can change, so a person gets them in one list. */
+function movedTogether(observed: Observed, { replicas, managed }: RescueInput, id: SafekeeperId): SafekeeperId[] {
+  const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
+  const isIdle = replicas.every(({ status }) => (status?.computes ?? 0) === 0);
+  const mayList = observed.rescue?.phase === 'Copying' && replicas.length > USUAL_MEMBER_COUNT && isIdle;
+  return mayList && ids.includes(id) && beforeStop(observed, ids) === undefined ? ids : [id];
 }
 
 export function describeReopen(observed: Observed, { decision }: RescueInput, id: SafekeeperId): Obstacle {
