@@ -312,6 +312,11 @@ spec:
                       maxLength: 20
                       pattern: ^[0-9]+$
                       type: string
+                    owedLsn:
+                      description: A commit that only the pageserver has shown, while members did not respond.
+                      maxLength: 17
+                      pattern: ^[0-9A-F]{1,8}/[0-9A-F]{1,8}$
+                      type: string
                     readAt:
                       description: When that position was read as the furthest one.
                       format: date-time

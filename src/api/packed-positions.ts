@@ -20,10 +20,11 @@ export function packPositions({ baseline, replicas }: Positions): string {
     else if (at.commitLsn !== undefined) parts.push(pack(id, at.commitLsn));
   }
   // Earlier releases skip parts that have a name.
-  const { conflict, decidedLsn, replacedEndLsn, resumedTerm } = baseline ?? {};
+  const { conflict, decidedLsn, replacedEndLsn, resumedTerm, owedLsn } = baseline ?? {};
   if (decidedLsn !== undefined) parts.push(`d=${pack(decidedLsn)}`);
   if (replacedEndLsn !== undefined) parts.push(`r=${pack(replacedEndLsn)}`);
   if (resumedTerm !== undefined) parts.push(`t=${pack(resumedTerm)}`);
+  if (owedLsn !== undefined) parts.push(`o=${pack(owedLsn)}`);
   if (conflict !== undefined) parts.push(`f=${pack(...conflict.flatMap((side) => [side.term, side.lsn]))}`);
   return parts.join(' ');
 }
@@ -53,10 +54,12 @@ export function unpackPositions(line: string): Positions {
 function unpackNamed(parts: readonly string[]): Partial<Baseline> {
   const named = (name: string) => numbersOf(parts.find((part) => part.startsWith(name))?.slice(name.length) ?? '');
   const [[decided], [replacedEnd], [resumed], sides] = [named('d='), named('r='), named('t='), named('f=')];
+  const [owed] = named('o=');
   return {
     decidedLsn: decided === undefined ? undefined : lsn(decided),
     replacedEndLsn: replacedEnd === undefined ? undefined : lsn(replacedEnd),
     resumedTerm: resumed === undefined ? undefined : term(resumed),
+    owedLsn: owed === undefined ? undefined : lsn(owed),
     conflict: sides.length === 4 ? termsOf(sides) : undefined,
   };
 }

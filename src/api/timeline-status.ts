@@ -114,6 +114,7 @@ const baselineSchema = z.object({
     .describe('Set while nobody has chosen between two committed histories that follow highestCommitLsn.')
     .optional(),
   decidedLsn: lsn().describe('Where a rescue or force-donor has last chosen the history.').optional(),
+  owedLsn: lsn().describe('A commit that only the pageserver has shown, while members did not respond.').optional(),
   resumedTerm: decimal().describe('Term of the running compute that the last rescue took over.').optional(),
   replacedEndLsn: lsn().describe('End of a replaced history whose segments remote storage may still have.').optional(),
   replacedBytes: count()

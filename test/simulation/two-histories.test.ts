@@ -3,6 +3,7 @@ import { annotations } from '../../src/api/names.ts';
 import { storyOf } from '../../src/status/model/rescue-story.ts';
 import { Hour, hour, TYPICAL } from './hour.ts';
 import { PAGESERVER_URL } from './neon/pageserver.ts';
+import { Timeline } from './neon/timeline.ts';
 
 /** One protected timeline with a compute. autoRescue is on, and must not decide any of this. */
 async function play(script: (it: Hour) => Promise<void>): Promise<void> {
@@ -288,5 +289,65 @@ test.each(['runs', 'has crashed'])('the right disks return with an unseen electi
     expect(world.neon.holdersOf(timeline).length, it.describe()).toBe(3);
     await (state === 'runs' ? it.untilSafe() : it.decideUntilSafe());
     expect(pageserver.of(timeline).memory).toBeGreaterThanOrEqual(kept);
+  }),
+);
+
+/** All but the pageserver stop. It is ahead of the backups, which are ahead of the record. */
+async function stopUnseen(it: Hour): Promise<void> {
+  const { world, pageserver } = it;
+  pageserver.upload();
+  world.operator.kill();
+  await world.pass(5);
+  world.backUp();
+  await world.pass(40);
+  await it.stopComputes();
+  for (const each of world.inService) world.deletePod(each);
+}
+
+async function expectKnownLoss(it: Hour): Promise<void> {
+  expect(await it.world.within(100, () => it.world.resources.saysSafe), it.describe()).toBe(false);
+  expect(it.entryOf(it.timelines[0]!)?.walLostBytes, it.describe()).toBeGreaterThan(0);
+  await it.decideUntilSafe();
+}
+
+test.each(['old disks', 'old disks and a compute', 'intact disks'])(
+  'what the pageserver showed before the safekeepers return outlasts it and the operator: %s',
+  (what) =>
+    play(async (it) => {
+      const { world, pageserver } = it;
+      await stopUnseen(it);
+      world.operator.start();
+      await world.pass(100);
+      pageserver.crash();
+      world.operator.start();
+      await world.pass(20);
+      if (what === 'intact disks') {
+        for (const each of world.inService) world.restart(each);
+        return await it.untilSafe(60);
+      }
+      for (const each of world.inService) world.rollBack(each);
+      if (what.endsWith('compute')) await it.restartComputes(1);
+      await expectKnownLoss(it);
+    }),
+);
+
+test.each([2, 3])('a branch point shows the loss when %i old disks return to a compute', (count) =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    await stopUnseen(it);
+    const branch = new Timeline(100, it.timelines[0]!.membership);
+    pageserver.branch(branch, it.timelines[0]!);
+    pageserver.crash();
+    world.operator.start();
+    await world.pass(70);
+    for (const each of world.inService.slice(0, count)) world.rollBack(each);
+    await it.restartComputes(100);
+    for (const each of world.inService.slice(count)) world.rollBack(each);
+    await expectKnownLoss(it);
+    world.neon.timelines.push(branch);
+    for (const each of world.inService)
+      each.install(branch, { term: 1, log: branch.acknowledged, commit: 1, horizon: 1, membership: branch.membership });
+    await world.pass(60);
+    expect(world.resources.status.message, it.describe()).toContain('1 retired');
   }),
 );

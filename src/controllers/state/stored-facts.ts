@@ -71,7 +71,7 @@ export function factEntries(
 }
 
 function baselineEntry(baseline: Baseline): BaselineEntry {
-  const { terms, readAtMs, rescue, replacedBytes, conflict, decidedLsn, replacedEndLsn } = baseline;
+  const { terms, readAtMs, rescue, replacedBytes, conflict, decidedLsn, replacedEndLsn, owedLsn } = baseline;
   const termEntry = ({ term, lsn }: TermLsn) => ({ term: String(term), lsn: formatLsn(lsn) });
   return {
     startLsn: formatLsn(baseline.startLsn),
@@ -83,6 +83,7 @@ function baselineEntry(baseline: Baseline): BaselineEntry {
     conflict: conflict?.map(termEntry),
     decidedLsn: decidedLsn === undefined ? undefined : formatLsn(decidedLsn),
     replacedEndLsn: replacedEndLsn === undefined ? undefined : formatLsn(replacedEndLsn),
+    owedLsn: owedLsn === undefined ? undefined : formatLsn(owedLsn),
     resumedTerm: baseline.resumedTerm?.toString(),
     readAt: readAtMs === 0 ? undefined : formatTimestamp(readAtMs),
     rescue,
@@ -132,6 +133,7 @@ export function parseBaseline(entry: Partial<BaselineEntry>, replicas: Iterable<
     conflict: conflict?.map(parseTermLsn),
     decidedLsn: parseLsn(decidedLsn),
     replacedEndLsn: parseLsn(entry.replacedEndLsn ?? ''),
+    owedLsn: parseLsn(entry.owedLsn ?? ''),
     resumedTerm: parseTerm(entry.resumedTerm ?? ''),
     readAtMs: Date.parse(readAt) || 0,
     rescue,

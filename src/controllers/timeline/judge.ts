@@ -24,7 +24,7 @@ import { isRepairForbidden, withRepair } from './repair-outcome.ts';
 import { RECHECK_MS } from '../../domain/recovery/recovery-rules.ts';
 import { awaitsAncestry, tellBranches } from './rescue/ancestry.ts';
 import { judgeDoubt } from './rescue/doubted-branch.ts';
-import { learnLostBranches, learnMissingBranchPoint } from './rescue/lost-branches.ts';
+import { learnLostBranches, learnMissingBranchPoint, learnOwedBranchPoint } from './rescue/lost-branches.ts';
 import { learnReplacement } from './replacement.ts';
 import type { Acted, Judged, Observed } from './steps.ts';
 import { findOutvoted } from '../../domain/replicas/refill.ts';
@@ -52,6 +52,7 @@ export function judge(observed: Observed, acted: Acted): Judged {
   record.learn({ memberFacts, losses, positions: learnPositions(positions, planned, clock.wallTimeMs()) });
   if (rescuing?.baseline !== undefined) record.beginAnew(withReplacedEnd(record.positions.baseline, rescuing.baseline));
   learnLostBranches(observed, acted, positions.baseline);
+  learnOwedBranchPoint(observed, acted);
 
   if (plan.kind === 'Settled') tracking.settle();
   const hasGone = tracking.task === undefined && isGone(observed, planned);

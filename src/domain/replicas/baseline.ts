@@ -40,6 +40,8 @@ export interface Baseline extends History {
   readonly decidedLsn?: Lsn | undefined;
   /** The term of the compute that the last rescue took over. A disk from before the seeds has the same bytes, as far as that wrote it. */
   readonly resumedTerm?: Term | undefined;
+  /** A commit behind `endLsn` that the pageserver has shown while members did not respond, until a replica has it. Its terms are unknown. */
+  readonly owedLsn?: Lsn | undefined;
 }
 
 /** The record of a log that nothing is known of but what it says itself. */
@@ -139,11 +141,11 @@ export function judgeByBaseline(
   const oneHasAll = single.some((each) => isWitness(each) && describeMissing(each.status, baseline) === undefined);
   const judged = oneHasAll ? single : doubt(single, ({ status }) => describeMissing(status, baseline));
   // A majority had the furthest commit, so not all of these can merely lag.
-  const behind = judged.filter(
-    (each) => isWitness(each) && voters.includes(each.id) && relate(baseline, each.status).kind === 'Prefix',
-  );
+  const { owedLsn = INVALID_LSN, endLsn } = baseline;
+  const isBehind = (log: Log) => relate(baseline, log).kind === 'Prefix' || log.flushLsn < owedLsn;
+  const behind = judged.filter((each) => isWitness(each) && voters.includes(each.id) && isBehind(each.status));
   if (voters.length === 0 || behind.length < witnessBound(voters.length)) return judged;
-  const message = `too few members have the WAL up to ${formatLsn(baseline.endLsn)}, which was committed`;
+  const message = `too few members have the WAL up to ${formatLsn(maxLsn(endLsn, owedLsn))}, which was committed`;
   return doubt(judged, (witness) => (behind.includes(witness) ? message : undefined));
 }
 

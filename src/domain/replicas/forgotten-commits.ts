@@ -1,16 +1,16 @@
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { Members } from '../members/members.ts';
-import { answersOf } from '../observation.ts';
+import { answersOf, type ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import type { Ingested } from '../rescue/pageserver.ts';
-import { INITIAL_TERM, maxTerm } from '../term.ts';
+import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { type Baseline, baselineFrom } from './baseline.ts';
 import { relate } from './history.ts';
 import type { Replica } from './replica-state.ts';
 
 // "The pageserver's position" in docs/internals/safety.md. Replicas that only the pageserver has shown to be hollow fit it again
-// after its crash. So they owe its position, as if they had committed it. The record cannot take it, because its terms are unknown.
+// after its crash. So they owe its position, as if they had committed it. The record cannot end there, because its terms are unknown.
 
 /** The pageserver's position, if neither the record nor a replica has it and the quorum is lost. */
 export function findOwedLsn(
@@ -18,10 +18,22 @@ export function findOwedLsn(
   members: Members,
   replicas: readonly Replica[],
 ): Lsn | undefined {
-  if (ingested === undefined || isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas)))
-    return undefined;
+  if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
+  const shownLsn = maxLsn(ingested?.highestLsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
+  return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
+}
+
+/** A member that does not respond may merely lag, and so owes nothing by itself. The record keeps `shownLsn` for its return. */
+export function withOwedLsn(known: Baseline, replicas: readonly Replica[], shownLsn = INVALID_LSN): Baseline {
+  const isAnySilent = replicas.some(({ state }) => state === 'Unreachable' || state === 'Unknown');
+  const furthest = maxLsn(known.owedLsn ?? INVALID_LSN, isAnySilent ? shownLsn : INVALID_LSN);
+  const owedLsn = !isContested(known) && isBeyondAll(furthest, known, replicas) ? furthest : undefined;
+  return owedLsn === known.owedLsn ? known : { ...known, owedLsn };
+}
+
+function isBeyondAll(position: Lsn, known: Baseline | undefined, replicas: readonly Replica[]): boolean {
   const ends = replicas.flatMap(({ status }) => status?.flushLsn ?? []);
-  return ends.reduce(maxLsn, baseline?.endLsn ?? INVALID_LSN) < ingested.highestLsn ? ingested.highestLsn : undefined;
+  return ends.reduce(maxLsn, known?.endLsn ?? INVALID_LSN) < position;
 }
 
 /** The record with the owed commits counted as replaced, once a compute was elected before their end. */
@@ -40,11 +52,17 @@ export function withForgottenCommits(
     const before = owing.find((each) => each === recorded.get(id));
     if (before === undefined || status.timelineStartLsn >= before.flushLsn) continue;
     if (known !== undefined && relate(known, status).kind !== 'Extension') continue;
-    const elected = status.termHistory?.find(({ term, lsn }) => term > lastTerm && lsn < status.flushLsn);
+    const oldTerm = termBeforeLoss(known, status) ?? lastTerm;
+    const elected = status.termHistory?.find(({ term, lsn }) => term > oldTerm && lsn < status.flushLsn);
     if (elected !== undefined && elected.lsn < owedLsn)
       return { ...(known ?? baselineFrom(status, 0)), replacedBytes: owedLsn - elected.lsn };
   }
   return known;
+}
+
+/** A compute that has waited for the members is elected before they are first read, so their own last term says nothing. */
+function termBeforeLoss(known: Baseline | undefined, { compute }: ReplicaStatus): Term | undefined {
+  return known?.owedLsn !== undefined && compute === 'Streaming' ? known.term : undefined;
 }
 
 function isContested(baseline: Baseline | undefined): boolean {

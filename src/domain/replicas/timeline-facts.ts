@@ -1,4 +1,5 @@
 import { acceptLog, type Baseline, withAllMembers } from './baseline.ts';
+import { withOwedLsn } from './forgotten-commits.ts';
 import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
@@ -82,7 +83,7 @@ export function recall(
   { baseline, replicas }: Positions,
 ): Pick<PlanInput, 'recorded' | 'baseline' | 'committedLsn'> {
   const recorded = new Map<SafekeeperId, RecordedReplica>();
-  let committedLsn = baseline?.endLsn ?? INVALID_LSN;
+  let committedLsn = maxLsn(baseline?.endLsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
   for (const [id, position] of replicas) {
     if ('term' in position) recorded.set(id, position);
     else if (isOwed(position, baseline)) recorded.set(id, { ...NO_WAL, commitLsn: position.commitLsn });
@@ -125,7 +126,8 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
   const kept = forcedLog(planned);
-  const next = kept === undefined ? planned.baseline : acceptLog(planned.baseline, kept, wallTimeMs);
+  const read = planned.baseline === undefined ? undefined : withOwedLsn(planned.baseline, replicas, planned.owedLsn);
+  const next = kept === undefined ? read : acceptLog(planned.baseline, kept, wallTimeMs);
   const baseline = next === undefined ? undefined : withReplacedEnd(before.baseline, next);
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
@@ -171,6 +173,7 @@ export function laterOf(one: Positions, other: Positions): Positions {
     baseline?.conflict?.length ?? 0,
     baseline?.endLsn ??
       [...replicas.values()].reduce((far, { commitLsn = far }) => maxLsn(far, commitLsn), INVALID_LSN),
+    baseline?.owedLsn ?? INVALID_LSN,
   ];
   const [first, second] = [ageOf(one), ageOf(other)];
   const at = first.findIndex((part, index) => part !== second[index]);

@@ -3,6 +3,7 @@ import { formatTenantTimelineId, type TimelineId } from '../../../domain/ids.ts'
 import { type Lsn, maxLsn, parseLsn } from '../../../domain/lsn.ts';
 import { witnessesOf } from '../../../domain/recovery/recovery-intent.ts';
 import type { Baseline } from '../../../domain/replicas/baseline.ts';
+import { withOwedLsn } from '../../../domain/replicas/forgotten-commits.ts';
 import { beginsEarlier, relate, soundEnd } from '../../../domain/replicas/history.ts';
 import { forcedLog } from '../../../domain/replicas/timeline-facts.ts';
 import {
@@ -20,6 +21,7 @@ import {
   withoutLossesOf,
 } from '../../../domain/rescue/branch-facts.ts';
 import { LOST_BRANCHES_MAX } from '../../../domain/rescue/branches.ts';
+import type { BranchPoint } from '../../../domain/rescue/pageserver.ts';
 import type { Acted, Observed } from '../steps.ts';
 import { learnBranchFacts, lostWithOf, withDescendants } from './ancestry.ts';
 
@@ -53,12 +55,32 @@ function isDeleted({ cluster, timeline: { tenantId } }: Observed, timelineId: Ti
   );
 }
 
-/** Whether a timeline that seems to lack nothing lacks a branch point. Its record then has that, for the next reconcile. */
-export function learnMissingBranchPoint({ record, ingested }: Observed, { planned }: Acted): boolean {
-  const missing = ingested?.branches?.filter(
+/** Branches that begin behind the pageserver's position, and were not given up. */
+function branchesAhead({ record, ingested }: Observed): BranchPoint[] {
+  if (ingested?.branches === undefined) return [];
+  return ingested.branches.filter(
     ({ timelineId, lsn }) => lsn > ingested.highestLsn && causeOfLoss(record.branches, timelineId) === undefined,
   );
-  if (missing === undefined || missing.length === 0 || planned.plan.kind !== 'Settled') return false;
+}
+
+/** While a member does not respond, the others can elect a compute that writes past a branch point. A rescue's plan lists those itself. */
+export function learnOwedBranchPoint(observed: Observed, { planned, rescuing }: Acted): void {
+  const { cluster, record } = observed;
+  const points = branchesAhead(observed).map(({ lsn }) => lsn);
+  if (points.length === 0 || rescuing?.stage !== undefined) return;
+  const { positions } = record;
+  if (positions.baseline === undefined) return;
+  const baseline = withOwedLsn(positions.baseline, planned.replicas, points.reduce(maxLsn));
+  if (baseline === positions.baseline) return;
+  record.learn({ positions: { ...positions, baseline } });
+  cluster.enqueue(record, 'user');
+}
+
+/** Whether a timeline that seems to lack nothing lacks a branch point. Its record then has that, for the next reconcile. */
+export function learnMissingBranchPoint(observed: Observed, { planned }: Acted): boolean {
+  const { record } = observed;
+  const missing = branchesAhead(observed);
+  if (missing.length === 0 || planned.plan.kind !== 'Settled') return false;
   const { positions } = record;
   const members = witnessesOf(planned.replicas).map(({ status }) => status);
   const baseline =
