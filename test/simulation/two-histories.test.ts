@@ -2,8 +2,9 @@ import { expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { storyOf } from '../../src/status/model/rescue-story.ts';
 import { Hour, hour, TYPICAL } from './hour.ts';
+import { json, type Server } from './machine/network.ts';
 import { PAGESERVER_URL } from './neon/pageserver.ts';
-import { Timeline } from './neon/timeline.ts';
+import { TENANT_ID, Timeline } from './neon/timeline.ts';
 
 /** One protected timeline with a compute. autoRescue is on, and must not decide any of this. */
 async function play(script: (it: Hour) => Promise<void>): Promise<void> {
@@ -351,3 +352,21 @@ test.each([2, 3])('a branch point shows the loss when %i old disks return to a c
     expect(world.resources.status.message, it.describe()).toContain('1 retired');
   }),
 );
+
+test('a tenant that is still attaching when the safekeepers return is read soon after', () =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    await stopUnseen(it);
+    const { serve } = pageserver;
+    let slug = 'Attaching';
+    const attach: Server = (request) =>
+      request.path === '/v1/tenant' ? json([{ id: TENANT_ID, generation: 1, state: { slug } }]) : serve(request);
+    Object.assign(pageserver, { serve: attach });
+    world.operator.start();
+    await world.pass(10);
+    for (const each of world.inService) world.rollBack(each);
+    await world.pass(30);
+    slug = 'Active';
+    await world.pass(40);
+    expect(world.resources.describe(it.timelines[0])).toContain('QuorumLost');
+  }));

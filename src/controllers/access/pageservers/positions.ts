@@ -191,8 +191,10 @@ export class Positions {
       await clock.sleep(Math.min(owedMs, SWEEP_RETRY_MS), closed).catch(() => undefined);
       owedMs = 0;
     }
+    // A pageserver that starts lists its tenants before it serves them.
+    const isAnyUnread = [...this.tenants].some(([id, { problem }]) => problem !== undefined && !this.missing.has(id));
     // The alarm has to end soon after its cause.
-    if (this.stuck().next().done !== true)
+    if (isAnyUnread || this.stuck().next().done !== true)
       this.sweepAtMs = Math.min(this.sweepAtMs, clock.monotonicMs() + SWEEP_RETRY_MS);
   }
 
