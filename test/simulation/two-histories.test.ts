@@ -2,7 +2,9 @@ import { expect, test } from 'vitest';
 import { annotations } from '../../src/api/names.ts';
 import { storyOf } from '../../src/status/model/rescue-story.ts';
 import { Hour, hour, TYPICAL } from './hour.ts';
+import { json, type Server } from './machine/network.ts';
 import { PAGESERVER_URL } from './neon/pageserver.ts';
+import { TENANT_ID, Timeline } from './neon/timeline.ts';
 
 /** One protected timeline with a compute. autoRescue is on, and must not decide any of this. */
 async function play(script: (it: Hour) => Promise<void>): Promise<void> {
@@ -290,3 +292,81 @@ test.each(['runs', 'has crashed'])('the right disks return with an unseen electi
     expect(pageserver.of(timeline).memory).toBeGreaterThanOrEqual(kept);
   }),
 );
+
+/** All but the pageserver stop. It is ahead of the backups, which are ahead of the record. */
+async function stopUnseen(it: Hour): Promise<void> {
+  const { world, pageserver } = it;
+  pageserver.upload();
+  world.operator.kill();
+  await world.pass(5);
+  world.backUp();
+  await world.pass(40);
+  await it.stopComputes();
+  for (const each of world.inService) world.deletePod(each);
+}
+
+async function expectKnownLoss(it: Hour): Promise<void> {
+  expect(await it.world.within(100, () => it.world.resources.saysSafe), it.describe()).toBe(false);
+  expect(it.entryOf(it.timelines[0]!)?.walLostBytes, it.describe()).toBeGreaterThan(0);
+  await it.decideUntilSafe();
+}
+
+test.each(['old disks', 'old disks and a compute', 'intact disks'])(
+  'what the pageserver showed before the safekeepers return outlasts it and the operator: %s',
+  (what) =>
+    play(async (it) => {
+      const { world, pageserver } = it;
+      await stopUnseen(it);
+      world.operator.start();
+      await world.pass(100);
+      pageserver.crash();
+      world.operator.start();
+      await world.pass(20);
+      if (what === 'intact disks') {
+        for (const each of world.inService) world.restart(each);
+        return await it.untilSafe(60);
+      }
+      for (const each of world.inService) world.rollBack(each);
+      if (what.endsWith('compute')) await it.restartComputes(1);
+      await expectKnownLoss(it);
+    }),
+);
+
+test.each([2, 3])('a branch point shows the loss when %i old disks return to a compute', (count) =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    await stopUnseen(it);
+    const branch = new Timeline(100, it.timelines[0]!.membership);
+    pageserver.branch(branch, it.timelines[0]!);
+    pageserver.crash();
+    world.operator.start();
+    await world.pass(70);
+    for (const each of world.inService.slice(0, count)) world.rollBack(each);
+    await it.restartComputes(100);
+    for (const each of world.inService.slice(count)) world.rollBack(each);
+    await expectKnownLoss(it);
+    world.neon.timelines.push(branch);
+    for (const each of world.inService)
+      each.install(branch, { term: 1, log: branch.acknowledged, commit: 1, horizon: 1, membership: branch.membership });
+    await world.pass(60);
+    expect(world.resources.status.message, it.describe()).toContain('1 retired');
+  }),
+);
+
+test('a tenant that is still attaching when the safekeepers return is read soon after', () =>
+  play(async (it) => {
+    const { world, pageserver } = it;
+    await stopUnseen(it);
+    const { serve } = pageserver;
+    let slug = 'Attaching';
+    const attach: Server = (request) =>
+      request.path === '/v1/tenant' ? json([{ id: TENANT_ID, generation: 1, state: { slug } }]) : serve(request);
+    Object.assign(pageserver, { serve: attach });
+    world.operator.start();
+    await world.pass(10);
+    for (const each of world.inService) world.rollBack(each);
+    await world.pass(30);
+    slug = 'Active';
+    await world.pass(40);
+    expect(world.resources.describe(it.timelines[0])).toContain('QuorumLost');
+  }));
