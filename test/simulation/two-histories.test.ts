@@ -370,3 +370,15 @@ test('a tenant that is still attaching when the safekeepers return is read soon 
     await world.pass(40);
     expect(world.resources.describe(it.timelines[0])).toContain('QuorumLost');
   }));
+
+test('WAL that the pageserver took before a rollback of two seconds does not vouch for the new history', () =>
+  play(async (it) => {
+    const { world } = it;
+    await world.pass(47);
+    world.backUp();
+    await world.pass(2);
+    await it.stopComputes();
+    it.strike([1, 2, 3], 'Snapshot');
+    await it.restartComputes(15);
+    expect(world.resources.describe(it.timelines[0])).toContain('QuorumLost');
+  }));

@@ -33,8 +33,11 @@ interface Known extends PageserverPosition {
   readonly movedAtMs: number;
   /** The first reading of this position at which more WAL was offered. */
   readonly behindSinceMs: number | undefined;
-  /** Why it passes for having the replicas' history: it has just taken WAL, or their WAL was checked at this position. */
-  fit: 'Advanced' | 'Checked' | undefined;
+  /**
+   * Why it passes for having the replicas' history: it has just taken WAL, or their WAL was checked at this position.
+   * `Outdated`: the replicas may be others since, so WAL that it has taken by the next reading proves nothing.
+   */
+  fit: 'Advanced' | 'Checked' | 'Outdated' | undefined;
 }
 
 interface TenantReading {
@@ -150,7 +153,7 @@ export class Positions {
 
   noteChecked(timeline: TenantTimelineId, lsn: Lsn): void {
     const known = this.knownAt(timeline, lsn);
-    if (known !== undefined) known.fit = 'Checked';
+    if (known !== undefined) known.fit ??= 'Checked';
   }
 
   private knownAt({ tenantId, timelineId }: TenantTimelineId, lsn: Lsn): Known | undefined {
@@ -161,6 +164,8 @@ export class Positions {
   /** WAL goes back only while a safekeeper is stopped, so call this when one may have started. */
   sweepSoon(): void {
     this.sweepAtMs = Number.NEGATIVE_INFINITY;
+    for (const { timelines } of this.tenants.values())
+      for (const known of timelines.values()) if (known !== 'Inactive') known.fit = 'Outdated';
   }
 
   /** Reads all tenants again and again, until the cluster is closed. Never rejects. */
@@ -304,14 +309,14 @@ function ifUnmoved(last: Known | 'Inactive' | undefined, { lowestLsn, highestLsn
 }
 
 function fitOf(last: Known | 'Inactive' | undefined, { lowestLsn }: Ingested): Known['fit'] {
-  if (typeof last !== 'object') return undefined;
+  if (typeof last !== 'object' || last.fit === 'Outdated') return undefined;
   if (lowestLsn > last.lowestLsn) return 'Advanced';
   return lowestLsn === last.lowestLsn && last.fit === 'Checked' ? 'Checked' : undefined;
 }
 
-/** A crash can take the pageserver back to the position of the last reading, and leave only a branch behind it. */
-function hasChanged({ branches }: Ingested, unmoved: Ingested | undefined): boolean {
-  return unmoved === undefined || branches?.length !== unmoved.branches?.length;
+/** A crash can take the pageserver back to the position of the last reading, and leave only a branch behind it. Other replicas need a new check. */
+function hasChanged({ branches }: Ingested, unmoved: Known | undefined): boolean {
+  return unmoved === undefined || unmoved.fit === 'Outdated' || branches?.length !== unmoved.branches?.length;
 }
 
 function byTimeline(lists: readonly (readonly ShardTimeline[])[]): Map<TimelineId, ShardTimeline[]> {
