@@ -24,7 +24,7 @@ function observedWith(...refusals: Blocker[]): Observed {
 }
 
 const reopen = (observed: Observed) => describeReopen(observed, {} as RescueInput, ID);
-const moveAway = (observed: Observed) => describeMoveAway(observed, {} as RescueInput, ID);
+const moveAway = (observed: Observed) => describeMoveAway(observed, { replicas: [] } as unknown as RescueInput, ID);
 const upgrade = (observed: Observed) =>
   describeRefusal(observed, { members: { all: [1n, ID, 3n] } } as unknown as RescueInput, 'SafekeeperTooOld');
 
@@ -40,6 +40,12 @@ test.each([
   expect(problem).toMatch(/ Pod sk-2 must not be restarted, because node-2 is cordoned\. Uncordon the node\.$/);
   expect(problem).not.toContain(words);
   expect(action).toEqual({ kind: 'Uncordon', nodes: ['node-2'] });
+});
+
+test('a rescue may have a person pause commits, but not drop a disk that is needed', () => {
+  const advise = (reason: Blocker['reason']) => moveAway(observedWith({ reason, message: 'why', isPassing: true }));
+  expect(advise('Needed').action?.kind).toBe('Quarantine');
+  expect(advise('DiskNeeded')).toEqual({ problem: expect.stringContaining('must not be restarted yet, because why') });
 });
 
 test('a pod with restore is restarted by repair', () => {
