@@ -1,4 +1,4 @@
-import { compareLogs } from '../neon/log.ts';
+import { compareLogs, lastTermOf } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
@@ -99,7 +99,9 @@ export class Reports {
     for (const timeline of world.neon.liveTimelines) {
       const isRepair = world.resources.status.protection?.repair?.safekeeper === id;
       // Two rescues may each need the restart of the other's survivor. Neither timeline has a quorum to lose.
-      const isRescued = isUnderWay(rescueOf(world, timeline)) && !hasEnoughWitnesses(world, timeline);
+      const isRescued =
+        isUnderWay(rescueOf(world, timeline)) &&
+        (!hasEnoughWitnesses(world, timeline) || contradictsByTerms(world, timeline, id));
       if (timeline.isGivenUp || (isRepair && (isRescued || cannotElect(world, timeline)))) continue;
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
@@ -241,6 +243,15 @@ export class Reports {
       replica.log.end >= Math.max(0, ...horizons) && !exposes(this.knowledge.of(timeline).commits.read, id, replica.log)
     );
   }
+}
+
+/** A compute that old disks elect again sends committed bytes in a new term. Nobody can tell that from another history. */
+function contradictsByTerms(world: World, timeline: Timeline, id: number): boolean {
+  const [own, kept] = [id, rescueOf(world, timeline)?.survivor ?? id].map((each) =>
+    world.neon.safekeeper(each).replica(timeline),
+  );
+  if (own === undefined || kept === undefined) return false;
+  return own.log.history.some(({ term, start }) => term > lastTermOf(kept.log) && start < kept.commit);
 }
 
 /** Only a minority has replicas, and no compute creates one. So there are no commits to pause. */
