@@ -114,6 +114,7 @@ function fromMemory(
   const members = plainMembers(lastWhole);
   // One or two may have been the survivors of three, before the others were added to the cluster.
   const added = cluster?.find((id) => !lastWhole.includes(id));
+  if (lastWhole.length < USUAL_MEMBER_COUNT && cluster === undefined) return undefined;
   if (lastWhole.length < USUAL_MEMBER_COUNT && added !== undefined) {
     const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before. Set ${NAME_MEMBERS}`;
     return { kind: 'MembersUnknown', message };
