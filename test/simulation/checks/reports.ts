@@ -265,8 +265,10 @@ function cannotElect({ neon, setup }: World, timeline: Timeline): boolean {
 function isOutvoted(world: World, timeline: Timeline, id: number): boolean {
   const logOf = (each: number) => world.neon.safekeeper(each).replica(timeline)?.log;
   const own = logOf(id);
-  if (own === undefined || !world.neon.isReachable(id) || !hasEnoughWitnesses(world, timeline)) return false;
-  return witnessesOf(world, timeline)
+  if (own === undefined || !world.neon.isReachable(id)) return false;
+  const witnesses = witnessesOf(world, timeline);
+  if (isMajority(timeline.members, (each) => !witnesses.includes(each))) return false;
+  return witnesses
     .map((each) => logOf(each)!)
     .every((log) => timeline.heldIn(log) >= timeline.acknowledged.end && compareLogs(own, log) < 0);
 }

@@ -60,6 +60,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       for (const id of ids) {
         world.retired.delete(id);
         world.wipe(world.neon.safekeeper(id));
+        bringBack(world, world.neon.safekeeper(id));
       }
     },
   },
