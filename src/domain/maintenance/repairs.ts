@@ -50,6 +50,7 @@ export function findRepairs(
     mayPause(record, isUp, isForRescue(id) ? gone : []) ||
     (isForRescue(id) &&
       hasNoQuorum(record) &&
+      !isBeingCopied(record) &&
       (!isUndecidedSurvivor(record, id) || (bringsQuorum(id) && !awaitsDecision(record, isUp))));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
@@ -108,6 +109,11 @@ function isHollowBesideSurvivor(
   const { witnesses = [], having = [], rescue } = record.verdict ?? {};
   if (!hasNoQuorum(record) || rescue !== undefined || witnesses.length === 0 || witnesses.includes(id)) return false;
   return having.includes(id) && mayPause(record, (each) => each !== id && isUp(each), [id]);
+}
+
+/** The restart would break the copy, or come just after that has brought the quorum back. */
+function isBeingCopied({ verdict }: JudgedTimeline): boolean {
+  return verdict?.conditions.some(({ reason }) => reason === 'Pulling' || reason === 'Verifying') === true;
 }
 
 function hasNoQuorum({ verdict, isStale }: JudgedTimeline): boolean {
