@@ -1,6 +1,6 @@
 import type { PodEvent } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
-import { idOf, isReplaced } from '../pods/cluster-view.ts';
+import { type ClusterView, idOf, isNewCluster, isReplaced } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
 import { isTerminating, type Pod } from '../pods/pod.ts';
 import { hasReachedPeers } from '../proofs/reached-peers.ts';
@@ -55,10 +55,10 @@ export function whyNotAdopted(view: RolloutView, pod: Pod): string | undefined {
     ?.message;
 }
 
-/** No start has tried to reach a peer, as with the containers of an earlier release. */
-export function needsProof(view: Pick<RolloutView, 'nowMs' | 'pods' | 'status'>): boolean {
+/** No start has tried to reach a peer, as with the containers of an earlier release. In a new cluster none would. */
+export function needsProof(view: ClusterView & Pick<RolloutView, 'nowMs'>): boolean {
   const isRecent = Math.abs(view.nowMs - Date.parse(lastOf(view, 'ProveRestore')?.at ?? '')) < PROOF_RETRY_MS;
-  return !isRecent && view.pods.length > 1 && !hasReachedPeers(view);
+  return !isRecent && view.pods.length > 1 && !hasReachedPeers(view) && !isNewCluster(view);
 }
 
 function whyNotAgain(view: RolloutView): string | undefined {

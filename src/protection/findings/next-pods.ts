@@ -8,6 +8,7 @@ import { cannotPullRestore, findRestore, hasPulled, restoreReport, restoreState 
 import { isReady, namePods, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 import { addressOf } from '../pods/roster.ts';
 import { blockingOperator, blockingPeers, operatorIn } from '../proofs/network-policies.ts';
+import { isNewCluster } from '../pods/cluster-view.ts';
 import { hasReachedPeers } from '../proofs/reached-peers.ts';
 import { admittedImage, type Rehearsal } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
@@ -290,10 +291,9 @@ function checkProof(evidence: Evidence): Finding[] {
   if (!usesRestore || isSaid || pods.length < 2) return [];
   const restart = () => restartOne(evidence, 'Restart one pod');
   if (!hasReachedPeers(evidence)) {
-    const fix = spec.protection?.restartPods === true ? 'The operator restarts a pod, at most once a day. ' : '';
-    return [
-      finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix + restart()),
-    ];
+    const own = spec.protection?.restartPods === true ? 'The operator restarts a pod, at most once a day. ' : '';
+    const fix = isNewCluster(evidence) ? 'A start can show that once there is a timeline.' : own + restart();
+    return [finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix)];
   }
   if (!isInjected || operator === undefined) return [];
   const image = admittedImage(rehearsals, operator.image);
