@@ -11,6 +11,7 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 export interface Ingested {
   readonly lowestLsn: Lsn;
   readonly highestLsn: Lsn;
+  readonly uploadedLsn?: Lsn;
   /** The timelines that branch off it, and where; also archived ones. */
   readonly branches?: readonly BranchPoint[] | undefined;
   /** Set from when no replica reached the pageserver, as long as the plan for that is stored. */
@@ -106,9 +107,7 @@ export function judgeByShortfall(
  * WAL, so a majority once had it. It must have been read before the replicas.
  */
 export function judgeByPageserver(ingested: Ingested | undefined, replicas: readonly Replica[]): readonly Replica[] {
-  // A compute begins a timeline at the pageserver's position while no replica has one.
-  if (ingested === undefined || replicas.every(({ status }) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN))
-    return replicas;
+  if (ingested === undefined || mayBeNew(ingested, replicas)) return replicas;
   const isBehind = ({ status }: Replica) => status !== undefined && status.flushLsn < ingested.highestLsn;
   const mayReach = ({ state, status }: Replica) =>
     status === undefined ? state === 'Unreachable' || state === 'Unknown' : reachesPageserver(status, ingested);
@@ -121,6 +120,12 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
       ? replica
       : { ...replica, state: 'Hollow', message };
   });
+}
+
+/** A compute begins a timeline at the pageserver's position while no replica has one. But WAL since the last upload has come from replicas. */
+function mayBeNew({ lowestLsn, uploadedLsn = INVALID_LSN }: Ingested, replicas: readonly Replica[]): boolean {
+  const hasIngested = uploadedLsn !== INVALID_LSN && lowestLsn > uploadedLsn + PAGE_HEADER_BYTES_MAX;
+  return !hasIngested && replicas.every(({ status }) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN);
 }
 
 function describeMisfit({ flushLsn, timelineStartLsn }: ReplicaStatus, { lowestLsn, highestLsn }: Ingested) {
