@@ -2,7 +2,6 @@ import type { SafekeeperId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
 import { INVALID_LSN, maxLsn, minLsn } from '../lsn.ts';
 import { answersOf, type ReplicaStatus } from '../observation.ts';
-import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { hasWal, relate, soundEnd } from '../replicas/history.ts';
 import { hasFed, type PageserverPosition, reachesPageserver } from './pageserver.ts';
@@ -142,7 +141,7 @@ function phase(step: (scene: Scene) => RescueStep) {
     const relayUntilLsn = rescue.phase === 'Replaying' ? rescue.remoteLsn : undefined;
     const planted = { lsn, relayUntilLsn, term, foreignTerm, membership, pgVersion: position.pgVersion, gone };
     const scene = { input, rescue, position, present, replicas, seed: planted };
-    return followCompute(scene) ?? followNewWal(scene) ?? followQuorum(scene) ?? step(scene);
+    return followCompute(scene) ?? followNewWal(scene) ?? step(scene);
   };
 }
 
@@ -216,17 +215,6 @@ function followNewWal(scene: Scene): RescueStep | undefined {
   return better.every(canFeed)
     ? enter(input, rescue, 'Feeding', { source: best.id, keepLsn: soundEnd(input.baseline, best) })
     : enter(input, rescue, 'Abandoned');
-}
-
-/** Enough disks are back, with all that the pageserver and remote storage have. None of them may be restarted for a seed. */
-function followQuorum(scene: Scene): RescueStep | undefined {
-  const { input, rescue, position } = scene;
-  const back = witnessesOf(input.replicas).filter(
-    ({ status }) => isFromBeforeLoss(scene, status) && reachesPageserver(status, position),
-  );
-  return rescue.phase === 'Seeding' && hasWitnessBound(input.members, back)
-    ? enter(input, rescue, 'Abandoned')
-    : undefined;
 }
 
 function awaitRefill({ input: { memory, nowMs }, rescue, replicas }: Scene): RescueStep | undefined {

@@ -7,6 +7,7 @@ import { premisesOfCalm } from './reports.ts';
 import {
   asksAboutBranch,
   describeReplicas,
+  hasDiskFromBeforeSeeds,
   hasEnoughWitnesses,
   hasGoneBack,
   hasLeftovers,
@@ -67,7 +68,7 @@ export function* unfinishedWork(world: World, knowledge: Knowledge): Generator<F
   }
 
   if (!neon.liveTimelines.every((timeline) => isHealthy(world, timeline))) return;
-  if (asksAboutBranch(world)) return;
+  if (asksAboutBranch(world) || neon.liveTimelines.some((each) => hasDiskFromBeforeSeeds(world, each))) return;
   const detail = resources.describe();
   if (!resources.saysSafe && !hasLeftovers(world)) yield { kind: 'an alarm outlasts its cause', detail, assuming };
   else if (!resources.allowsStop) yield { kind: 'a healthy cluster blocks evictions', detail, assuming };
