@@ -79,9 +79,9 @@ function isOnlyBadMember(
   return verdict.sets.flat().every((each) => each === id || (soundMembers(verdict).includes(each) && isUp(each)));
 }
 
-/** The timeline's own rescue needs the restart, and the member that could commit meanwhile was given up. */
+/** The timeline's own rescue needs the restart. The member that could commit meanwhile was given up, or a seed replaces no later WAL. */
 function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): boolean {
-  return !isStale && verdict?.repair === id && (verdict.gone ?? []).length > 0;
+  return !isStale && verdict?.repair === id && ((verdict.gone ?? []).length > 0 || verdict.seed !== undefined);
 }
 
 /** While it is away, only replicas without their history are left to elect a leader, and nobody has accepted a loss. */
