@@ -355,7 +355,9 @@ export function foreignTermOf(input: RescueInput): Term | undefined {
     baseline !== undefined &&
     relate(baseline, log).kind === 'Other' &&
     soundEnd(baseline, log) < log.flushLsn &&
-    !beginsEarlier(log, baseline);
+    !beginsEarlier(log, baseline) &&
+    // The history that Neon has gone on with may repeat that term.
+    (baseline.replacedBytes === undefined || log.lastLogTerm !== baseline.terms.at(-1)?.term);
   const rejected = replicas.flatMap((replica) => (isRejected(input, replica) ? (replica.status ?? []) : []));
   // Of several, only the last can still have its compute.
   return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || rejected.includes(log)))

@@ -49,9 +49,15 @@ export function resume(input: RescueInput, rescue: Rescue): RescueStep {
     return waitedMs < COMPUTE_RECONNECT_MS ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, rescue.compute);
   // Once a member has the fence the election begins, and a second raise would end the compute.
   const highest = highestTerm(input.replicas);
-  if (highest < fenceTerm(rescue.term, 0))
-    return { kind: 'Fence', ids: present.map(({ id }) => id), term: fenceTerm(highest, input.wallTimeMs) };
+  if (highest < fenceTerm(rescue.term, 0)) return fenceSeeds(input, rescue, present, highest);
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, 'Stuck');
+}
+
+/** Seeds can be lost again before their fence. */
+function fenceSeeds(input: RescueInput, rescue: Rescue, present: readonly Present[], highest: Term): RescueStep {
+  const ids = present.flatMap(({ id, answer }) => (answer?.kind === 'NotFound' ? [] : id));
+  const lack = ids.length < present.length ? requireQuorum(input, rescue) : undefined;
+  return lack ?? { kind: 'Fence', ids, term: fenceTerm(highest, input.wallTimeMs) };
 }
 
 function nameOnAll(input: RescueInput, rescue: Rescue, present: readonly Present[]): RescueStep {
