@@ -81,6 +81,26 @@ test('a pod without an id is none of the known safekeepers, and the size of the 
   expect(await refresh({ ...THREE, d: 'u4@D' })).toMatchObject({ unidentified: [], isComplete: true });
 });
 
+test('a third pod that is deleted before it has an id counts for five minutes', async () => {
+  const { at, refresh, state } = rig();
+  Object.assign(at, { A: 1, B: 2 });
+  await refresh(THREE);
+  expect(await refresh({ a: 'u1@A', b: 'u2@B' })).toMatchObject({ unidentified: ['c'], isComplete: false });
+  state.nowMs = 5 * 60_000;
+  expect(await refresh({ a: 'u1@A', b: 'u2@B' })).toMatchObject({ unidentified: [], isComplete: true });
+});
+
+test('a surge and a restart leave no doubt about a cluster of two', async () => {
+  const { at, refresh } = rig();
+  Object.assign(at, { A: 1, B: 2 });
+  await refresh({ a: 'u1@A', b: 'u2@B', x: 'u9@X' });
+  delete at.B;
+  await refresh({ a: 'u1@A', b: 'u2', x: 'u9@X' });
+  at.X = 2;
+  expect(await refresh({ a: 'u1@A', x: 'u9@X' })).toMatchObject({ unidentified: [], isComplete: true });
+  expect(await refresh({ a: 'u1@A' })).toMatchObject({ unidentified: [], isComplete: true });
+});
+
 test('a replaced pod is used at its new address when the old pod is gone', async () => {
   const { at, refresh } = await three();
   delete at.B;

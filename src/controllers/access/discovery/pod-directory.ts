@@ -1,6 +1,7 @@
 import { mapBounded } from '../../../base/concurrency.ts';
 import { describeError } from '../../../base/failure.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
+import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
 import { BEING_RESTORED } from '../../../safekeeper/http-api/api.ts';
 import { FORMER_PROCESS } from '../connection/remedies.ts';
 import type { SafekeeperPod } from './pods.ts';
@@ -58,9 +59,20 @@ interface Claim {
   readonly id: SafekeeperId;
 }
 
+/** The last search that found more pods than safekeepers. */
+interface Shortfall {
+  readonly podCount: number;
+  /** Names of the pods that have never responded. */
+  readonly strangers: readonly string[];
+  /** Monotonic. */
+  readonly atMs: number;
+}
+
 const ASK_CONCURRENCY = 16;
 /** A safekeeper without timelines is forgotten when its pod has been gone for this long. */
 const FORGET_AFTER_MS = 60 * 60_000;
+/** A deleted pod that has no successor after this time was removed on purpose. */
+const AWAIT_SUCCESSOR_MS = 5 * 60_000;
 
 /**
  * Knows which safekeeper is behind which pod. Each pod and address is asked for its id once; the scans then check it
@@ -75,6 +87,9 @@ const FORGET_AFTER_MS = 60 * 60_000;
 export class PodDirectory {
   private readonly probes: PodProbes;
   private readonly homes: Map<SafekeeperId, KnownPlace>;
+  /** UIDs of the listed pods that have had an id. */
+  private identified: ReadonlySet<string> = new Set();
+  private shortfall: Shortfall | undefined;
 
   /**
    * `known` are safekeepers found by a former operator or spec. The address is undefined when it is no longer valid.
@@ -129,13 +144,39 @@ export class PodDirectory {
       return { ...safekeeper, trouble: troubles.get(safekeeper.url) };
     });
     const homeUrls = new Set(homes.map(({ url }) => url));
+    const podCount = pods.length - extraCount;
+    const strangers = this.noteIdentified(pods, claims);
+    const isShort = safekeepers.length < podCount;
+    if (isShort) this.shortfall = { podCount, strangers, atMs: nowMs };
+    const awaited = isShort ? [] : this.awaitedPods(pods, safekeepers.length, nowMs);
     return {
       safekeepers: safekeepers.sort((a, b) => (a.id < b.id ? -1 : 1)),
       conflicts,
-      unidentified: unreachable.filter(({ url }) => url === undefined || !homeUrls.has(url)),
-      isComplete: safekeepers.length >= pods.length - extraCount,
+      unidentified: [...unreachable.filter(({ url }) => url === undefined || !homeUrls.has(url)), ...awaited],
+      isComplete: !isShort && awaited.length === 0,
       moved,
     };
+  }
+
+  /** Returns the names of the other pods. */
+  private noteIdentified(pods: readonly SafekeeperPod[], claims: readonly Claim[]): string[] {
+    const uids = new Set([...this.identified, ...claims.map(({ pod }) => pod.uid)]);
+    this.identified = new Set(pods.map(({ uid }) => uid).filter((uid) => uids.has(uid)));
+    return pods.filter(({ uid }) => !uids.has(uid)).map(({ name }) => name);
+  }
+
+  /** Deleted pods that have never responded. Without them, one or two safekeepers would pass for the whole cluster. */
+  private awaitedPods(pods: readonly SafekeeperPod[], knownCount: number, nowMs: number): SilentPod[] {
+    if (this.shortfall === undefined) return [];
+    const { podCount, atMs } = this.shortfall;
+    if (knownCount >= Math.min(podCount, USUAL_MEMBER_COUNT) || nowMs - atMs >= AWAIT_SUCCESSOR_MS) return [];
+    const strangers = this.shortfall.strangers.filter(
+      (pod) => !pods.some(({ name, uid }) => name === pod && this.identified.has(uid)),
+    );
+    this.shortfall = { podCount, strangers, atMs };
+    return strangers
+      .filter((pod) => pods.every(({ name }) => name !== pod))
+      .map((pod) => ({ pod, problem: 'it was deleted before it reported its id' }));
   }
 
   /** A known safekeeper keeps its pod's address without another request, as long as the pod is the same. */
