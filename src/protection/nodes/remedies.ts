@@ -2,6 +2,7 @@ import { cut } from '../../api/bounds.ts';
 import type { Outage } from '../../api/outages.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { absentIds, mayHaveAllTimelines } from '../disruptions/may-go.ts';
+import { whyOutOfOrder } from '../disruptions/stranding.ts';
 import { doubtAboutSuccessor } from '../disruptions/successor-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import { restoreState } from '../pods/layout.ts';
@@ -105,7 +106,14 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const isRejoining = view.pods.some(
     (pod) => isReady(pod) && Math.abs(view.nowMs - readinessChangedAtMs(pod)) < SETTLING_MS,
   );
-  return (absent.length > 1 || isLost) && !isRejoining && absent.every(isStuck);
+  return (absent.length > 1 || isLost || isRepairOutOfOrder(view)) && !isRejoining && absent.every(isStuck);
+}
+
+/** A new volume waits for the repair of all other safekeepers, and that for the earlier pods of an `OrderedReady` StatefulSet. */
+function isRepairOutOfOrder(view: Evidence): boolean {
+  return view.identities
+    .flatMap(({ id, badReplicas }) => (badReplicas === undefined ? [] : podsOf(view, id)))
+    .some((pod) => isReady(pod) && whyOutOfOrder(view, pod) !== undefined);
 }
 
 /** Whether the safekeeper is silent, and not about to start. */
