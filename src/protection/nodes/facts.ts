@@ -36,6 +36,8 @@ export interface Surroundings {
   readonly classes: readonly StorageClass[];
   /** The pod that the workload would create now, if the safekeeper has one. */
   readonly next: Pod | undefined;
+  /** How many pods that workload wants. */
+  readonly podCount?: number | undefined;
   /** Nodes that it may fit, and the pods on them. */
   readonly candidates: readonly Node[];
   readonly neighbours: readonly Pod[];
@@ -116,6 +118,7 @@ export async function readSurroundings(
     listAll(client, PODS, view.namespace, signal),
   ]);
   const [next] = pods.map((pod) => successorOf(pod, owners.get(pod)?.workload));
+  const [podCount] = pods.map((pod) => owners.get(pod)?.workload.spec.replicas);
   const candidates = nodes
     .filter((node) => next !== undefined && whyNotOn(next, node, { nodes: [node], pods: [] }) === undefined)
     .slice(0, CANDIDATES_MAX);
@@ -125,7 +128,18 @@ export async function readSurroundings(
     source.kind === 'pods' && matchesSelector(source.pods.selector, pod.metadata.labels ?? {});
   const [ended, foreign] = [all.filter((pod) => isOurs(pod) && hasEnded(pod)), all.filter((pod) => !isOurs(pod))];
   const autoscaler = await findAutoscaler(client, nodes, signal);
-  return { nodes, volumes, classes, next, candidates, neighbours: neighbours.flat(), ended, foreign, autoscaler };
+  return {
+    nodes,
+    volumes,
+    classes,
+    next,
+    podCount,
+    candidates,
+    neighbours: neighbours.flat(),
+    ended,
+    foreign,
+    autoscaler,
+  };
 }
 
 async function findAutoscaler(client: Reader, nodes: readonly Node[], signal: AbortSignal) {

@@ -126,7 +126,8 @@ function crowdedPlaces(facts: DiskFacts, claim: Claim): Placement {
       ? there.length === 1
       : sets.some((members) => countIn(members) === Math.floor(members.length / 2));
   };
-  const unseen = others.length + 1 < USUAL_MEMBER_COUNT ? nodesOfIdleSiblings(facts, claim) : [];
+  const expectedCount = Math.max(USUAL_MEMBER_COUNT, facts.podCount ?? 0);
+  const unseen = others.length + 1 < expectedCount ? nodesOfIdleSiblings(facts, claim) : [];
   const zones = isAccepted(view.spec, { reason: 'MajorityInOneZone' }) ? [] : others.flatMap(({ zone }) => zone ?? []);
   return {
     avoidNodes: [...new Set([...nodesOfOthers(facts), ...unseen])].filter((node) => node !== home).sort(),
