@@ -75,10 +75,13 @@ export class Outages {
     return watch !== undefined && (await this.probe(watch, view, cluster, signal)).kind === 'Silent';
   }
 
-  /** Of a pod that has never been seen on a node, only its local volume names one. */
+  /** A pod may have a node but never get an address. Of one that is not scheduled, only its local volume names a node. */
   private async withNode(place: Place, view: ClusterView, signal: AbortSignal): Promise<Place> {
     const [pod] = podsOf(view, place.safekeeper);
-    if (place.node !== undefined || pod === undefined || !isUnschedulable(pod)) return place;
+    if (place.node !== undefined || pod === undefined) return place;
+    const { nodeName } = pod.spec;
+    if (nodeName !== undefined && pod.metadata.uid === place.podUid) return { ...place, node: nodeName };
+    if (!isUnschedulable(pod)) return place;
     const disk = await unlessForbidden(readDisk(this.options.client, view.namespace, claimNameOf(view, pod), signal));
     if (nodeOfVolume(disk?.volume, []) === undefined) return place;
     const nodes = await unlessForbidden(this.options.client.list(NODES, {}, undefined, signal));
