@@ -62,3 +62,16 @@ test('a replica that a waiting compute has put in the place of a seal is moved a
     { kind: 'Quarantine' },
   ]);
 });
+
+test.each([
+  [0, 'Each of safekeepers 2, 3 and 4 has a directory'],
+  [1, 'Safekeeper 2 has a directory'],
+])('with %i computes, three hollow replicas of five get the advice "%s"', (computes, words) => {
+  const replicas = ['Present', 'Hollow', 'Hollow', 'Hollow', 'Present'].map((state, at) => ({
+    id: BigInt(at + 1),
+    state,
+    status: { computes },
+  }));
+  const observed = { ...observedWith(), rescue: { phase: 'Copying' } } as Observed;
+  expect(describeMoveAway(observed, { replicas, managed: [] } as unknown as RescueInput, ID).problem).toContain(words);
+});

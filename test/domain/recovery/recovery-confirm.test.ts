@@ -243,3 +243,14 @@ describe('the restored replica', () => {
     expect(verify({ term: 6, flushLsn: 800 }, { flushLsn: 800 })).toBeDefined();
   });
 });
+
+test('an older generation stops a copy, unless its replica is known to be hollow', () => {
+  const member = (generation: number, term = 3n) =>
+    present({ membership: configuration(generation, [1, 2, 3, 4, 5]), term });
+  const [before, raised] = [member(4), member(4, FENCE_TERM)];
+  const intent = { ...intentOf({ 1: before, 2: before, 3: LOST, 4: before, 5: before }), witnesses: ids(1, 2, 4) };
+  const reads = readAgain({ 1: raised, 2: raised, 3: LOST, 4: raised, 5: member(3, FENCE_TERM) });
+  const recorded = new Map([[id(5), { ...statusOf(), generation: 3, isHollow: true }]]);
+  expect(confirm(intent, reads).kind).toBe('Discarded');
+  expect(confirm(intent, reads, { recorded }).kind).toBe('Confirmed');
+});

@@ -211,4 +211,18 @@ test('of two replicas with a history that was given up, one is moved away where 
   const step = (replicas: unknown) => nextRescueStep({ ...input, replicas, managed: [] }, rescue);
   expect(step(input.replicas)).toEqual({ kind: 'Copy' });
   expect(step([...input.replicas, { ...input.replicas[0], id: 4n }])).toEqual({ kind: 'MoveAway', id: 1n });
+  // A restore by hand would refuse to repair this one first.
+  const short = { ...input.replicas[1], id: 0n, state: 'Hollow' };
+  expect(step([short, ...input.replicas])).toEqual({ kind: 'MoveAway', id: 1n });
+});
+
+test('the seeds get another writer when a foreign compute wins their term', () => {
+  const foreign = written(2_000, [2, 100], [3, 500], [4, 1_500]);
+  const baseline = recordOf(written(1_000, [2, 100], [4, 500]));
+  const step = stepAt(
+    { 1: SEALED, 2: foreign, 3: foreign },
+    { phase: 'Seeding', term: 4n, foreignTerm: 3n },
+    { baseline },
+  );
+  expect(step).toMatchObject({ kind: 'SaveState', rescue: { foreignTerm: 4n, term: 516n } });
 });
