@@ -351,13 +351,15 @@ export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | und
 export function foreignTermOf(input: RescueInput): Term | undefined {
   const { baseline, replicas } = input;
   const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
+  // The history that Neon has gone on with may repeat a term of the replaced one.
+  const followed =
+    baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
   const contradicts = (log: ReplicaStatus) =>
     baseline !== undefined &&
     relate(baseline, log).kind === 'Other' &&
     soundEnd(baseline, log) < log.flushLsn &&
     !beginsEarlier(log, baseline) &&
-    // The history that Neon has gone on with may repeat that term.
-    (baseline.replacedBytes === undefined || log.lastLogTerm !== baseline.terms.at(-1)?.term);
+    !followed.some(({ lastLogTerm }) => lastLogTerm === log.lastLogTerm);
   const rejected = replicas.flatMap((replica) => (isRejected(input, replica) ? (replica.status ?? []) : []));
   // Of several, only the last can still have its compute.
   return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || rejected.includes(log)))

@@ -218,7 +218,7 @@ test('of two replicas with a history that was given up, one is moved away where 
 
 test('the seeds get another writer when a foreign compute wins their term', () => {
   const foreign = written(2_000, [2, 100], [3, 500], [4, 1_500]);
-  const baseline = recordOf(written(1_000, [2, 100], [4, 500]));
+  const baseline = recordOf(written(1_000, [2, 100], [4, 500]), { decidedLsn: 500n, replacedBytes: 500n });
   const step = stepAt(
     { 1: SEALED, 2: foreign, 3: foreign },
     { phase: 'Seeding', term: 4n, foreignTerm: 3n },
