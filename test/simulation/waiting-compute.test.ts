@@ -15,9 +15,11 @@ async function expectRescue(it: Hour, kept: number): Promise<void> {
   it.decide();
   await it.untilSafe(200);
   await it.world.pass(10);
+  const acknowledged = timeline.acknowledged.end;
+  await it.world.pass(2);
   const { log, memory } = it.pageserver.of(timeline);
   expect(timeline.replaced).toEqual([]);
-  expect(memory).toBeGreaterThan(timeline.acknowledged.end - 10);
+  expect(memory).toBeGreaterThanOrEqual(acknowledged);
   expect(timeline.heldIn(log)).toBeGreaterThanOrEqual(memory);
   await it.expectToGoOn(new Map([[timeline, kept]]));
 }

@@ -5,7 +5,7 @@ import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { fenceTerm } from '../recovery/fence.ts';
 import { highestTerm } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
-import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
+import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { lostBranchesAfter } from './branches.ts';
 import { reachesPageserver } from './pageserver.ts';
 import { foreignTermOf, type RescueInput, showsCompute } from './rescue-plan.ts';
@@ -28,8 +28,6 @@ import { hasGoneOn, isSeed } from './seed.ts';
 // How a compute that has outlived the replicas goes on with the seeds.
 
 const RESUME_MS_MAX = 20_000;
-/** More than elections add meanwhile, and less than a fence does. */
-const UNREACHED_TERMS = 512n;
 
 /**
  * Postgres panics when its walproposer is elected with a log that another one has written last. So every seed names it, and
@@ -165,18 +163,14 @@ export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue>
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
     ...(input.baseline?.terms ?? []).map(({ term }) => term),
   ];
-  const guess = apartFrom(foreignTerm, writers.filter((each) => each !== foreignTerm).reduce(maxTerm, rescue.term));
+  // A foreign compute can win the seeds' term on the old replicas. It would then take them for its own log, and send its history.
+  const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
   const hasCompute =
     rescue.hasCompute || statuses.some((status) => status.timelineStartLsn < rescue.lsn && showsCompute(status));
   // A vote counts only for want of a history: a walproposer that has restarted asks for one in a term that it never wins.
   const term = compute === 'Found' && !hasCompute ? (found ?? rescue.term) : guess;
   const news = { term, compute, foreignTerm, hasCompute };
   return Object.entries(news).every(([name, value]) => rescue[name as keyof typeof news] === value) ? undefined : news;
-}
-
-/** A foreign compute can win the seeds' term on the old replicas. It would then take the seeds for its own log, and send its history. */
-function apartFrom(foreignTerm: Term | undefined, term: Term): Term {
-  return term === foreignTerm ? termAbove(term, UNREACHED_TERMS) : term;
 }
 
 /** The term of a Postgres that was elected before the seeds were planted: it has had their votes, and cannot write to them. */

@@ -224,5 +224,5 @@ test('the seeds get another writer when a foreign compute wins their term', () =
     { phase: 'Seeding', term: 4n, foreignTerm: 3n },
     { baseline },
   );
-  expect(step).toMatchObject({ kind: 'SaveState', rescue: { foreignTerm: 4n, term: 516n } });
+  expect(step).toMatchObject({ kind: 'SaveState', rescue: { foreignTerm: 4n, term: 2n } });
 });
