@@ -1,5 +1,7 @@
 import { INVALID_LSN, type Lsn, maxLsn } from '../lsn.ts';
 import type { Baseline } from '../replicas/baseline.ts';
+import type { Replica } from '../replicas/replica-state.ts';
+import type { Term } from '../term.ts';
 import { SEGMENT_BYTES } from './seed.ts';
 
 // Whole segments name no term, and neither does a pageserver. So only the record can show that remote storage may not continue
@@ -36,4 +38,16 @@ export function withReplacedEnd(before: Baseline | undefined, next: Baseline): B
   if (endLsn === INVALID_LSN) return next;
   const size = BigInt(SEGMENT_BYTES);
   return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
+}
+
+/** Whether that term has committed past the segment of `position`, and so has overwritten its upload. */
+export function hasFilledSegment(
+  replicas: readonly Pick<Replica, 'status'>[],
+  term: Term | undefined,
+  position: Lsn,
+): boolean {
+  const size = BigInt(SEGMENT_BYTES);
+  return replicas.some(
+    ({ status }) => status !== undefined && status.lastLogTerm === term && status.commitLsn / size > position / size,
+  );
 }

@@ -15,7 +15,7 @@ import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
 import { awaitsPageserver, hasFed, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
-import { type LastCommit, mayStorageDiffer } from './remote-history.ts';
+import { hasFilledSegment, type LastCommit, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond, isRelay, isSeed, SEGMENT_BYTES } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
@@ -424,7 +424,14 @@ function refusalOfSeeds(input: RescueInput, plan: Draft): RescueRefusal | undefi
   if (membership === undefined || members.sets.length > 1) return 'ConfigurationUnknown';
   const { remoteLsn = INVALID_LSN, foreignTerm } = plan;
   const lsn = [pageserver.highestLsn, remoteLsn].reduce(maxLsn, plan.lsn);
-  if (replicas.some(({ status }) => status !== undefined && isBeyond(status, { lsn, foreignTerm }, baseline)))
+  // Remote WAL that the rescue will leave out closes no gap.
+  const isMixed = hasFilledSegment(replicas, foreignTerm, pageserver.lowestLsn);
+  const reachedFor = (status: ReplicaStatus) => (isMixed && status.timelineStartLsn > plan.lsn ? plan.lsn : lsn);
+  if (
+    replicas.some(
+      ({ status }) => status !== undefined && isBeyond(status, { lsn: reachedFor(status), foreignTerm }, baseline),
+    )
+  )
     return 'WalBehindGap';
   const needsExclusion = ({ id, status }: Replica) =>
     !managed.includes(id) && (status !== undefined || remoteLsn !== INVALID_LSN);

@@ -5,7 +5,7 @@ import { answersOf, type ReplicaStatus } from '../observation.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { hasWal, relate, soundEnd } from '../replicas/history.ts';
 import { hasFed, type PageserverPosition, reachesPageserver } from './pageserver.ts';
-import { mayStorageDiffer } from './remote-history.ts';
+import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
 import { REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
 import {
   COMPUTE_RECONNECT_MS,
@@ -283,10 +283,7 @@ function sourceOf({ input, rescue, replicas }: Scene): Holder | undefined {
 /** Whole segments name no term. Another history that has filled the pageserver's segment has also overwritten its upload. */
 function isRemoteWalForeign({ input, rescue, position, replicas }: Scene): boolean {
   if (rescue.replacedBytes > 0n || mayStorageDiffer(input.baseline, input.lastCommit)) return true;
-  const size = BigInt(SEGMENT_BYTES);
-  return replicas.some(
-    ({ status }) => status.lastLogTerm === rescue.foreignTerm && status.commitLsn / size > position.lowestLsn / size,
-  );
+  return hasFilledSegment(replicas, rescue.foreignTerm, position.lowestLsn);
 }
 
 function isSaved({ position, rescue }: Scene): boolean {
