@@ -350,3 +350,28 @@ test('an old disk shows that the ancestor of a branch has begun again before its
     await answer(it, lost.timeline, 'retire');
     await until(it, () => it.entryOf(lost.timeline)?.phase === 'Retired');
   }));
+
+test.each([
+  ['old', 'retire'],
+  ['intact', undefined],
+] as const)('a compute passes an owed branch point before the first read, on %s disks', (disks, word) =>
+  hour(ONE, async (it) => {
+    const { world, pageserver } = it;
+    world.operator.kill();
+    await world.pass(5);
+    const branch = await exposedBranch(it);
+    await it.stopComputes();
+    for (const each of world.inService) world.deletePod(each);
+    pageserver.crash();
+    world.operator.start();
+    await world.pass(100);
+    world.operator.kill();
+    for (const each of world.inService) disks === 'old' ? world.rollBack(each) : world.restart(each);
+    await writeOn(it);
+    branch.start();
+    world.operator.start();
+    if (word === undefined) return await it.untilSafe(60);
+    await answer(it, branch.timeline, word);
+    await until(it, () => it.entryOf(branch.timeline)?.phase === 'Retired');
+  }),
+);

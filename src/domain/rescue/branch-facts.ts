@@ -98,6 +98,16 @@ export function forkOfPageserver(
 }
 
 /**
+ * The first unseen election before a commit that was owed. It may have been held on old disks,
+ * and a pageserver that has restarted takes the WAL of either history.
+ */
+export function electionBeforeOwed(before: Baseline, after: Baseline, startedMs = Infinity): Lsn | undefined {
+  const { owedLsn, term, readAtMs } = before;
+  if (owedLsn === undefined || startedMs <= readAtMs) return undefined;
+  return after.terms.find((each) => each.term > term && each.lsn < owedLsn)?.lsn;
+}
+
+/**
  * A branch point was committed. Returns the record with the furthest one, if no member reaches that: nothing else shows a
  * rollback to after the operator's last read. The branches must have been listed before the members were read.
  */

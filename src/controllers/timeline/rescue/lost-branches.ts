@@ -10,6 +10,7 @@ import {
   type BranchFacts,
   causeOfLoss,
   doubtAt,
+  electionBeforeOwed,
   forkOfPageserver,
   NO_RESCUE,
   replacedFrom,
@@ -98,7 +99,22 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
   // After each crash the pageserver may have taken either of two histories, whichever it has now.
   if (before?.conflict !== undefined)
     return observed.record.positions.baseline?.conflict === undefined ? before.endLsn : undefined;
-  return cutBeforeRecord(acted, before) ?? cutByPerson(observed, acted, before) ?? cutByNeon(observed, acted, before);
+  return (
+    cutBeforeRecord(acted, before) ??
+    cutByPerson(observed, acted, before) ??
+    cutByNeon(observed, acted, before) ??
+    possibleCut(observed, acted, before)
+  );
+}
+
+/** Where a compute may have written past a branch point before the returning members were read. */
+function possibleCut(
+  { cluster, timeline }: Observed,
+  { planned }: Acted,
+  before: Baseline | undefined,
+): Lsn | undefined {
+  if (before === undefined || planned.baseline === undefined) return undefined;
+  return electionBeforeOwed(before, planned.baseline, cluster.pageservers?.positions.ingested(timeline)?.startedMs);
 }
 
 /** Where the timeline has begun again before its first record, once an old disk shows that. */
