@@ -21,11 +21,11 @@ export async function checkPageserverHistory(
   if (positions === undefined || ingested === undefined) return ingested;
   const { lowestLsn, shortfall } = ingested;
   const { baseline } = record.positions;
-  // Replicas that were filled past the pageserver under the operator's eyes are hollow already.
-  if (shortfall !== undefined && (baseline?.endLsn ?? lowestLsn) <= lowestLsn) return ingested;
-  const replicas = answersOf(observation).filter(
-    ({ status }) => status.walSegmentSize === SEGMENT_BYTES && possibleFork(baseline, status, lowestLsn) !== undefined,
-  );
+  const replicas = answersOf(observation).filter(({ status }) => {
+    const fork = status.walSegmentSize === SEGMENT_BYTES ? possibleFork(baseline, status, lowestLsn) : undefined;
+    // A rescue's plan knows a compute for foreign by itself, unless the record has its term.
+    return fork !== undefined && (shortfall === undefined || fork.lsn < (baseline?.endLsn ?? fork.lsn));
+  });
   const onStill = () => cluster.enqueue(record, 'user');
   if (replicas.length === 0 || !positions.standsUnchecked(timeline, lowestLsn, onStill)) return ingested;
   let isProven = false;
