@@ -49,6 +49,7 @@ export function memberSources({ cluster, record, spec }: ReconcileContext): Memb
     declared: spec?.members,
     cluster: cluster.memberIds,
     lastKnown: members,
+    isReseeded: isConfigured && record.memberFacts.needsSeeds,
     lastWhole: membersWhenWhole,
     listedBy: [...holders, ...timelines.listers(record).map(({ id }) => id)],
     // A safekeeper without timelines in the last status counts as listed.

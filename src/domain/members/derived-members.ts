@@ -13,7 +13,8 @@ export function withoutGeneration(observation: Observation, sources: MemberSourc
   const answered = answersOf(observation);
   const { declared = [], lastKnown = [], listedBy = [] } = sources;
   if (declared.length > 0) return contradiction(declared, observation, sources) ?? fromDeclaration(declared, sources);
-  if (answered.length === 0 && lastKnown.length > 0) return { kind: 'Members', members: plainMembers(lastKnown) };
+  const isNothingNew = answered.every(({ id }) => sources.isReseeded === true && lastKnown.includes(id));
+  if (isNothingNew && lastKnown.length > 0) return { kind: 'Members', members: plainMembers(lastKnown) };
   const holders = answered.flatMap(({ id, status }) => [id, ...(status.peers ?? [])]);
   return (
     fromMemory(sources, sortedIds([...holders, ...listedBy])) ??

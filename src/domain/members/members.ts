@@ -16,6 +16,8 @@ export interface MemberSources {
    * copied.
    */
   readonly lastKnown?: readonly SafekeeperId[];
+  /** They also count while a rescue replaces their replicas, and with them the configuration that has named them. */
+  readonly isReseeded?: boolean;
   /** The members when all of them last had the timeline. Empty if that was never seen. */
   readonly lastWhole?: readonly SafekeeperId[];
   /** Safekeepers that list the timeline, or have had it since it was last complete. */

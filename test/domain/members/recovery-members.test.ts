@@ -79,6 +79,13 @@ test('while no replica answers, the last known members count, or a cluster of th
   expect(resolve({}, { allowsSmallCluster: true })).toBe('MembersUnknown');
 });
 
+test('a rescue that has removed the last configuration keeps its members, unless a stranger has a replica', () => {
+  const sources = { cluster: ids(1, 2, 3, 4, 5), lastKnown: ids(1, 2, 4) };
+  expect(resolve({ 1: [] }, sources)).toBe('MembersUnknown');
+  expect(resolve({ 1: [] }, { ...sources, isReseeded: true })).toBe('Members 1,2,4');
+  expect(resolve({ 3: [] }, { ...sources, isReseeded: true })).toBe('MembersUnknown');
+});
+
 test("the replicas' own configuration binds, and contradictions are no basis for a recovery", () => {
   const of = (membership: ReturnType<typeof configuration>, declared?: number[]) => {
     const answers = { 1: present({ membership }), 2: LOST, 3: present({ membership }) };
