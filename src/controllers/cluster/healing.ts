@@ -25,6 +25,8 @@ export function healingOf(
   if (remaining === undefined) return last;
   if (remaining === 0) return undefined;
   if (last === undefined) return { by, startedAt: formatTimestamp(wallTimeMs), restored: 0, remaining };
+  // The end of a refill that stands still must become overdue.
+  if (by === 'Restore' && remaining === last.remaining) return last;
   const healed = by === 'Restore' ? last.remaining - remaining : healedBetween(before.timelines ?? counts, counts);
   return withPace(
     { by, startedAt: last.startedAt, restored: last.restored + Math.max(0, healed), remaining },
