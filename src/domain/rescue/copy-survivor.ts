@@ -3,7 +3,8 @@ import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
 import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { forkBetween, type Log, relate } from '../replicas/history.ts';
 import { isWitness, type Replica, type Witness } from '../replicas/replica-state.ts';
-import { isUnheard, REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
+import { REFILL_STALL_MS } from './foreign-compute.ts';
+import { isUnheard, type RescueInput } from './rescue-plan.ts';
 import { enter, type Rescue, type RescueStep, save } from './rescue.ts';
 
 // The phases of a rescue that copies a survivor.

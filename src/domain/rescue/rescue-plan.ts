@@ -7,35 +7,26 @@ import { areMajority, type Membership } from '../membership.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import type { PlanInput } from '../recovery/plan.ts';
 import { hasWitnessBound, witnessesOf } from '../recovery/recovery-intent.ts';
-import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import type { Planned } from '../recovery/recovery-plan.ts';
 import { mayFollowAnother } from '../replicas/conflict.ts';
-import { beginsEarlier, hasWal, latestOf, relate, soundEnd } from '../replicas/history.ts';
+import { hasWal, relate, soundEnd } from '../replicas/history.ts';
 import { isWitness, type Replica } from '../replicas/replica-state.ts';
 import type { Term } from '../term.ts';
 import { type Ancestry, branchesBeyond, LOST_BRANCHES_MAX } from './branches.ts';
-import { awaitsPageserver, hasFed, type PageserverAnswer, reachesPageserver } from './pageserver.ts';
+import { type Evidence, earlierForeignTerm, foreignTermOf } from './foreign-compute.ts';
+import { awaitsPageserver, reachesPageserver } from './pageserver.ts';
 import { hasFilledSegment, type LastCommit, mayStorageDiffer } from './remote-history.ts';
 import { isBeyond, isRelay, isSeed, SEGMENT_BYTES } from './seed.ts';
 
 // What is left of a timeline whose quorum is lost, and where it would go on ("A rescue" in docs/internals/safety.md).
 
 /** What a rescue knows beyond the input of an ordinary plan. */
-export interface RescueInput
-  extends Pick<
-    PlanInput,
-    'observation' | 'memory' | 'recorded' | 'baseline' | 'committedLsn' | 'ingested' | 'policy' | 'nowMs'
-  > {
+export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | 'committedLsn' | 'policy'> {
   readonly timeline: TenantTimelineId;
   readonly wallTimeMs: number;
   readonly members: Members;
-  /** As the ordinary plan has judged them. */
-  readonly replicas: readonly Replica[];
-  readonly pageserver: PageserverAnswer;
   /** As the stored plan has it. */
   readonly lastCommit?: LastCommit | undefined;
-  /** Time in ms for which the pageserver's position has been the same. */
-  readonly positionUnmovedMs: number;
   /** End of the whole segments in remote storage behind every replica; 0 without any. Undefined when no replica could look. */
   readonly remoteLsn: Lsn | undefined;
   /** Whether the record at the pageserver's position ends behind the relay's WAL, by the length in its header. */
@@ -125,10 +116,6 @@ export type EarlierPlan = Pick<
   'id' | 'keepLsn' | 'committedLsn' | 'pageserverLsn' | 'lostBranches' | 'foreignTerm'
 >;
 
-/** A compute that has more WAL sends some within this time. */
-export const REFILL_STALL_MS = 5_000;
-/** A pageserver that is connected takes WAL that continues its own within this time. */
-const REJECTION_MS = 10_000;
 const ID_HEX_DIGITS = 12;
 const RESCUED: ReadonlySet<string> = new Set([
   'QuorumLost',
@@ -157,7 +144,7 @@ export function planRescue(given: RescueInput, salt = '', earlier?: EarlierPlan)
   const input = withoutMixedStorage(given);
   const { replicas, pageserver, remoteLsn, managed, baseline } = input;
   const position = pageserver.kind === 'Position' ? pageserver : undefined;
-  const foreignTerm = foreignTermOf(input) ?? earlierForeignTerm(input, earlier);
+  const foreignTerm = foreignTermOf(input) ?? earlierForeignTerm(input, earlier?.foreignTerm);
   const committedLsn = furthestCommit(input, foreignTerm, earlier);
   const { survivor, source, lsn, tailBytes } = chooseSource(input, foreignTerm, committedLsn);
   const plan = {
@@ -341,60 +328,6 @@ export function readerOf({ replicas, readers }: RescueInput): SafekeeperId | und
   return replicas.find(
     (replica) => readers?.has(replica.id) === true && !isUnheard(replica) && replica.state !== 'Corrupt',
   )?.id;
-}
-
-/**
- * The term of a compute that has started on outdated replicas. It acknowledges commits that no pageserver reads. The record shows
- * that, unless it is too old. Then the compute does, by having nothing more to send where the pageserver has more. Or the
- * pageserver does, by taking none of its WAL.
- */
-export function foreignTermOf(input: RescueInput): Term | undefined {
-  const { baseline, replicas } = input;
-  const logs = replicas.flatMap(({ status }) => (status !== undefined && hasWal(status) ? status : []));
-  // The history that Neon has gone on with may repeat a term of the replaced one.
-  const followed =
-    baseline?.replacedBytes === undefined ? [] : logs.filter((log) => relate(baseline, log).kind === 'Extension');
-  const contradicts = (log: ReplicaStatus) =>
-    baseline !== undefined &&
-    relate(baseline, log).kind === 'Other' &&
-    soundEnd(baseline, log) < log.flushLsn &&
-    !beginsEarlier(log, baseline) &&
-    !followed.some(({ lastLogTerm }) => lastLogTerm === log.lastLogTerm);
-  const rejected = replicas.flatMap((replica) => (isRejected(input, replica) ? (replica.status ?? []) : []));
-  // Of several, only the last can still have its compute.
-  return latestOf(logs.filter((log) => contradicts(log) || endsBeforePageserver(input, log) || rejected.includes(log)))
-    ?.lastLogTerm;
-}
-
-/** A compute that writes again no longer ends before the pageserver. It stays foreign unless the pageserver takes its WAL. */
-function earlierForeignTerm({ replicas, ingested }: RescueInput, earlier: EarlierPlan | undefined): Term | undefined {
-  const logs = replicas.flatMap(({ status }) => status ?? []).filter((log) => log.lastLogTerm === earlier?.foreignTerm);
-  return logs.some((log) => hasFed(log, ingested)) ? undefined : logs[0]?.lastLogTerm;
-}
-
-/** A term that the record lacks begins within the pageserver's WAL, and the pageserver streams from the replica without advancing. */
-function isRejected({ recorded, ingested, baseline, positionUnmovedMs }: RescueInput, replica: Replica): boolean {
-  const { isRead, termHistory = [] } = replica.status ?? {};
-  if (isRead !== true || ingested === undefined || positionUnmovedMs < REJECTION_MS) return false;
-  const isNew = termHistory.some(({ term, lsn }) => term > (baseline?.term ?? 0n) && lsn < ingested.lowestLsn);
-  return isNew && awaitsPageserver(replica, recorded, ingested);
-}
-
-function endsBeforePageserver(
-  input: RescueInput,
-  { compute, term, lastLogTerm, peerHorizonLsn, flushLsn }: ReplicaStatus,
-): boolean {
-  const { pageserver, ingested, replicas, memory, nowMs } = input;
-  // A compute that refills a replica tells it that all members once had more.
-  const isLevel = compute === 'Streaming' && lastLogTerm === term && peerHorizonLsn <= flushLsn;
-  if (pageserver.kind !== 'Position' || !isLevel) return false;
-  // A newer position than the replicas' reads may be ahead of any busy timeline.
-  const { highestLsn } = ingested ?? pageserver;
-  return replicas.every(
-    ({ id, status }) =>
-      status?.lastLogTerm !== term ||
-      (status.flushLsn < highestLsn && unmovedForMs(memory, id, nowMs) >= REFILL_STALL_MS),
-  );
 }
 
 /** Whether a compute has written its history to the replica since the loss: it is connected, or has created the replica. */

@@ -6,7 +6,8 @@ import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { hasWal, relate, soundEnd } from '../replicas/history.ts';
 import { hasFed, type PageserverPosition, reachesPageserver } from './pageserver.ts';
 import { hasFilledSegment, mayStorageDiffer } from './remote-history.ts';
-import { REFILL_STALL_MS, type RescueInput } from './rescue-plan.ts';
+import { REFILL_STALL_MS } from './foreign-compute.ts';
+import type { RescueInput } from './rescue-plan.ts';
 import {
   COMPUTE_RECONNECT_MS,
   enter,

@@ -8,7 +8,8 @@ import { unmovedForMs } from '../recovery/recovery-memory.ts';
 import { INITIAL_TERM, maxTerm, type Term } from '../term.ts';
 import { lostBranchesAfter } from './branches.ts';
 import { reachesPageserver } from './pageserver.ts';
-import { foreignTermOf, type RescueInput, showsCompute } from './rescue-plan.ts';
+import { foreignTermOf } from './foreign-compute.ts';
+import { type RescueInput, showsCompute } from './rescue-plan.ts';
 import {
   COMPUTE_RECONNECT_MS,
   type ComputeState,
