@@ -1,3 +1,4 @@
+import { EMPTY_LOG } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { World } from '../world.ts';
@@ -124,10 +125,14 @@ function canHeal(world: World, timeline: Timeline): boolean {
 function mayBeRestarted(world: World, id: number): boolean {
   const mayVote = (each: Timeline, other: number) =>
     !witnessesOf(world, each).includes(other) && !world.neon.safekeeper(other).seals.has(each);
+  const heldBy = (each: Timeline, holder: number) =>
+    each.heldIn(world.neon.safekeeper(holder).replica(each)?.log ?? EMPTY_LOG);
   const isNeeded = (each: Timeline) =>
-    world.isIntact(each, id) &&
     !hasEnoughWitnesses(world, each) &&
-    each.members.some((other) => other !== id && mayVote(each, other));
+    each.members.some(
+      (other) =>
+        other !== id && mayVote(each, other) && (world.isIntact(each, id) || heldBy(each, other) < heldBy(each, id)),
+    );
   const seemsNeeded = (each: Timeline) => {
     const others = each.members.filter((other) => other !== id);
     return world.neon.holdersOf(each).includes(id) && seemsDetached(world, each, others);
