@@ -19,6 +19,7 @@ import {
 import { atomicList, listMap, listSet } from './lists.ts';
 import { outageSchema, RETAINED_VOLUMES_MAX, retainedVolumeSchema } from './outages.ts';
 import { seedSchema } from './rescue.ts';
+import { partsSchema } from './command.ts';
 
 export type ProtectionSettings = z.output<typeof protectionSchema>;
 export type ProtectionStatus = z.output<typeof protectionStatusSchema>;
@@ -33,7 +34,7 @@ export type TimelineGroup = z.output<typeof timelineGroupSchema>;
 export type PodEvent = z.output<typeof podEventSchema>;
 export type Withheld = NonNullable<ProtectionStatus['withheld']>;
 export type RefusedDryRun = z.output<typeof refusedDryRunSchema>;
-export type Finding = z.output<typeof findingSchema>;
+export type StoredFinding = z.output<typeof findingSchema>;
 
 /** Type of the condition that says whether a lost disk would be healed. */
 export const PROTECTED = 'Protected';
@@ -228,6 +229,7 @@ const findingSchema = z.object({
   reason: z.string().max(64).describe('One CamelCase word; docs/guides/protection.md lists all of them.'),
   message: message().describe('What is wrong, or what cannot be determined.'),
   fix: message().describe('What to do about it.'),
+  fixParts: partsSchema().describe('The same with its commands as values. Absent without a command.').optional(),
 });
 
 export const refusedDryRunSchema = z
@@ -324,6 +326,6 @@ export function isUnderWay(repair: Repair | undefined): boolean {
 }
 
 /** While a safekeeper that was never seen lacks its pod, nothing is safe and no other may stop. */
-export function findMissingPod(protection: ProtectionStatus | undefined): Finding | undefined {
+export function findMissingPod(protection: ProtectionStatus | undefined): StoredFinding | undefined {
   return protection?.findings.find(({ reason }) => reason === 'PodMissing');
 }

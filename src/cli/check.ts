@@ -20,7 +20,7 @@ import { awaitsProof } from '../protection/check/earlier-releases.ts';
 import { groupSafekeepers } from '../protection/check/find-safekeepers.ts';
 import { findInstallation } from '../protection/check/installation.ts';
 import { describeOutdated, patchCommands } from '../protection/check/patches.ts';
-import { connectionArguments, forReader } from '../status/model/commands.ts';
+import { connectionArguments, forReader, readFix } from '../status/model/commands.ts';
 
 interface CheckFlags extends NamespaceFlags {
   readonly allNamespaces?: boolean;
@@ -146,21 +146,25 @@ async function outdatedOf(
 const NOT_FAULTS: ReadonlySet<string> = new Set(['Undetermined', 'NoCluster']);
 
 function formatFindings({ title, findings, passed = [], notes = [] }: Checked, flags: CheckFlags): string {
-  const shown = (text: string) => forReader(text, { connectionArguments: connectionArguments(flags) });
+  const reader = { connectionArguments: connectionArguments(flags) };
   const glyphs = knowsUnicode(process.env) ? UNICODE_GLYPHS : ASCII_GLYPHS;
   const width = lineWidthOf(process.stderr);
-  const lines = findings.flatMap(({ reason, message, fix }) => {
-    const [glyph, text] = [NOT_FAULTS.has(reason) ? glyphs.unseen : glyphs.needsYou, `${reason}: ${shown(message)}`];
+  const lines = findings.flatMap((finding) => {
+    const [{ reason, message }, fix] = [finding, readFix(finding, reader)];
+    const [glyph, text] = [
+      NOT_FAULTS.has(reason) ? glyphs.unseen : glyphs.needsYou,
+      `${reason}: ${forReader(message, reader)}`,
+    ];
     // A program that reads it gets one line for each finding.
-    if (width === Infinity) return `${glyph} ${text} ${glyphs.todo} ${shown(fix)}`;
-    return [...fold(`${glyph} `, text, width), ...fold(`  ${glyphs.todo} `, shown(fix), width)];
+    if (width === Infinity) return `${glyph} ${text} ${glyphs.todo} ${fix}`;
+    return [...fold(`${glyph} `, text, width), ...fold(`  ${glyphs.todo} `, fix, width)];
   });
   const body = lines.length > 0 ? lines : [`${glyphs.done} Protected: a lost disk would be healed.`];
   return [
     ...fold('', title, width),
     ...passed.flatMap((text) => fold(`${glyphs.done} `, text, width)),
     ...body,
-    ...notes.flatMap((note) => fold('  ', shown(note), width)),
+    ...notes.flatMap((note) => fold('  ', forReader(note, reader), width)),
   ]
     .map((line) => `${printable(line)}\n`)
     .join('');

@@ -9,9 +9,14 @@ export interface Advice {
   readonly text: string;
   /** The command for the last sentence. */
   readonly action?: Action | undefined;
+  /** Set if the command is part of that sentence: what follows it there, which may be nothing. */
+  readonly rest?: string | undefined;
   /** Whole sentences that follow: other ways, or how to avoid a next time. */
   readonly note?: string | undefined;
 }
+
+/** One piece of advice, or several in their order. */
+export type Steps = Advice | readonly Advice[];
 
 /** A command, without the names that its {@link Address} has. */
 export type Action = Verb | KubectlAction | OtherAction;
@@ -60,9 +65,9 @@ type OtherAction =
   /** To Neon's API, below the path of the timeline. The advice's text says who gets it. */
   | { readonly kind: 'Request'; readonly method: string; readonly rest: string };
 
-/** A call of kubectl, without what only its {@link Reader} knows. */
+/** A call of a program, without what only its {@link Reader} knows. */
 export interface Invocation {
-  readonly program: 'Kubectl' | 'Plugin';
+  readonly program: 'Kubectl' | 'Plugin' | 'Decode';
   readonly args: string[];
   readonly containerArgs?: string[] | undefined;
 }
@@ -92,34 +97,67 @@ export const ANYWHERE: Address = { namespace: undefined };
 export const MAKE_OBJECTS: Action = { kind: 'SetCluster', spec: { inventory: { timelines: 'UnderReplicated' } } };
 
 /** For messages: "Uncordon the node: `kubectl uncordon node-3`." */
-export function describeAdvice({ text, action, note = '' }: Advice, address: Address): string {
-  const command = action === undefined ? '' : `: \`${commandOf(action, address)}\``;
-  return `${text}${command}.${note === '' ? '' : ` ${note}`}`;
+export function describeAdvice(steps: Steps, address: Address): string {
+  return partsOf(steps, address)
+    .map((part) => describePart(part, address))
+    .join('');
+}
+
+/** A text, and the command that follows it. */
+export interface Part {
+  readonly text: string;
+  readonly pipeline?: Invocation[] | undefined;
+}
+
+/** Advice with all that is known before its {@link Reader} is. */
+export function partsOf(steps: Steps, address: Address): Part[] {
+  const parts: Part[] = [];
+  let open = '';
+  for (const { text, action, rest, note = '' } of [steps].flat()) {
+    open += open === '' ? text : ` ${text}`;
+    if (action !== undefined) {
+      const [lead, command] = [open + (rest === undefined ? ': ' : ' '), compose(action, address)];
+      parts.push(
+        typeof command === 'string' ? { text: `${lead}\`${command}\`` } : { text: lead, pipeline: [command].flat() },
+      );
+      open = rest ?? '';
+    }
+    open += note === '' ? '.' : `. ${note}`;
+  }
+  return [...parts, { text: open }];
+}
+
+export function describePart({ text, pipeline }: Part, reader: Reader): string {
+  return pipeline === undefined ? text : `${text}\`${pipe(pipeline, reader)}\``;
 }
 
 /** One line for a shell. */
 export function commandOf(action: Action, address: Address): string {
   const command = compose(action, address);
-  return typeof command === 'string' ? command : lineOf(command, address);
+  return typeof command === 'string' ? command : pipe([command].flat(), address);
 }
 
 /** Undefined for anything but a single call of kubectl. */
 export function invocationOf(action: Action, address: Address): Invocation | undefined {
   const command = compose(action, address);
-  return typeof command === 'string' ? undefined : command;
+  return typeof command === 'string' || Array.isArray(command) ? undefined : command;
+}
+
+function pipe(calls: readonly Invocation[], reader: Reader): string {
+  return calls.map((call) => lineOf(call, reader)).join(' | ');
 }
 
 export function lineOf({ program, args, containerArgs }: Invocation, reader: Reader): string {
+  if (program === 'Decode') return quote(['base64', '-d', ...args]);
   const start = program === 'Kubectl' ? 'kubectl' : (reader.program ?? 'kubectl safekeepers');
   const end = containerArgs === undefined ? '' : ` -- ${quote(containerArgs)}`;
   return `${start} ${quote(args)}${reader.connectionArguments ?? ''}${end}`;
 }
 
 // oxlint-disable-next-line complexity
-function compose(action: Action, address: Address): Invocation | string {
+function compose(action: Action, address: Address): Invocation | Invocation[] | string {
   const { namespace, cluster, object } = address;
   const { tenantId = 'TENANT', timelineId = 'TIMELINE' } = address.timeline ?? {};
-  const line = (invocation: Invocation) => lineOf(invocation, address);
   const inNamespace = flag('-n', namespace);
   const inCluster = [...inNamespace, ...flag('--cluster', cluster)];
   const patch = (spec: object) => [...inNamespace, '--type=merge', '-p', JSON.stringify({ spec })];
@@ -162,7 +200,7 @@ function compose(action: Action, address: Address): Invocation | string {
     case 'PrintPatches':
       return own('check', ...inNamespace, '--patch');
     case 'Protect':
-      return `${line(own('check', ...inNamespace))} | ${commandOf({ kind: 'ApplyInput' }, address)}`;
+      return [own('check', ...inNamespace), kubectl('apply', '-f', '-')];
     case 'InstallKinds':
       return `${action.program} crds | ${commandOf({ kind: 'ApplyInput' }, address)}`;
     case 'ApplyInput':
@@ -213,11 +251,11 @@ function compose(action: Action, address: Address): Invocation | string {
       const read = kubectl('get', 'secret', secret, '-n', from, '-o', 'jsonpath={.data.\\.dockerconfigjson}');
       const source = '--from-file=.dockerconfigjson=/dev/stdin';
       const create = kubectl('create', 'secret', 'docker-registry', secret, ...inNamespace, source);
-      return `${line(read)} | base64 -d | ${line(create)}`;
+      return [read, { program: 'Decode', args: [] }, create];
     }
     case 'PatchWorkload': {
       const call = kubectl('patch', action.type, action.name, ...inNamespace, '--type=json');
-      return `${line(call)} --patch=${shellWord(JSON.stringify(action.patch))}`;
+      return `${lineOf(call, address)} --patch=${shellWord(JSON.stringify(action.patch))}`;
     }
     case 'Quarantine':
       return `mkdir -p quarantine && mv ${tenantId}/${timelineId} quarantine/${tenantId}_${timelineId}_$(date +%s)`;

@@ -16,6 +16,7 @@ import type { Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 import { STEP_MS } from './wake-ups.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
+import { storeFindings } from './findings/finding.ts';
 
 export type ClusterProtectionOptions = ObserverOptions &
   ApplierOptions &
@@ -84,7 +85,7 @@ export class ClusterProtection {
     if (observed === undefined) {
       const { protection = NOTHING_YET, maintenance, internal } = round.object.status ?? {};
       return {
-        protection: { ...protection, findings: round.findings },
+        protection: { ...protection, findings: storeFindings(round.findings, round.object.metadata) },
         internal: ownInternal(internal),
         budget: maintenance?.budget,
         hold: UNREAD,

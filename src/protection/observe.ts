@@ -1,5 +1,5 @@
 import type { ClusterSpec } from '../api/cluster-spec.ts';
-import type { Finding, ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
+import type { StoredFinding, ProtectionStatus, RefusedDryRun } from '../api/protection.ts';
 import type { KubeClient } from '../kube/kube-client.ts';
 import { listAll, mayChangePods, unlessMissing } from './api-calls.ts';
 import { needsProof, whyNotAdopted } from './disruptions/adoption-plan.ts';
@@ -339,7 +339,7 @@ function mayAdviseRestart(observed: Observed): boolean {
   const { status, owners, pods } = observed;
   if ((status.timelines?.blocked ?? 0) > 0) return true;
   const usesRestore = owners.size > 0 || pods.some((pod) => findRestore(pod) !== undefined);
-  const mayAdvise = ({ reason }: Finding) =>
+  const mayAdvise = ({ reason }: StoredFinding) =>
     reason !== 'NoRestore' || pods.some((pod) => whyNotAdopted(observed, pod) !== undefined);
   return usesRestore && status.maintenance?.allowed === true && status.protection?.findings.some(mayAdvise) === true;
 }

@@ -1,4 +1,4 @@
-import { type Finding, isUnderWay, type ProtectionStatus } from '../api/protection.ts';
+import { isUnderWay, type ProtectionStatus } from '../api/protection.ts';
 import { planAdoption } from './disruptions/adoption-plan.ts';
 import { type BudgetPlan, planBudget } from './disruptions/budget-plan.ts';
 import { exceptFutile, failureOf, type NextImage } from './disruptions/futile-repairs.ts';
@@ -13,7 +13,7 @@ import { planRollout } from './disruptions/rollout-plan.ts';
 import type { RolloutStates } from './disruptions/rollout-state.ts';
 import { findStuck, planWithholding } from './withholding.ts';
 import { runChecks } from './findings/checks.ts';
-import { isAccepted } from './findings/finding.ts';
+import { type Finding, isAccepted } from './findings/finding.ts';
 import type { Observed } from './observe.ts';
 import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
 import { findRestore } from './pods/layout.ts';

@@ -7,7 +7,7 @@ import type { OperatorMetrics } from '../observability/operator-metrics.ts';
 import type { Applied } from './apply.ts';
 import { extend, podEvent, removalsBetween, withResults } from './disruptions/history.ts';
 import { CRASHING } from './disruptions/repair-plan.ts';
-import { isAccepted, sortFindings } from './findings/finding.ts';
+import { isAccepted, sortFindings, storeFindings } from './findings/finding.ts';
 import { NOTHING_YET, type Observed } from './observe.ts';
 import type { Plan } from './plan.ts';
 import { type ClusterView, isNewCluster, needsPermission } from './pods/cluster-view.ts';
@@ -50,7 +50,8 @@ export class Reporter {
     const restarts = applied.restart === undefined ? [] : [applied.restart];
     for (const event of [...removals, ...restarts]) this.reportRemoval(round, event);
     this.reportFailedRepairs(round, before, plan);
-    const findings = sortFindings([...round.findings, ...plan.findings]).slice(0, FINDING_COUNT_MAX);
+    const found = sortFindings([...round.findings, ...plan.findings]).slice(0, FINDING_COUNT_MAX);
+    const findings = storeFindings(found, observed);
     const accepted = findings.filter((finding) => isAccepted(spec, finding));
     const { restart } = plan;
     return {

@@ -1,8 +1,7 @@
-import type { Finding } from '../api/protection.ts';
 import type { SafekeeperCluster } from '../api/resources.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { isApiError } from '../kube/api-error.ts';
-import { finding } from './findings/finding.ts';
+import { type Finding, finding } from './findings/finding.ts';
 
 /** One reconcile. Its steps add findings. */
 export interface Round {
@@ -25,8 +24,8 @@ export async function attempt<Value>(
     const message = `Cannot ${what}: ${describeError(error)}.`;
     findings.push(
       isApiError(error, 'Forbidden')
-        ? finding('PermissionMissing', message, "Grant that permission to the operator's service account.")
-        : finding('Undetermined', message, 'The operator tries again.'),
+        ? finding('PermissionMissing', message, { text: "Grant that permission to the operator's service account" })
+        : finding('Undetermined', message, { text: 'The operator tries again' }),
     );
     return undefined;
   }

@@ -6,6 +6,7 @@ import type { Evidence } from '../../src/protection/findings/evidence.ts';
 import { checkNextPods } from '../../src/protection/findings/next-pods.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
 import { pod, threePods, viewOf } from '../support/protection/views.ts';
+import { storeFindings } from '../../src/protection/findings/finding.ts';
 
 const [EARLIER, IMAGE] = ['registry.example/operator:1', 'registry.example/operator:2'];
 const RESTORE = { name: 'restore', image: EARLIER, args: ['restore', '--data-dir=/data', '--roster=/roster'] };
@@ -43,7 +44,7 @@ describe('after an upgrade', () => {
       ],
     } as unknown as Evidence);
     expect(findings).not.toEqual([]);
-    expect(findings.every((each) => awaitsProof(each, pods))).toBe(passes);
+    expect(storeFindings(findings, viewOf(pods)).every((each) => awaitsProof(each, pods))).toBe(passes);
   });
 });
 

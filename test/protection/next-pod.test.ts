@@ -10,6 +10,7 @@ import { findMissingReference } from '../../src/protection/proofs/references.ts'
 import { admit, ECHO } from '../../src/protection/webhook/admit.ts';
 import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 import { GUARDED, pod, threePods, VERIFIED, viewOf } from '../support/protection/views.ts';
+import { storeFindings } from '../../src/protection/findings/finding.ts';
 
 const IMAGE = 'registry.example/operator:2';
 const RESTORE = { name: 'restore', image: IMAGE, args: ['restore', '--data-dir=/data', '--roster=/roster'] };
@@ -196,7 +197,8 @@ describe('the restore container is taken back', () => {
 
   test('a pod that cannot pull the image is advised to restart only as the gate allows', () => {
     const fixOf = (given = {}) =>
-      after(CANNOT_PULL, given).findings.find(({ reason }) => reason === 'ImageNotPullable')?.fix;
+      storeFindings(after(CANNOT_PULL, given).findings, viewOf()).find(({ reason }) => reason === 'ImageNotPullable')
+        ?.fix;
     expect(fixOf()).toContain(
       'Then restart each pod that waits: `kubectl safekeepers repair 3 -n neon --cluster main`.',
     );

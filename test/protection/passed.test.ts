@@ -12,7 +12,7 @@ test.each([
   ['Undetermined', 'versions'],
 ] as const)('with the finding %s, check does not list "%s" as passed', (reason, words) => {
   expect(describePassed(viewOf(), []).join()).toContain(words);
-  expect(describePassed(viewOf(), [finding(reason, 'wrong', 'Mend it.')]).join()).not.toContain(words);
+  expect(describePassed(viewOf(), [finding(reason, 'wrong', { text: 'Mend it' })]).join()).not.toContain(words);
 });
 
 test('nothing has passed without pods', () => {

@@ -1250,6 +1250,56 @@ spec:
                             description: What to do about it.
                             maxLength: 2048
                             type: string
+                          fixParts:
+                            description: The same with its commands as values. Absent without a command.
+                            items:
+                              properties:
+                                pipeline:
+                                  description: The command that follows them.
+                                  items:
+                                    description: The command as a value, if it goes to the API server.
+                                    properties:
+                                      args:
+                                        description: Its arguments.
+                                        items:
+                                          maxLength: 2048
+                                          type: string
+                                        maxItems: 64
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                      containerArgs:
+                                        description: What follows `--`.
+                                        items:
+                                          maxLength: 2048
+                                          type: string
+                                        maxItems: 64
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                      program:
+                                        description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                                        enum:
+                                          - Kubectl
+                                          - Plugin
+                                          - Decode
+                                        type: string
+                                    required:
+                                      - program
+                                      - args
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  maxItems: 4
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                text:
+                                  description: Words, with the spaces around them.
+                                  maxLength: 2048
+                                  type: string
+                              required:
+                                - text
+                              type: object
+                            maxItems: 8
+                            type: array
+                            x-kubernetes-list-type: atomic
                           message:
                             description: What is wrong, or what cannot be determined.
                             maxLength: 2048
@@ -1326,6 +1376,56 @@ spec:
                             description: What to do about it.
                             maxLength: 2048
                             type: string
+                          fixParts:
+                            description: The same with its commands as values. Absent without a command.
+                            items:
+                              properties:
+                                pipeline:
+                                  description: The command that follows them.
+                                  items:
+                                    description: The command as a value, if it goes to the API server.
+                                    properties:
+                                      args:
+                                        description: Its arguments.
+                                        items:
+                                          maxLength: 2048
+                                          type: string
+                                        maxItems: 64
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                      containerArgs:
+                                        description: What follows `--`.
+                                        items:
+                                          maxLength: 2048
+                                          type: string
+                                        maxItems: 64
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                      program:
+                                        description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
+                                        enum:
+                                          - Kubectl
+                                          - Plugin
+                                          - Decode
+                                        type: string
+                                    required:
+                                      - program
+                                      - args
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  maxItems: 4
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                text:
+                                  description: Words, with the spaces around them.
+                                  maxLength: 2048
+                                  type: string
+                              required:
+                                - text
+                              type: object
+                            maxItems: 8
+                            type: array
+                            x-kubernetes-list-type: atomic
                           message:
                             description: What is wrong, or what cannot be determined.
                             maxLength: 2048

@@ -245,10 +245,11 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         program:
-                          description: "`kubectl`, or `kubectl safekeepers`."
+                          description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
                           enum:
                             - Kubectl
                             - Plugin
+                            - Decode
                           type: string
                       required:
                         - program
@@ -975,10 +976,11 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         program:
-                          description: "`kubectl`, or `kubectl safekeepers`."
+                          description: "`kubectl`, `kubectl safekeepers`, or `base64 -d`."
                           enum:
                             - Kubectl
                             - Plugin
+                            - Decode
                           type: string
                       required:
                         - program

@@ -1,12 +1,19 @@
 import { API_VERSION, CLUSTER_RESOURCE } from '../../api/names.ts';
 import { parseClusterSpec } from '../../api/parse.ts';
-import { type Finding, PROTECTED } from '../../api/protection.ts';
+import { PROTECTED, type StoredFinding } from '../../api/protection.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { systemClock } from '../../base/clock.ts';
 import { listIfPossible } from '../api-calls.ts';
 import { runChecks } from '../findings/checks.ts';
 import type { Evidence } from '../findings/evidence.ts';
-import { applyManifests, command, finding, isAccepted, sortFindings } from '../findings/finding.ts';
+import {
+  type Finding,
+  APPLY_MANIFESTS,
+  finding,
+  isAccepted,
+  sortFindings,
+  storeFindings,
+} from '../findings/finding.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
@@ -29,11 +36,12 @@ import { type Installation, permissionsFor } from './installation.ts';
 import { hasOtherVolumePolicy, notesOnVolumes, permissionsForVolumes } from './local-volumes.ts';
 import { describePassed } from './passed.ts';
 import { tailor } from './tailor.ts';
+import { type Advice, describeAdvice } from '../../domain/advice.ts';
 
 /** The result for a SafekeeperCluster, or for safekeepers that have none. */
 export interface Checked {
   readonly title: string;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly StoredFinding[];
   /** What was checked and is in order. */
   readonly passed?: readonly string[];
   /** What is worth knowing, but does not keep a disk from healing. */
@@ -82,24 +90,29 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
     return {
       title,
       manifests: [],
-      findings: [{ reason: 'InvalidSpec', message: spec.error.message, fix: 'Correct the spec.' }],
+      findings: storeFindings(
+        [{ reason: 'InvalidSpec', message: spec.error.message, advice: { text: 'Correct the spec' } }],
+        cluster.metadata,
+      ),
     };
   const view = await readView(client, cluster, spec.value, signal);
   const { source } = view.spec;
   const reported = (await isReported(scope, cluster)) ? cluster.status?.protection : undefined;
   const unreported = async () => {
     const seen = source.kind === 'pods' ? await examine(client, view, source.pods, signal) : undefined;
-    const fix = 'Install, start or upgrade the operator and its CRDs.';
+    const fix = { text: 'Install, start or upgrade the operator and its CRDs' };
     const found = seen === undefined ? [] : [...runChecks(seen.evidence), ...seen.unread];
     return [
-      { reason: 'NoOperator', message: 'No operator reports on this spec.', fix },
+      finding('NoOperator', 'No operator reports on this spec.', fix),
       ...sortFindings(found).filter((each) => !isAccepted(view.spec, each)),
     ];
   };
-  const findings = reported?.findings ?? (await unreported());
-  const needsPermissions = ({ reason, fix }: Finding) =>
+  const findings = reported?.findings ?? storeFindings(await unreported(), view);
+  // The status may be of an earlier release, which has only the text.
+  const needsPermissions = ({ reason, fix }: StoredFinding) =>
     NEEDS_MANIFESTS.has(reason) ||
-    (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) && fix.includes(applyManifests(view)));
+    (['Undetermined', 'ForeignBudget', 'BudgetRefused'].includes(reason) &&
+      fix.includes(describeAdvice(APPLY_MANIFESTS, view)));
   const forVolumes = permissionsForVolumes(installation, namespace, view.spec.protection);
   const needsForVolumes =
     forVolumes.length > 0 && (findings.length > 0 || (await hasOtherVolumePolicy(client, installation, signal)));
@@ -163,10 +176,10 @@ async function isReported(
 async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod[]): Promise<Checked> {
   const { client, namespace, installation, signal } = scope;
   const title = `Safekeepers in namespace ${namespace}: ${namePods(pods)}`;
-  const noCluster = (fix: string) => ({
+  const noCluster = (advice: Advice): Finding => ({
     reason: 'NoCluster',
     message: 'They have no SafekeeperCluster yet. Until they do, nothing heals a lost disk, which can lose commits.',
-    fix,
+    advice,
   });
   const owners = await readOwners(client, namespace, pods, signal).catch(() => undefined);
   const [selector, [first]] = [selectorFor(pods, scope.pods, owners), pods];
@@ -176,11 +189,11 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
       : proposeSpec(first, selector, installation.guard !== 'Unsupported');
   const parsed = parseClusterSpec({ spec: usual });
   if (!parsed.ok || parsed.value.source.kind !== 'pods') {
-    const fix =
+    const text =
       parsed.ok || usual === undefined
-        ? 'Give them a label that no other pod has.'
+        ? 'Give them a label that no other pod has'
         : `Write one: ${parsed.error.message}`;
-    return { title, manifests: [], findings: [noCluster(fix)] };
+    return { title, manifests: [], findings: storeFindings([noCluster({ text })], { name, namespace }) };
   }
   const view = { name, namespace, spec: parsed.value, status: {}, identities: [], pods };
   const { evidence, unread } = await examine(client, view, parsed.value.source.pods, signal);
@@ -200,7 +213,11 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     ...unread,
   ];
   if (usual?.auth?.tokenSecretRef === TOKEN_TO_CREATE) {
-    const fix = `Run ${command(view, { kind: 'CreateToken', secret: TOKEN_TO_CREATE.name })} with a token of the scope safekeeperdata.`;
+    const fix: Advice = {
+      text: 'Run',
+      action: { kind: 'CreateToken', secret: TOKEN_TO_CREATE.name },
+      rest: ' with a token of the scope safekeeperdata',
+    };
     findings.push(finding('Undetermined', 'Cannot determine which Secret has a token for the operator.', fix));
   }
   const policies = await networkPoliciesFor(scope, view);
@@ -208,7 +225,12 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     'replaceVolumesAfter' in protection
       ? ` This also allows it to delete PersistentVolumeClaims in namespace ${namespace}.`
       : '';
-  const apply = `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into ${command(view, { kind: 'ApplyInput' })}. The operator then restarts the pods, one at a time.${deletions}`;
+  const apply: Advice = {
+    text: `${image === undefined ? 'Install the operator, then pipe' : 'Pipe'} this command's output into`,
+    action: { kind: 'ApplyInput' },
+    rest: '',
+    note: `The operator then restarts the pods, one at a time.${deletions}`,
+  };
   const pageservers = proposePageservers(scope.pods);
   const cluster = {
     apiVersion: API_VERSION,
@@ -218,7 +240,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
   };
   return {
     title,
-    findings: [noCluster(apply), ...sortFindings(findings)],
+    findings: storeFindings([noCluster(apply), ...sortFindings(findings)], view),
     passed: describePassed(evidence, [noCluster(apply), ...found]),
     notes: [
       ...tailorings.flatMap(({ note }) => note ?? []),

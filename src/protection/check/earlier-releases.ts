@@ -1,4 +1,4 @@
-import type { Finding } from '../../api/protection.ts';
+import type { StoredFinding } from '../../api/protection.ts';
 import { CONTAINER_REVISION } from '../../api/roster.ts';
 import { findRestore, restoreReport, restoreState } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
@@ -12,7 +12,7 @@ const NO_PULL = /^None of .* has pulled the image/;
 const NO_START = /^No start has shown yet/;
 
 /** Whether the finding only asks for a proof that an upgrade alone does not bring. A script that passed before still does. */
-export function awaitsProof({ reason, message, fix }: Finding, pods: readonly Pod[]): boolean {
+export function awaitsProof({ reason, message, fix }: StoredFinding, pods: readonly Pod[]): boolean {
   if (reason !== 'Undetermined') return false;
   if (!NO_START.test(message)) return NO_DRY_RUN.test(message) || NO_PERMISSION.test(fix) || NO_PULL.test(message);
   const reports = pods.filter(hasRestored).map(restoreReport);

@@ -1,13 +1,12 @@
 import { Readable } from 'node:stream';
 import type { PodDiscovery } from '../../api/discovery.ts';
-import type { Finding } from '../../api/protection.ts';
 import { mapBounded } from '../../base/concurrency.ts';
 import { startDeadline } from '../../base/deadline.ts';
 import { listIfPossible } from '../api-calls.ts';
 import { budgetName, DISRUPTION_BUDGETS, selects } from '../disruptions/budget.ts';
 import { rolloutStatesOf } from '../disruptions/rollout-state.ts';
 import type { Evidence } from '../findings/evidence.ts';
-import { finding } from '../findings/finding.ts';
+import { type Finding, finding } from '../findings/finding.ts';
 import { survey } from '../findings/survey.ts';
 import { readZones } from '../findings/zones.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
@@ -71,7 +70,7 @@ export async function examine(
   return {
     evidence,
     unread: unread.map((what) =>
-      finding('Undetermined', `Cannot read the ${what}.`, 'Check with the permission to read them.'),
+      finding('Undetermined', `Cannot read the ${what}.`, { text: 'Check with the permission to read them' }),
     ),
   };
 }

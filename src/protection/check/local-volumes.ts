@@ -37,7 +37,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
   return [
     ...(lacksSetting
       ? [
-          `The volumes are bound to their nodes, so a dead node needs a person. To leave that to the operator, run ${setting(view, USUAL_DELAY)}, and apply this command's output again.`,
+          `The volumes are bound to their nodes, so a dead node needs a person. To leave that to the operator, run ${command(view, setting(USUAL_DELAY))}, and apply this command's output again.`,
         ]
       : []),
     ...(view.status.protection?.retainedVolumes ?? []).map(

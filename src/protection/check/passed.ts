@@ -1,4 +1,4 @@
-import type { Finding } from '../../api/protection.ts';
+import type { StoredFinding } from '../../api/protection.ts';
 import { countOf } from '../../base/text.ts';
 import type { FINDING_REASONS } from '../findings/finding.ts';
 import { type ClusterView, idOf } from '../pods/cluster-view.ts';
@@ -8,7 +8,7 @@ import { findRestore } from '../pods/layout.ts';
  * What was checked and is in order. `findings` are all of them, also those that the spec accepts or would mend. The lack of
  * a finding is no proof, so each line also needs what its check reads.
  */
-export function describePassed(view: ClusterView, findings: readonly Finding[]): string[] {
+export function describePassed(view: ClusterView, findings: ReadonlyArray<Pick<StoredFinding, 'reason'>>): string[] {
   const { pods, spec } = view;
   if (pods.length === 0) return [];
   const lacks = (...reasons: Array<(typeof FINDING_REASONS)[number]>) =>

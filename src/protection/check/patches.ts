@@ -1,6 +1,6 @@
 import { Failure } from '../../base/failure.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
-import { commandOf, type Reader } from '../../domain/advice.ts';
+import { commandOf, describeAdvice, type Reader } from '../../domain/advice.ts';
 import { workloadType } from '../pods/workloads.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore, findSafekeeper, hasPulled, mountsLedger, readsRoster, rosterVolume } from '../pods/layout.ts';
@@ -9,7 +9,7 @@ import { injectionFor, injectionPatch, LEDGER_SOURCES, withoutInjection } from '
 import { storageAccessOf, storageReaderOf, withStorageAccess } from '../pods/storage-access.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { isOutdated } from './earlier-releases.ts';
-import { applyPatches } from '../findings/finding.ts';
+import { APPLY_PATCHES } from '../findings/finding.ts';
 
 export interface Patching extends Reader {
   readonly client: Pick<KubeClient, 'get'>;
@@ -66,7 +66,7 @@ export async function describeOutdated(patching: Patching): Promise<string[]> {
   );
   if (blind.length > 0)
     notes.push(
-      `The restore container of ${namePods(blind)} cannot read the safekeeper's remote storage, so a rescue would miss its partial segments. ${applyPatches(patching.view)}`,
+      `The restore container of ${namePods(blind)} cannot read the safekeeper's remote storage, so a rescue would miss its partial segments. ${describeAdvice(APPLY_PATCHES, patching.view)}`,
     );
   return notes;
 }

@@ -1,4 +1,4 @@
-import type { Finding, ProtectionSettings } from '../../api/protection.ts';
+import type { ProtectionSettings } from '../../api/protection.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { listIfPossible } from '../api-calls.ts';
@@ -11,6 +11,7 @@ import { dryRun } from '../proofs/dry-run.ts';
 import { findMissingPullSecret, neededPullSecrets } from '../proofs/image.ts';
 import { planRehearsals, replacedBy } from '../proofs/rehearsals.ts';
 import { hasLocalVolumes, REPLACEMENT_NOTE, USUAL_DELAY } from './local-volumes.ts';
+import type { Finding } from '../findings/finding.ts';
 
 /** Settings that this installation needs beyond the usual ones, and what no setting mends. */
 export interface Tailoring {

@@ -1,4 +1,3 @@
-import type { Finding } from '../../api/protection.ts';
 import { idOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { isPersistent } from '../pods/layout.ts';
@@ -12,6 +11,7 @@ import { absentIds, objectionTo, whyDiskStays } from './may-go.ts';
 import type { RolloutStates } from './rollout-state.ts';
 import { obstaclesAt, whyOutOfOrder } from './stranding.ts';
 import {
+  type Doubt,
   doubtAboutSuccessor,
   type SuccessorView,
   whyNoRestore,
@@ -164,7 +164,7 @@ function whyNotItsTurn({ pods, nowMs }: GateView, pod: Pod): string | undefined 
   return rival === undefined ? undefined : `pod ${rival.metadata.name} is about to go`;
 }
 
-function nameFinding(finding: Finding | undefined): Objection | undefined {
+function nameFinding(finding: Doubt | undefined): Objection | undefined {
   if (finding === undefined) return undefined;
   const advice = { text: `${finding.message} See how to correct that`, action: { kind: 'Check' } } as const;
   return { message: `the finding ${finding.reason} stands against its successor`, advice };

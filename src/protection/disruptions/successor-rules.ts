@@ -1,4 +1,4 @@
-import type { Finding } from '../../api/protection.ts';
+import type { StoredFinding } from '../../api/protection.ts';
 import type { Advice } from '../../domain/advice.ts';
 import { type ClusterView, idOf, isReplaced, isWithheldFrom } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
@@ -12,6 +12,8 @@ import type { Site } from '../proofs/site.ts';
 // Rules of the gate: would the pod's successor be created, and have a working `restore`? The operator knows that from its dry
 // runs, and commands know it from the operator's findings.
 
+export type Doubt = Pick<StoredFinding, 'reason' | 'message'>;
+
 export interface SuccessorView extends ClusterView {
   readonly owners?: Owners;
   readonly rehearsals?: readonly Rehearsal[] | undefined;
@@ -19,11 +21,11 @@ export interface SuccessorView extends ClusterView {
   readonly sites?: ReadonlyMap<string, Site> | undefined;
   readonly registration?: { readonly problem: string | undefined } | undefined;
   /** Those that are not accepted, if they are newer than the status. */
-  readonly findings?: readonly Finding[];
+  readonly findings?: readonly Doubt[];
 }
 
 /** Findings with which the next pod may not start, or not refill its disk. */
-const OF_SUCCESSORS = [
+export const OF_SUCCESSORS = [
   'WebhookUnavailable',
   'PodRefused',
   'PodWouldNotStart',
@@ -38,7 +40,7 @@ const OF_SUCCESSORS = [
 const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
 /** The first finding against any pod's successor, or with one of `more` reasons. */
-export function doubtAboutSuccessor(view: SuccessorView, ...more: string[]): Finding | undefined {
+export function doubtAboutSuccessor(view: SuccessorView, ...more: string[]): Doubt | undefined {
   return findingOf(view, ...OF_SUCCESSORS, ...more);
 }
 
@@ -89,7 +91,7 @@ function admissionOf(view: SuccessorView, pod: Pod) {
   return reason ?? (findingOf(view, 'WebhookUnavailable') === undefined ? undefined : 'NotInjected');
 }
 
-function findingOf({ findings, status }: SuccessorView, ...reasons: string[]): Finding | undefined {
+function findingOf({ findings, status }: SuccessorView, ...reasons: string[]): Doubt | undefined {
   return (findings ?? status.protection?.findings)?.find(({ reason }) => reasons.includes(reason));
 }
 

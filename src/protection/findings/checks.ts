@@ -1,5 +1,4 @@
 import { formatSelector } from '../../api/pod-selection.ts';
-import type { Finding } from '../../api/protection.ts';
 import { limits } from '../../base/limits.ts';
 import { nameAll } from '../../base/text.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
@@ -11,11 +10,12 @@ import { findRestore, findSafekeeper, hasFlag, isPersistent, restoreReport, show
 import { isTerminating, namePods, type Pod } from '../pods/pod.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
-import { applyManifests, command, finding, findingFor, isAccepted, restartOne, setting } from './finding.ts';
+import { type Finding, APPLY_MANIFESTS, finding, findingFor, isAccepted, restartOne, setting } from './finding.ts';
 import { checkNextPods } from './next-pods.ts';
 import { checkLedger } from './ledger.ts';
 import { checkOrderedStart } from './ordered-start.ts';
 import { checkUnidentified } from './unidentified.ts';
+import type { Advice } from '../../domain/advice.ts';
 
 /** Leaves time to act before safekeepers refuse a copy. */
 const SEGMENTS_WARNING = 0.8 * limits.snapshotSegmentCountMax;
@@ -47,13 +47,13 @@ export function runChecks(all: Evidence): Finding[] {
 function checkSelector({ spec: { source }, namespace }: Evidence): Finding[] {
   if (source.kind !== 'pods') return [];
   const message = `The selector ${formatSelector(source.pods.selector)} matches no pod in namespace ${namespace}.`;
-  return [finding('NoPods', message, 'Correct spec.discovery.pods.selector.')];
+  return [finding('NoPods', message, { text: 'Correct spec.discovery.pods.selector' })];
 }
 
 function checkPermission(evidence: Evidence): Finding[] {
   if (evidence.mayChange !== false || !needsPermission(evidence)) return [];
   const message = `The operator has no permission to change pods in namespace ${evidence.namespace}, and leaves them as they are.`;
-  return [finding('PermissionMissing', message, applyManifests(evidence))];
+  return [finding('PermissionMissing', message, APPLY_MANIFESTS)];
 }
 
 /** Neither matters while the webhook answers evictions. */
@@ -64,7 +64,9 @@ function checkBudgets(evidence: Evidence): Finding[] {
   const reason = first === undefined ? 'BudgetRefused' : 'ForeignBudget';
   if (evictionWebhook?.kind === 'Untried' && !isAccepted(spec, { reason }))
     return [
-      finding('Undetermined', 'The webhook has not been tried with an eviction yet.', 'Check again in a moment.'),
+      finding('Undetermined', 'The webhook has not been tried with an eviction yet.', {
+        text: 'Check again in a moment',
+      }),
     ];
   const cause =
     first === undefined
@@ -75,11 +77,10 @@ function checkBudgets(evidence: Evidence): Finding[] {
   const other =
     first === undefined ? "exempt the operator's budget from that policy" : 'turn that budget off where it is created';
   return [
-    finding(
-      reason,
-      message,
-      `Run the operator with its webhook, or ${other}. ${evidence.mayChange === false ? applyManifests(evidence) : ''}`.trim(),
-    ),
+    finding(reason, message, [
+      { text: `Run the operator with its webhook, or ${other}` },
+      ...(evidence.mayChange === false ? [APPLY_MANIFESTS] : []),
+    ]),
   ];
 }
 
@@ -90,17 +91,17 @@ function checkIds(evidence: Evidence): Finding[] {
   const conflict = twins.length > 0 ? `${namePods(twins)} have the same id` : conflicts[0];
   if (conflict !== undefined)
     return [
-      finding('EqualIds', `Safekeepers cannot be told apart: ${conflict}.`, 'Give each safekeeper its own --id.'),
+      finding('EqualIds', `Safekeepers cannot be told apart: ${conflict}.`, {
+        text: 'Give each safekeeper its own --id',
+      }),
     ];
   const count = Math.max(pods.length, identities.length);
   if (count === 0 || count >= USUAL_MEMBER_COUNT) return [];
   return [
     ...checkMissingPod(evidence, count),
-    finding(
-      'TooFewSafekeepers',
-      `With only ${count} of 3 safekeepers, one lost disk breaks the quorum.`,
-      'Run three safekeepers.',
-    ),
+    finding('TooFewSafekeepers', `With only ${count} of 3 safekeepers, one lost disk breaks the quorum.`, {
+      text: 'Run three safekeepers',
+    }),
   ];
 }
 
@@ -113,8 +114,9 @@ function checkMissingPod(evidence: Evidence, knownCount: number): Finding[] {
     .find((workload) => (workload?.spec.replicas ?? 1) > knownCount);
   if (short === undefined) return [];
   const message = `Workload ${short.metadata.name} has only ${knownCount} of ${short.spec.replicas} pods, so timelines may have a member that was never seen.`;
-  const fix = `See why the next pod is refused: ${command(evidence, { kind: 'ListRefusals' })}.`;
-  return [finding('PodMissing', message, fix)];
+  return [
+    finding('PodMissing', message, { text: 'See why the next pod is refused', action: { kind: 'ListRefusals' } }),
+  ];
 }
 
 function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Finding[] {
@@ -128,11 +130,9 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
     ...findingFor(
       pods.filter((pod) => problemOf(pod) === 'DataVolumeUnknown'),
       (names) =>
-        finding(
-          'DataVolumeUnknown',
-          `Cannot determine the data volume of ${names}.`,
-          'Name the container safekeeper, give it --datadir with an absolute path, and define the variables of a subPathExpr directly in its env.',
-        ),
+        finding('DataVolumeUnknown', `Cannot determine the data volume of ${names}.`, {
+          text: 'Name the container safekeeper, give it --datadir with an absolute path, and define the variables of a subPathExpr directly in its env',
+        }),
     ),
     ...findingFor(
       pods.filter((pod) => problemOf(pod) === 'NoPersistentVolume'),
@@ -141,8 +141,10 @@ function checkVolumes({ pods, identities, spec: { protection } }: Evidence): Fin
           'NoPersistentVolume',
           `The data of ${names} is on no persistent volume, so deleting a pod loses a disk.`,
           isRefilled
-            ? 'Mount a PersistentVolumeClaim at the data directory.'
-            : 'Turn on injectRestore and guardRollouts in spec.protection first, because each new pod starts empty. Then mount a PersistentVolumeClaim at the data directory.',
+            ? { text: 'Mount a PersistentVolumeClaim at the data directory' }
+            : {
+                text: 'Turn on injectRestore and guardRollouts in spec.protection first, because each new pod starts empty. Then mount a PersistentVolumeClaim at the data directory',
+              },
         ),
     ),
   ];
@@ -157,10 +159,10 @@ function checkAbsence(evidence: Evidence): Finding[] {
   const hasPod = (id: number) => pods.some((pod) => idOf(evidence, pod) === id && pod.spec.nodeName !== undefined);
   const absent = spec.source.kind === 'pods' ? ids.filter((id) => !hasPod(id)) : [];
   const message = `There is no scheduled pod of ${nameAll('safekeeper', absent)} that could be checked.`;
-  if (absent.length > 0) return [finding('Undetermined', message, 'The condition Ready says why.')];
+  if (absent.length > 0) return [finding('Undetermined', message, { text: 'The condition Ready says why' })];
   const silent = ids.filter((id) => status.safekeepers?.some((each) => each.id === id && !each.reachable) === true);
   const silence = `The operator gets no response from ${nameAll('safekeeper', silent)}, and a refill might not either.`;
-  return silent.length === 0 ? [] : [finding('Undetermined', silence, 'The condition Ready says why.')];
+  return silent.length === 0 ? [] : [finding('Undetermined', silence, { text: 'The condition Ready says why' })];
 }
 
 function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
@@ -172,7 +174,7 @@ function checkPeerTokens({ pods, spec }: Evidence): Finding[] {
       ? 'Fine'
       : 'Hidden';
   };
-  const fix = 'Start the safekeepers with --auth-token-path and a token with the scope safekeeperdata.';
+  const fix = { text: 'Start the safekeepers with --auth-token-path and a token with the scope safekeeperdata' };
   return [
     ...findingFor(
       pods.filter((pod) => stateOf(pod) === 'Missing'),
@@ -202,24 +204,29 @@ function checkWalLength(evidence: Evidence): Finding[] {
   // A stream has no such limit.
   if (long === undefined || (hasRestore && problem === undefined && proofs.some(({ streams }) => streams))) return [];
   const message = `Timeline ${long.name} has ${long.segments} WAL segments that remote storage or the pageserver lacks, and safekeepers send each other at most ${limits.snapshotSegmentCountMax}.`;
-  const stream = hasRestore
-    ? `let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}. ${restartOne(evidence, 'A restart shows that it can')}`
-    : `give each pod the restore container: ${setting(evidence, { injectRestore: true, restartPods: true })}.`;
-  return [finding('TooMuchWal', message, `Give the safekeepers --remote-storage, or ${stream}`)];
+  const lead = 'Give the safekeepers --remote-storage, or';
+  const advice = hasRestore
+    ? [
+        {
+          text: `${lead} let the restore container stream from the WAL port${problem === undefined ? '' : ` (${problem})`}`,
+        },
+        restartOne(evidence, 'A restart shows that it can'),
+      ]
+    : {
+        text: `${lead} give each pod the restore container`,
+        action: setting({ injectRestore: true, restartPods: true }),
+      };
+  return [finding('TooMuchWal', message, advice)];
 }
 
 function checkRollouts(evidence: Evidence): Finding[] {
   const { pods, rolloutStates, guard, spec } = evidence;
   if (guard === 'Missing')
     return [
-      finding(
-        'GuardUnavailable',
-        'Rollouts are not guarded: the admission policy is not installed.',
-        applyManifests(evidence),
-      ),
+      finding('GuardUnavailable', 'Rollouts are not guarded: the admission policy is not installed.', APPLY_MANIFESTS),
     ];
   if (guard === 'Unsupported') {
-    const fix = 'Upgrade Kubernetes, or turn spec.protection.guardRollouts off.';
+    const fix = { text: 'Upgrade Kubernetes, or turn spec.protection.guardRollouts off' };
     return [finding('GuardUnavailable', 'Rollouts are not guarded: that needs Kubernetes 1.30.', fix)];
   }
   if (spec.protection?.guardRollouts !== true) return [];
@@ -229,14 +236,14 @@ function checkRollouts(evidence: Evidence): Finding[] {
       finding(
         'GuardUnavailable',
         `Rollouts of ${names} are not guarded: the Deployment may run several pods, even with maxSurge 0.`,
-        'Give each Deployment one replica and the strategy Recreate.',
+        { text: 'Give each Deployment one replica and the strategy Recreate' },
       ),
     ),
     ...findingFor(inState('Deadlocked'), (names) =>
       finding(
         'GuardUnavailable',
         `The rollout of ${names} is left to their StatefulSet: without a rollingUpdate block it would bring a broken pod back in the old version.`,
-        'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet.',
+        { text: 'Set updateStrategy.rollingUpdate.partition to 0 in the StatefulSet' },
       ),
     ),
   ];
@@ -265,13 +272,17 @@ function checkSpread(evidence: Evidence): Finding[] {
   if (isAccepted(evidence.spec, { reason: 'MajorityInOneZone' })) return [];
   return findingFor(
     pods.filter(({ spec }) => spec.nodeName !== undefined && !zones.has(spec.nodeName)),
-    (names) => finding('Undetermined', `Cannot determine the zones of ${names}.`, 'Grant the permission to get nodes.'),
+    (names) =>
+      finding('Undetermined', `Cannot determine the zones of ${names}.`, { text: 'Grant the permission to get nodes' }),
   );
 }
 
-function spreadOrAccept(evidence: Evidence, reason: string): string {
+function spreadOrAccept(evidence: Evidence, reason: string): Advice {
   const acceptedFindings = [...new Set([...(evidence.spec.protection?.acceptedFindings ?? []), reason])];
-  return `Spread the pods with topologySpreadConstraints or podAntiAffinity, or accept it: ${setting(evidence, { acceptedFindings })}.`;
+  return {
+    text: 'Spread the pods with topologySpreadConstraints or podAntiAffinity, or accept it',
+    action: setting({ acceptedFindings }),
+  };
 }
 
 /** Where the members are not known, any two safekeepers may be two of a timeline's three. */
@@ -291,7 +302,9 @@ function checkPostgres({ surveys }: Evidence): Finding[] {
   const [first] = [...surveys.values()].flatMap(({ timelines }) => timelines?.unreadable ?? []);
   if (first === undefined) return [];
   const message = `Timeline ${first.name} is of Postgres ${Math.floor(first.pgVersion / 10_000)}, and the restore container reads only the WAL of ${POSTGRES_VERSIONS}: a lost replica would stay sealed.`;
-  return [finding('PostgresVersionUnknown', message, 'Upgrade the operator to a release that knows this version.')];
+  return [
+    finding('PostgresVersionUnknown', message, { text: 'Upgrade the operator to a release that knows this version' }),
+  ];
 }
 
 function checkVersions(evidence: Evidence): Finding[] {
@@ -302,18 +315,16 @@ function checkVersions(evidence: Evidence): Finding[] {
   const findings: Finding[] = [];
   if (old.length > 0) {
     const message = `The build of safekeeper ${old.join(', ')} is older than July 2025: it does not report free space, and may report a deleted timeline as lost.`;
-    findings.push(finding('SafekeeperTooOld', message, "Upgrade Neon's image."));
+    findings.push(finding('SafekeeperTooOld', message, { text: "Upgrade Neon's image" }));
   }
   if (unread.length > 0 || all.length === 0) {
     const why =
       unread.map((id) => surveys.get(id)?.problem).find((problem) => problem !== undefined) ?? 'no response yet';
     const who = all.length === 0 ? 'the safekeepers' : `safekeeper ${unread.join(', ')}`;
     findings.push(
-      finding(
-        'Undetermined',
-        `Cannot determine the version, generations and amount of WAL of ${who}: ${why}.`,
-        'Check again when the SafekeeperCluster is Ready.',
-      ),
+      finding('Undetermined', `Cannot determine the version, generations and amount of WAL of ${who}: ${why}.`, {
+        text: 'Check again when the SafekeeperCluster is Ready',
+      }),
     );
   }
   return findings;

@@ -1,12 +1,13 @@
 import type { ClusterSpec } from '../../api/cluster-spec.ts';
-import { type Finding, PROTECTED, type ProtectionStatus } from '../../api/protection.ts';
+import { PROTECTED, type ProtectionStatus, type StoredFinding } from '../../api/protection.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { bounds, cut } from '../../api/bounds.ts';
-import { type Action, type Advice, commandOf, describeAdvice } from '../../domain/advice.ts';
+import { type Action, type Advice, commandOf, describeAdvice, partsOf, type Steps } from '../../domain/advice.ts';
 import type { GateView } from '../disruptions/gate.ts';
 import { adviseRestart } from '../disruptions/restart-advice.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
+import { storeMessage } from '../../api/command.ts';
 
 /** Causes come before what follows from them. docs/guides/protection.md explains each. */
 export const FINDING_REASONS = [
@@ -44,42 +45,49 @@ export const FINDING_REASONS = [
 
 type Named = Pick<ClusterView, 'name' | 'namespace'>;
 
-export function advise({ name, namespace }: Named, advice: Advice): string {
-  return describeAdvice(advice, { namespace, cluster: name });
+/** Why a lost disk might not be healed. Only `check` finds the last three reasons. */
+export interface Finding {
+  readonly reason: (typeof FINDING_REASONS)[number] | 'InvalidSpec' | 'NoOperator' | 'NoCluster';
+  readonly message: string;
+  readonly advice: Steps;
 }
 
-/** In backticks. */
+export const APPLY_MANIFESTS: Advice = { text: 'Run', action: { kind: 'Protect' }, rest: '' };
+export const APPLY_PATCHES: Advice = { text: 'Apply what', action: { kind: 'PrintPatches' }, rest: ' prints' };
+
+/** In backticks, for the notes of `check`. */
 export function command({ name, namespace }: Named, action: Action): string {
   return `\`${commandOf(action, { namespace, cluster: name })}\``;
 }
 
-export function applyManifests(view: Named): string {
-  return `Run ${command(view, { kind: 'Protect' })}.`;
-}
-
-export function applyPatches(view: Named): string {
-  return `Apply what ${command(view, { kind: 'PrintPatches' })} prints.`;
-}
-
 /** Advises the restart of one of the pods, if one may go. */
-export function restartOne(view: GateView, text: string, pods = view.pods): string {
-  return advise(view, adviseRestart(view, pods, text));
+export function restartOne(view: GateView, text: string, pods = view.pods): Advice {
+  return adviseRestart(view, pods, text);
 }
 
-/** The command that changes `spec.protection`, in backticks. */
-export function setting(view: Named, protection: object): string {
-  return command(view, { kind: 'SetCluster', spec: { protection } });
+/** Changes `spec.protection`. */
+export function setting(protection: object): Action {
+  return { kind: 'SetCluster', spec: { protection } };
 }
 
-export function finding(reason: (typeof FINDING_REASONS)[number], message: string, fix: string): Finding {
-  return { reason, message: cut(message.charAt(0).toUpperCase() + message.slice(1)), fix: cut(fix) };
+export function finding(reason: Finding['reason'], message: string, advice: Steps): Finding {
+  return { reason, message: cut(message.charAt(0).toUpperCase() + message.slice(1)), advice };
+}
+
+export function storeFindings(findings: readonly Finding[], { name, namespace }: Named): StoredFinding[] {
+  const address = { namespace, cluster: name };
+  return findings.map(({ reason, message, advice }) => {
+    const [fix, fixParts] = [describeAdvice(advice, address), partsOf(advice, address)];
+    const hasParts = fixParts.length > 1 && fix.length <= bounds.messageLengthMax;
+    return hasParts ? { reason, message, fix, fixParts } : { reason, message, fix: cut(fix) };
+  });
 }
 
 export function findingFor(pods: readonly Pod[], describe: (names: string) => Finding): Finding[] {
   return pods.length === 0 ? [] : [describe(namePods(pods))];
 }
 
-export function isAccepted({ protection }: ClusterSpec, { reason }: Pick<Finding, 'reason'>): boolean {
+export function isAccepted({ protection }: ClusterSpec, { reason }: Pick<StoredFinding, 'reason'>): boolean {
   return protection?.acceptedFindings?.some((accepted) => accepted === reason) === true;
 }
 
@@ -90,15 +98,15 @@ export function sortFindings(findings: readonly Finding[]): Finding[] {
 /** The findings are sorted. */
 export function protectedCondition(
   { findings, accepted = [] }: Pick<ProtectionStatus, 'findings' | 'accepted'>,
-  cluster: Named,
+  { name, namespace }: Named,
 ): ConditionClaim {
   const [first] = findings;
   const note =
     accepted.length === 0 ? '' : ` Accepted: ${[...new Set(accepted.map(({ reason }) => reason))].join(', ')}.`;
   if (first === undefined)
     return { type: PROTECTED, status: 'True', reason: 'LossWouldHeal', message: `A lost disk would be healed.${note}` };
-  const advice = ` Run ${command(cluster, { kind: 'Check' })}.`;
-  const message = cut(findings.map((each) => each.message).join(' '), bounds.messageLengthMax - advice.length) + advice;
+  const advice: Advice = { text: 'Run', action: { kind: 'Check' }, rest: '' };
+  const message = storeMessage(findings.map((each) => each.message).join(' '), advice, { namespace, cluster: name });
   return {
     type: PROTECTED,
     status: first.reason === 'Undetermined' ? 'Unknown' : 'False',

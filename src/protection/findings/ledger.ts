@@ -1,21 +1,21 @@
-import { type Finding, NAMED_TIMELINES_MAX } from '../../api/protection.ts';
+import { NAMED_TIMELINES_MAX } from '../../api/protection.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { findRestore, mountsLedger, readsRoster, restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import { successorOf } from '../pods/successor.ts';
 import type { Evidence } from './evidence.ts';
-import { applyPatches, finding, findingFor } from './finding.ts';
+import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /** The first `CONTAINER_REVISION` that reads the ledger. */
 const READING_REVISION = 2;
 
 /** A roster has the records of a small cluster. In a larger one, only the ledger keeps old snapshots from voting. */
-export function checkLedger({ pods, owners, status, name, namespace }: Evidence): Finding[] {
+export function checkLedger({ pods, owners, status }: Evidence): Finding[] {
   if ((status.timelines?.total ?? 0) <= NAMED_TIMELINES_MAX || !pods.some(readsRoster)) return [];
   const risk = `With more than ${NAMED_TIMELINES_MAX} timelines, a volume that went back in time could vote`;
   if (findCondition(status.conditions, 'RecordsIncomplete') !== undefined) {
     const message = `${risk}, because the operator cannot write its ledger.`;
-    return [finding('RecordsIncomplete', message, 'The condition RecordsIncomplete says why.')];
+    return [finding('RecordsIncomplete', message, { text: 'The condition RecordsIncomplete says why' })];
   }
   return findingFor(
     pods.filter((pod) => lacksLedger(pod, successorOf(pod, owners.get(pod)?.workload))),
@@ -23,7 +23,7 @@ export function checkLedger({ pods, owners, status, name, namespace }: Evidence)
       finding(
         'RecordsIncomplete',
         `${risk}, because the restore container of ${names} does not read the ledger.`,
-        applyPatches({ name, namespace }),
+        APPLY_PATCHES,
       ),
   );
 }

@@ -1,4 +1,3 @@
-import type { Finding } from '../../api/protection.ts';
 import { formatTimestamp } from '../../base/clock.ts';
 import { nameAll } from '../../base/text.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
@@ -12,7 +11,8 @@ import { isNewCluster } from '../pods/cluster-view.ts';
 import { hasReachedPeers } from '../proofs/reached-peers.ts';
 import { admittedImage, type Rehearsal } from '../proofs/rehearsals.ts';
 import type { Evidence } from './evidence.ts';
-import { applyManifests, command, finding, findingFor, restartOne, setting } from './finding.ts';
+import { type Finding, APPLY_MANIFESTS, finding, findingFor, restartOne, setting } from './finding.ts';
+import type { Advice, Steps } from '../../domain/advice.ts';
 
 /** Would the pod that is created now be admitted, start, have `restore`, pull its image, reach its peers and write its disk? */
 export function checkNextPods(evidence: Evidence): Finding[] {
@@ -46,18 +46,20 @@ function checkContainer(evidence: Evidence): Finding[] {
   if (unselected !== undefined) {
     const message = `The next pod of ${unselected.of} would not match the selector, so the operator would neither find it nor give it a restore container.`;
     return [
-      finding('NoRestore', message, "Use only labels of the workload's own selector in spec.discovery.pods.selector."),
+      finding('NoRestore', message, {
+        text: "Use only labels of the workload's own selector in spec.discovery.pods.selector",
+      }),
     ];
   }
   if (need === 'No') return [];
   if (spec.source.kind === 'static') {
     const message =
       'Cannot check whether safekeepers that are listed by URL run restore at startup. Timelines without membership generations need it.';
-    return [finding('Undetermined', message, 'Use spec.discovery for safekeepers in pods.')];
+    return [finding('Undetermined', message, { text: 'Use spec.discovery for safekeepers in pods' })];
   }
   const why =
     need === 'NoGenerations' ? 'timelines have no membership generations' : 'membership generations were not seen';
-  const describe = (what: string, fix: string) =>
+  const describe = (what: string, fix: Steps) =>
     finding('NoRestore', `${what}, and ${why}: a start on an empty disk can lose commits.`, fix);
   const lacking = pods.filter((pod) => findRestore(pod) === undefined);
   if (lacking.length > 0)
@@ -68,27 +70,39 @@ function checkContainer(evidence: Evidence): Finding[] {
     : [describe(`The next pod of ${losing.of} would have no restore container`, adviseRestarts(evidence, []))];
 }
 
-function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): string {
+function adviseRestarts(evidence: Evidence, pods: readonly Pod[]): Steps {
   const { protection } = evidence.spec;
   const obstacle = pods.map((pod) => whyNotAdopted(evidence, pod)).find((why) => why !== undefined);
   if (protection?.injectRestore === true && obstacle !== undefined)
-    return `The operator does not restart them, because ${obstacle}. ${restartOne(evidence, 'Restart one, and check again when it is back', pods)}`;
+    return [
+      { text: `The operator does not restart them, because ${obstacle}` },
+      restartOne(evidence, 'Restart one, and check again when it is back', pods),
+    ];
   const isRefused = evidence.rehearsals?.some(({ admission }) => admission?.kind === 'NotAllowed') === true;
   if (protection?.injectRestore === true && protection.restartPods === true && isRefused)
-    return `The operator restarts none, because it may not try their successors in a dry run. ${adviseTrial(evidence)}`;
+    return [
+      { text: 'The operator restarts none, because it may not try their successors in a dry run' },
+      ...adviseTrial(evidence),
+    ];
   if (protection?.injectRestore === true && protection.restartPods === true)
-    return 'The operator restarts them, one at a time. status.protection.nextRestart says what it waits for.';
-  return `Let the operator restart them, one at a time: ${setting(evidence, { injectRestore: true, restartPods: true })}.`;
+    return { text: 'The operator restarts them, one at a time. status.protection.nextRestart says what it waits for' };
+  return {
+    text: 'Let the operator restart them, one at a time',
+    action: setting({ injectRestore: true, restartPods: true }),
+  };
 }
 
-function adviseTrial(evidence: Evidence): string {
-  return `Exempt the operator's service account. ${restartOne(evidence, 'Or show that real pods are admitted by restarting one')}`;
+function adviseTrial(evidence: Evidence): Advice[] {
+  return [
+    { text: "Exempt the operator's service account" },
+    restartOne(evidence, 'Or show that real pods are admitted by restarting one'),
+  ];
 }
 
 function checkRegistration(evidence: Evidence): Finding[] {
   const { problem } = evidence.registration ?? {};
   if (problem === undefined) return [];
-  const fix = `Install the operator from deploy/ or the chart. ${applyManifests(evidence)}`;
+  const fix = [{ text: 'Install the operator from deploy/ or the chart' }, APPLY_MANIFESTS];
   return [finding('WebhookUnavailable', `New pods get no restore container: ${problem}.`, fix)];
 }
 
@@ -101,7 +115,7 @@ function checkAdmission(evidence: Evidence): Finding[] {
 function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal): Finding | undefined {
   if (admission === undefined)
     return evidence.registration?.problem === undefined
-      ? finding('Undetermined', `The next pod of ${of} has not been tried yet.`, 'Check again in a moment.')
+      ? finding('Undetermined', `The next pod of ${of} has not been tried yet.`, { text: 'Check again in a moment' })
       : undefined;
   switch (admission.kind) {
     case 'Admitted':
@@ -113,8 +127,10 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
         'PodRefused',
         `The API server refuses the next pod of ${of} in the operator's dry run: ${admission.message}.`,
         admission.message.includes('exceeded quota')
-          ? 'Raise the quota, or let the pods request less.'
-          : "Make the pod template and the policy agree. If the policy depends on who asks, exempt the operator's service account.",
+          ? { text: 'Raise the quota, or let the pods request less' }
+          : {
+              text: "Make the pod template and the policy agree. If the policy depends on who asks, exempt the operator's service account",
+            },
       );
     case 'NotAllowed':
       return finding(
@@ -126,8 +142,8 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
       return restoreRefused(evidence, of, next, admission.message);
     case 'Unknown': {
       const fix = admission.isForbidden
-        ? `Allow dry runs of pods and lists of quotas. ${applyManifests(evidence)}`
-        : 'The operator tries again.';
+        ? [{ text: 'Allow dry runs of pods and lists of quotas' }, APPLY_MANIFESTS]
+        : { text: 'The operator tries again' };
       return finding('Undetermined', `Cannot try the next pod of ${of}: ${admission.message}.`, fix);
     }
   }
@@ -140,13 +156,11 @@ function webhookNotCalled({ certificateExpiresAtMs = Infinity, nowMs, spec, oper
     ? finding(
         'WebhookUnavailable',
         `${effect}: the webhook's certificate expired at ${formatTimestamp(certificateExpiresAtMs)}.`,
-        `Renew it in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret.`,
+        { text: `Renew it in the webhook's Secret in namespace ${operator?.namespace}, or empty that Secret` },
       )
-    : finding(
-        'WebhookUnavailable',
-        `${effect}: the API server did not reach the webhook in a dry run.`,
-        `Let the API server reach port 9443 of the operator's pods in namespace ${operator?.namespace}. Check firewalls, NetworkPolicies, the webhook's Service and the names in its certificate.`,
-      );
+    : finding('WebhookUnavailable', `${effect}: the API server did not reach the webhook in a dry run.`, {
+        text: `Let the API server reach port 9443 of the operator's pods in namespace ${operator?.namespace}. Check firewalls, NetworkPolicies, the webhook's Service and the names in its certificate`,
+      });
 }
 
 export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusal: string): Finding {
@@ -156,8 +170,11 @@ export function restoreRefused(evidence: Evidence, of: string, next: Pod, refusa
     'RestoreRefused',
     `The API server refuses the next pod of ${of} because of its restore container: ${refusal}.${withheldNote(evidence)}`,
     isRoot
-      ? `It starts as root, because the pod names no user. Name the safekeepers' user: ${setting(evidence, { runAsUser: NEON_USER })}.`
-      : "Allow that container, with the operator's image, in the policy.",
+      ? {
+          text: "It starts as root, because the pod names no user. Name the safekeepers' user",
+          action: setting({ runAsUser: NEON_USER }),
+        }
+      : { text: "Allow that container, with the operator's image, in the policy" },
   );
 }
 
@@ -171,7 +188,9 @@ function checkReferences({ rehearsals = [], namespace }: Evidence): Finding[] {
   if (missingReference === undefined) return [];
   const message = `The next pod of ${of} would not start: ${missingReference} does not exist.`;
   return [
-    finding('PodWouldNotStart', message, `Create it in namespace ${namespace}, or take it out of the pod template.`),
+    finding('PodWouldNotStart', message, {
+      text: `Create it in namespace ${namespace}, or take it out of the pod template`,
+    }),
   ];
 }
 
@@ -179,7 +198,7 @@ function checkUnreadReferences({ rehearsals = [] }: Evidence): Finding[] {
   const { of, unreadReference } = rehearsals.find((each) => each.unreadReference !== undefined) ?? {};
   if (unreadReference === undefined) return [];
   const message = `Cannot check that ${unreadReference} exists, which the next pod of ${of} needs.`;
-  return [finding('Undetermined', message, "Grant the operator's service account the permission to get it.")];
+  return [finding('Undetermined', message, { text: "Grant the operator's service account the permission to get it" })];
 }
 
 /** The pod that has shown it is gone. */
@@ -190,7 +209,7 @@ function checkTakenBack(evidence: Evidence): Finding[] {
     finding(
       reason === 'RestoreRefused' ? reason : 'RestoreDoesNotRun',
       `The restore container has kept a pod from coming back: ${message}.${withheldNote(evidence)}`,
-      'Correct that. Another image of the operator, or any change of the spec, tries again.',
+      { text: 'Correct that. Another image of the operator, or any change of the spec, tries again' },
     ),
   ];
 }
@@ -204,20 +223,26 @@ function checkImage(evidence: Evidence): Finding[] {
     stuck.map(findRestore)[0]?.image ?? (withheld?.reason === 'ImageNotPullable' ? withheld.image : undefined);
   if (image === undefined) return [];
   const message = `${stuck.length > 0 ? `${namePods(stuck)} cannot` : 'A pod could not'} pull the operator's image ${image}.${withheldNote(evidence)}`;
-  const fix = `Create a pull secret in namespace ${namespace}, and name it: ${setting(evidence, { imagePullSecrets: [{ name: 'NAME' }] })}.`;
-  const restart = stuck.length > 0 ? ` ${restartOne(evidence, 'Then restart each pod that waits', stuck)}` : '';
-  return [finding('ImageNotPullable', message, fix + restart)];
+  const fix = {
+    text: `Create a pull secret in namespace ${namespace}, and name it`,
+    action: setting({ imagePullSecrets: [{ name: 'NAME' }] }),
+  };
+  const restart = stuck.length > 0 ? [restartOne(evidence, 'Then restart each pod that waits', stuck)] : [];
+  return [finding('ImageNotPullable', message, [fix, ...restart])];
 }
 
 export function pullSecretMissing(evidence: Evidence, name: string): Finding {
   const { operator, spec } = evidence;
-  const copy = command(evidence, { kind: 'CopyPullSecret', secret: name, from: operator?.namespace ?? '' });
+  const copy: Advice = {
+    text: 'Copy it',
+    action: { kind: 'CopyPullSecret', secret: name, from: operator?.namespace ?? '' },
+  };
   const isNamed = spec.protection?.imagePullSecrets?.some((each) => each.name === name) === true;
-  const naming = isNamed ? '' : ` Then name it: ${setting(evidence, { imagePullSecrets: [{ name }] })}.`;
+  const naming = isNamed ? [] : [{ text: 'Then name it', action: setting({ imagePullSecrets: [{ name }] }) }];
   return finding(
     'ImageNotPullable',
     `The operator has the pull secret ${name} for its image ${operator?.image}, and the safekeepers' pods have none for it.${withheldNote(evidence)}`,
-    `Copy it: ${copy}.${naming} If the image needs none, set spec.protection.imagePullSecrets to [].`,
+    [copy, ...naming, { text: 'If the image needs none, set spec.protection.imagePullSecrets to []' }],
   );
 }
 
@@ -238,7 +263,7 @@ function checkNetwork(evidence: Evidence): Finding[] {
     finding(
       'NetworkPolicyMissing',
       `NetworkPolicy ${blocking.metadata.name} keeps ${who} (port ${port}).`,
-      applyManifests(evidence),
+      APPLY_MANIFESTS,
     ),
   ];
 }
@@ -257,11 +282,10 @@ function checkStarts(evidence: Evidence): Finding[] {
     const { problem, proof } = restoreReport(pod) ?? {};
     const whose = `The restore container of ${namePods([pod])}`;
     if (problem !== undefined)
-      return finding(
-        'RestoreMisconfigured',
-        `${whose} could not refill its disk: ${problem}.`,
-        `Correct that. ${restartOne(evidence, 'Then restart the pod', [pod])}`,
-      );
+      return finding('RestoreMisconfigured', `${whose} could not refill its disk: ${problem}.`, [
+        { text: 'Correct that' },
+        restartOne(evidence, 'Then restart the pod', [pod]),
+      ]);
     const startedAtMs = Date.parse(
       restoreState(pod)?.terminated?.startedAt ?? restoreState(pod)?.terminated?.finishedAt ?? '',
     );
@@ -273,11 +297,12 @@ function checkStarts(evidence: Evidence): Finding[] {
       readinessChangedAtMs(peer) < startedAtMs;
     const missed = proof?.unreached.find(({ url }) => pods.some(wasUp(url)));
     if (missed === undefined) return [];
-    return finding(
-      'PeersUnreachable',
-      `${whose} could not reach ${missed.url}, which was ready: ${missed.problem}.`,
-      `Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports. ${restartOne(evidence, 'Then restart the pod', [pod])}`,
-    );
+    return finding('PeersUnreachable', `${whose} could not reach ${missed.url}, which was ready: ${missed.problem}.`, [
+      {
+        text: 'Let init containers reach the safekeepers: a service mesh needs native sidecars, or must exempt their ports',
+      },
+      restartOne(evidence, 'Then restart the pod', [pod]),
+    ]);
   });
   return findings.slice(0, USUAL_MEMBER_COUNT);
 }
@@ -291,8 +316,10 @@ function checkProof(evidence: Evidence): Finding[] {
   if (!usesRestore || isSaid || pods.length < 2) return [];
   const restart = () => restartOne(evidence, 'Restart one pod');
   if (!hasReachedPeers(evidence)) {
-    const own = spec.protection?.restartPods === true ? 'The operator restarts a pod, at most once a day. ' : '';
-    const fix = isNewCluster(evidence) ? 'A start can show that once there is a timeline.' : own + restart();
+    const own =
+      spec.protection?.restartPods === true ? [{ text: 'The operator restarts a pod, at most once a day' }] : [];
+    const later = { text: 'A start can show that once there is a timeline' };
+    const fix = isNewCluster(evidence) ? later : [...own, restart()];
     return [finding('Undetermined', 'No start has shown yet that the restore container reaches its peers.', fix)];
   }
   if (!isInjected || operator === undefined) return [];

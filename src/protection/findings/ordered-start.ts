@@ -1,16 +1,15 @@
-import type { Finding } from '../../api/protection.ts';
 import { findRestore, readsRoster, restoreReport } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
 import { successorOf } from '../pods/successor.ts';
 import { comesAfter } from '../pods/workloads.ts';
 import type { Evidence } from './evidence.ts';
-import { applyPatches, finding, findingFor } from './finding.ts';
+import { type Finding, APPLY_PATCHES, finding, findingFor } from './finding.ts';
 
 /**
  * Containers before 0.2.0 do not know `startsLater`. Calling those peers spares would let 0.1.0 start on an empty disk without
  * seals, and its report looks like that of 0.1.1.
  */
-export function checkOrderedStart({ pods, owners, identities, name, namespace }: Evidence): Finding[] {
+export function checkOrderedStart({ pods, owners, identities }: Evidence): Finding[] {
   const wouldWait = (pod: Pod) => {
     const [workload, report] = [owners.get(pod)?.workload, restoreReport(pod)];
     if (report === undefined || report.revision !== undefined) return false;
@@ -22,7 +21,7 @@ export function checkOrderedStart({ pods, owners, identities, name, namespace }:
     finding(
       'RestoreOutdated',
       `On an empty disk, the outdated restore container of ${names} would wait for pods that the OrderedReady StatefulSet creates only after it.`,
-      applyPatches({ name, namespace }),
+      APPLY_PATCHES,
     ),
   );
 }

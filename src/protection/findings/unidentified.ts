@@ -1,9 +1,10 @@
-import { type Finding, podMarks } from '../../api/protection.ts';
+import { podMarks } from '../../api/protection.ts';
 import { idOf, isNewCluster } from '../pods/cluster-view.ts';
 import { declaredId, restoreState } from '../pods/layout.ts';
 import { isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 import type { Evidence } from './evidence.ts';
-import { advise, finding } from './finding.ts';
+import { type Finding, finding } from './finding.ts';
+import type { Advice } from '../../domain/advice.ts';
 
 /** Until then a pod may be starting. */
 const DOWN_MS_MIN = 2 * 60_000;
@@ -22,17 +23,17 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
   if (down.length === 0 || status.conditions === undefined || isNewCluster(evidence)) return [];
   const shown = down.slice(0, PODS_SHOWN);
   const message = shown.map(({ metadata }) => `Pod ${metadata.name} is down, and has never told the operator its id.`);
-  return [finding('PodUnidentified', message.join(' '), shown.map((pod) => askForId(evidence, pod)).join(' '))];
+  return [finding('PodUnidentified', message.join(' '), shown.map(askForId))];
 }
 
-function askForId(evidence: Evidence, pod: Pod): string {
+function askForId(pod: Pod): Advice {
   const [{ name }, id] = [pod.metadata, declaredId(pod)];
   const how = id === undefined ? ', with its --id in place of ID' : '';
   const why = isInRestore(pod) ? 'Its restore container needs the id, so' : 'To get advice on its node and its volume,';
-  return advise(evidence, {
+  return {
     text: `${why} say which safekeeper pod ${name} is${how}`,
     action: { kind: 'AnnotatePod', pod: name, key: podMarks.id, value: `${id ?? 'ID'}` },
-  });
+  };
 }
 
 function isInRestore(pod: Pod): boolean {

@@ -15,7 +15,7 @@ import type { EventNote, EventRecorder } from '../../kube/reporting/events.ts';
 import { isAllowed, unlessForbidden, unlessMissing } from '../api-calls.ts';
 import { podEvent } from '../disruptions/history.ts';
 import type { Evidence } from '../findings/evidence.ts';
-import { applyManifests, finding } from '../findings/finding.ts';
+import { APPLY_MANIFESTS, finding } from '../findings/finding.ts';
 import { type ClusterView, neededIds } from '../pods/cluster-view.ts';
 import { VOLUMES } from '../pods/nodes.ts';
 import { readView } from '../pods/read-view.ts';
@@ -156,7 +156,7 @@ export class DeadNodes {
         finding(
           'PermissionMissing',
           'The operator may not replace volumes, as replaceVolumesAfter asks.',
-          applyManifests(view),
+          APPLY_MANIFESTS,
         ),
       );
     return allowed === true;

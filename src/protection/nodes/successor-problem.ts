@@ -1,4 +1,4 @@
-import { doubtAboutSuccessor } from '../disruptions/successor-rules.ts';
+import { doubtAboutSuccessor, OF_SUCCESSORS } from '../disruptions/successor-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
 import { findRestore } from '../pods/layout.ts';
@@ -10,7 +10,7 @@ import { podsOf } from './facts.ts';
 export function whyCommandDoubts(view: ClusterView, next: Pod | undefined): string | undefined {
   if (next !== undefined && findRestore(next) === undefined && view.spec.protection?.injectRestore !== true)
     return `pod ${next.metadata.name} has no restore container: set spec.protection.injectRestore`;
-  const doubt = doubtAboutSuccessor(view);
+  const doubt = view.status.protection?.findings.find(({ reason }) => OF_SUCCESSORS.includes(reason));
   return doubt?.message.concat(' ', doubt.fix);
 }
 

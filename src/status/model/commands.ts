@@ -1,5 +1,6 @@
 import { shellWord } from '../../base/text.ts';
-import { type Invocation, lineOf, type Reader } from '../../domain/advice.ts';
+import { describePart, type Invocation, lineOf, type Reader } from '../../domain/advice.ts';
+import type { StoredFinding } from '../../api/protection.ts';
 
 // Whoever stores a sentence does not know how its reader reaches the API server.
 
@@ -16,7 +17,15 @@ export function connectionArguments(flags: { readonly kubeconfig?: string; reado
   return argument('--kubeconfig', flags.kubeconfig) + argument('--context', flags.context);
 }
 
-/** Parses the commands in backticks, and writes them for the reader. What `commandOf` cannot have written stays as it is. */
+/** Earlier releases have stored only the text. */
+export function readFix({ fix, fixParts }: StoredFinding, reader: Reader): string {
+  return fixParts?.map((part) => describePart(part, reader)).join('') ?? forReader(fix, reader);
+}
+
+/**
+ * For what is only text, such as conditions and errors. Parses the commands in backticks, and writes them for the reader. What
+ * `commandOf` cannot have written stays as it is.
+ */
 export function forReader(text: string, reader: Reader): string {
   if ((reader.connectionArguments ?? '') === '') return text;
   const write = (call: string) => {

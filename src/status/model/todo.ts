@@ -24,6 +24,7 @@ import { MAKE_OBJECTS } from '../../domain/advice.ts';
 import { RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
 import { isDecidable } from '../../api/rescue.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
+import { readFix } from './commands.ts';
 
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
@@ -46,7 +47,7 @@ export function answerTodo(facts: ClusterFacts, context: ViewContext): Answer {
           },
     ),
     ...bringBackSteps(cluster, away, context),
-    ...unidentifiedSteps(cluster),
+    ...unidentifiedSteps(cluster, context),
     ...restoreSteps(facts, context),
     ...consentSteps(facts, context),
     ...decisions,
@@ -154,10 +155,10 @@ function bringBackSteps(cluster: SafekeeperCluster, ids: readonly number[], cont
   return ids.length === 0 ? [] : [{ text, command: commandFor(cluster, { kind: 'ListPods' }, context) }];
 }
 
-function unidentifiedSteps({ status }: SafekeeperCluster): Note[] {
-  return (status?.protection?.findings ?? []).flatMap(({ reason, fix }) =>
-    reason === 'PodUnidentified' || reason === 'PodMissing' ? { text: fix } : [],
-  );
+function unidentifiedSteps({ status }: SafekeeperCluster, context: ViewContext): Note[] {
+  return (status?.protection?.findings ?? [])
+    .filter(({ reason }) => reason === 'PodUnidentified' || reason === 'PodMissing')
+    .map((finding) => ({ text: readFix(finding, context) }));
 }
 
 function podsOf({ status }: SafekeeperCluster, ids: readonly number[]): string[] {

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { type Action, describeAdvice } from '../../../src/domain/advice.ts';
-import { connectionArguments, forReader } from '../../../src/status/model/commands.ts';
+import { connectionArguments, forReader, readFix } from '../../../src/status/model/commands.ts';
+import { finding, storeFindings } from '../../../src/protection/findings/finding.ts';
+import { storeMessage } from '../../../src/api/command.ts';
 
 const READER = { connectionArguments: connectionArguments({ kubeconfig: "/it's $& mine", context: 'prod' }) };
 const ADDRESS = { namespace: 'neon', cluster: 'main' };
@@ -29,4 +31,25 @@ test.each(['`kubectl get $(a)`', '`kubectl get; a`', "`kubectl get 'a`", '`kubec
 test('gets through the longest message', () => {
   const text = `\`kubectl ${"a'' ".repeat(8_000)};\``;
   expect(forReader(text, READER)).toBe(text);
+});
+
+test('a fix is written from its values, or from the text that an earlier release has stored', () => {
+  const found = finding('NoRestore', 'wrong', [
+    { text: 'Wait' },
+    { text: 'Run', action: { kind: 'Protect' }, rest: ' once', note: 'It is quick.' },
+    { text: 'Then look', action: { kind: 'Status' } },
+  ]);
+  const stored = storeFindings([found], { name: 'main', namespace: 'neon' })[0]!;
+  const reader = { connectionArguments: ' --context prod' };
+  const expected =
+    'Wait. Run `kubectl safekeepers check -n neon --context prod | kubectl apply -f - --context prod` once. It is quick. ' +
+    'Then look: `kubectl safekeepers status -n neon --context prod`.';
+  expect(readFix({ ...stored, fix: '' }, reader)).toBe(expected);
+  expect(readFix({ ...stored, fixParts: undefined }, reader)).toBe(expected);
+});
+
+test('a message that is too long keeps its advice', () => {
+  const message = storeMessage('a'.repeat(3_000), { text: 'Look', action: { kind: 'Status' } }, ADDRESS);
+  expect(message).toHaveLength(2_048);
+  expect(message).toMatch(/a… Look: `kubectl safekeepers status -n neon`\.$/);
 });
