@@ -18,6 +18,12 @@ export interface Advice {
 /** One piece of advice, or several in their order. */
 export type Steps = Advice | readonly Advice[];
 
+/** What is wrong, in whole sentences, and its remedy. */
+export interface Alarm {
+  readonly message: string;
+  readonly advice: Steps;
+}
+
 /** A command, without the names that its {@link Address} has. */
 export type Action = Verb | KubectlAction | OtherAction;
 

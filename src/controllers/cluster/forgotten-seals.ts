@@ -1,10 +1,11 @@
 import { nameAll, shellWord } from '../../base/text.ts';
 import { podMarks } from '../../api/protection.ts';
-import { type Action, commandOf } from '../../domain/advice.ts';
+import type { Action, Alarm } from '../../domain/advice.ts';
 import type { SafekeeperPod } from '../access/discovery/pods.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { liftSeals } from '../access/discovery/lift-seals.ts';
 import { formatLifted } from '../access/discovery/lifted-seals.ts';
+import { REASONS } from '../../domain/conditions/reasons.ts';
 
 /** So many fit a message. */
 const [TIMELINES_SHOWN, PODS_SHOWN] = [3, 3];
@@ -41,23 +42,27 @@ export function findForgottenSeals({
 }
 
 /** Names the timelines and the pods, with a command for each pod. */
-export function describeForgottenSeals(cluster: ClusterRuntime): string | undefined {
+export function describeForgottenSeals(cluster: ClusterRuntime): Alarm | undefined {
   const seals = findForgottenSeals(cluster);
   if (seals === undefined) return undefined;
   const { timelineIds, pods, areAllThereIs } = seals;
   const shown = timelineIds.slice(0, TIMELINES_SHOWN);
-  const commands = pods
+  const lift = 'If their commits are no longer wanted, lift the seals';
+  const steps = pods
     .slice(0, PODS_SHOWN)
     .flatMap((pod) => liftAndAnnotate(pod, areAllThereIs ? undefined : shown) ?? [])
-    .map((action) => `\`${commandOf(action, { namespace: cluster.namespace })}\``);
+    .map((action, index) => ({ text: index === 0 ? lift : 'In the next pod', action }));
   const where = nameAll(
     'pod',
     pods.map(({ name }) => name),
   );
-  return (
-    `${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}, in ${where}. ` +
-    `If their commits are no longer wanted, lift the seals: ${commands.join(', ') || 'remove their directories. This then stays until the pods restart'}.`
-  );
+  return {
+    message: `${REASONS.LeftoverSeals} Timelines: ${shown.join(', ')}${shown.length < timelineIds.length ? ' and others' : ''}, in ${where}.`,
+    advice:
+      steps.length > 0
+        ? steps
+        : { text: `${lift}: remove their directories`, note: 'This then stays until the pods restart.' },
+  };
 }
 
 function sealsLeftIn({ sealed, lifted }: SafekeeperPod): string[] {

@@ -5,10 +5,12 @@ import { formatTenantTimelineId } from '../../domain/ids.ts';
 import { keyOf, type ObjectKey } from '../../kube/object.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
-import { cut } from '../../api/bounds.ts';
+import { storeMessage } from '../../api/command.ts';
 import type { Census } from './census.ts';
 import { describeForgottenSeals } from './forgotten-seals.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
+import { sentence } from '../../base/text.ts';
+import type { Alarm } from '../../domain/advice.ts';
 
 /** Reasons by which the operator reports problems of its own installation in a cluster's conditions. */
 export const NOTICE_REASONS = [
@@ -52,16 +54,18 @@ export class Notices {
     const key = keyOf(cluster);
     const isOurs = lease !== undefined && semanticEqual(status?.lease, lease);
     if (isOurs) this.claimed.add(key);
-    const notices: Notice[] = [];
     // Before our first write another lease may be that of a former operator.
-    if (!isOurs && status?.lease !== undefined && this.claimed.has(key)) {
-      const { namespace, name } = status.lease;
-      const message = `Another operator manages this cluster as well: the one with the lease ${namespace}/${name}. Stop one of the two, or limit it to other namespaces.`;
-      notices.push(notice('AnotherOperator', message));
-    }
-    const problem = outdated();
-    if (problem !== undefined) notices.push(notice('DefinitionsOutdated', problem));
-    return notices;
+    const other = !isOurs && this.claimed.has(key) ? status?.lease : undefined;
+    return store(cluster.metadata, {
+      AnotherOperator: when(other, ({ namespace, name }) => ({
+        message: `Another operator manages this cluster as well: the one with the lease ${namespace}/${name}.`,
+        advice: { text: 'Stop one of the two, or limit it to other namespaces' },
+      })),
+      DefinitionsOutdated: when(outdated(), (message) => ({
+        message,
+        advice: { text: 'Apply the CRDs of this version' },
+      })),
+    });
   }
 
   forget(key: ObjectKey): void {
@@ -75,52 +79,56 @@ export function noticesOf(
   { aheadOfClock, leftoverCount }: Pick<Census, 'aheadOfClock' | 'leftoverCount'>,
 ): Notice[] {
   const { creations, ownership, pageservers } = cluster;
-  const stuck = describeStuckPageserver(cluster);
-  const when = (detail: string | number | undefined, reason: NoticeReason, text: string) =>
-    detail === undefined ? [] : [notice(reason, cut(`${text}: ${detail}`))];
-  return [
-    ...when(
-      creations.lastingRefusal,
-      'ObjectsRefused',
-      'The API server refuses SafekeeperTimelines, so timelines are healed without an object, and decisions about them cannot be made',
-    ),
-    ...when(
-      ownership?.lastingProblem,
-      'StorageControllerSilent',
-      'The storage controller gives no usable response, so no lost replica is restored',
-    ),
-    ...when(
-      pageservers?.positions.lastingProblem,
-      'PageserverSilent',
-      'A pageserver gives no usable response, so replicas are not compared with its position',
-    ),
-    ...(stuck === undefined ? [] : [notice('PageserverStuck', stuck)]),
-    ...when(
-      aheadOfClock,
-      'TermAheadOfClock',
-      `${REASONS.TermAheadOfClock} Check the clocks of the nodes. The first such timeline`,
-    ),
-    ...when(
-      leftoverCount || undefined,
-      'LeftoverReplicas',
-      `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines`,
-    ),
-    ...when(describeForgottenSeals(cluster), 'LeftoverSeals', `${REASONS.LeftoverSeals} Timelines`),
-    ...when(
-      cluster.timelines.ledgerProblem,
-      'RecordsIncomplete',
-      `${REASONS.RecordsIncomplete} After a restart, volumes that went back in time may pass for healthy. The last write of its ConfigMaps has failed`,
-    ),
-  ];
+  return store(cluster, {
+    ObjectsRefused: when(creations.lastingRefusal, (refusal) => ({
+      message: `The API server refuses SafekeeperTimelines, so timelines are healed without an object, and decisions about them cannot be made: ${sentence(refusal)}`,
+      advice: { text: 'Change the quota, policy or permission that refuses them' },
+    })),
+    StorageControllerSilent: when(ownership?.lastingProblem, (problem) => ({
+      message: `The storage controller gives no usable response, so no lost replica is restored: ${sentence(problem)}`,
+      advice: { text: 'Check that it runs, and that the operator reaches it at spec.storageController.url' },
+    })),
+    PageserverSilent: when(pageservers?.positions.lastingProblem, (problem) => ({
+      message: `A pageserver gives no usable response, so replicas are not compared with its position: ${sentence(problem)}`,
+      advice: { text: 'Check that it runs, and the addresses and the token in spec.pageservers' },
+    })),
+    PageserverStuck: findStuckPageserver(cluster),
+    TermAheadOfClock: when(aheadOfClock, (first) => ({
+      message: `${REASONS.TermAheadOfClock} The first such timeline: ${first}.`,
+      advice: { text: 'Check the clocks of the nodes' },
+    })),
+    LeftoverReplicas: when(leftoverCount || undefined, (count) => ({
+      message: `${REASONS.LeftoverReplicas} They endanger nothing, and are not restored. Timelines: ${count}.`,
+      advice: { text: 'To free their space, see docs/runbooks/troubleshooting.md#leftoverreplicas' },
+    })),
+    LeftoverSeals: describeForgottenSeals(cluster),
+    RecordsIncomplete: when(cluster.timelines.ledgerProblem, (problem) => ({
+      message: `${REASONS.RecordsIncomplete} After a restart, volumes that went back in time may pass for healthy. The last write of its ConfigMaps has failed: ${sentence(problem)}`,
+      advice: { text: 'Apply the RBAC rules of this release, or make room in the quota for ConfigMaps' },
+    })),
+  });
 }
 
-export function describeStuckPageserver({ pageservers }: ClusterRuntime): string | undefined {
+export function findStuckPageserver({ pageservers }: ClusterRuntime): Alarm | undefined {
   const [first] = pageservers?.positions.stuck() ?? [];
-  return first === undefined
-    ? undefined
-    : `${REASONS.PageserverStuck} Read its log, and do not restart it. The first such timeline: ${formatTenantTimelineId(first)}`;
+  return when(first, (timeline) => ({
+    message: `${REASONS.PageserverStuck} The first such timeline: ${formatTenantTimelineId(timeline)}.`,
+    advice: { text: "Read the pageserver's log, and do not restart it" },
+  }));
 }
 
-function notice(reason: NoticeReason, message: string): Notice {
-  return { type: reason, status: 'True', reason, message };
+function when<Detail>(detail: Detail | undefined, alarm: (detail: Detail) => Alarm): Alarm | undefined {
+  return detail === undefined ? undefined : alarm(detail);
+}
+
+function store(
+  { name, namespace }: Pick<ClusterRuntime, 'name' | 'namespace'>,
+  alarms: Partial<Record<NoticeReason, Alarm | undefined>>,
+): Notice[] {
+  return (Object.keys(alarms) as NoticeReason[]).flatMap((reason) => {
+    const alarm = alarms[reason];
+    if (alarm === undefined) return [];
+    const message = storeMessage(alarm.message, alarm.advice, { namespace, cluster: name });
+    return { type: reason, status: 'True', reason, message };
+  });
 }

@@ -5,7 +5,6 @@ import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maint
 import type { Blocker } from '../../protection/disruptions/blocker.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
-import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
 import { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import type { ClusterEntry } from '../state/registry.ts';
@@ -28,7 +27,7 @@ export function scannedCluster(entry: ClusterEntry | undefined): ScannedCluster 
   return {
     isPaused: cluster.paused !== undefined,
     podLister: (client, status) => cluster.podWatch.lister(client, status),
-    conflicts: [...(cluster.discovery?.conflicts.values() ?? [])],
+    conflicts: [...(cluster.discovery?.conflicts.values() ?? [])].map(({ problem }) => problem),
     maintenance: () => maintenanceOf(cluster, censusOf(cluster)),
     readSince: (id, sinceMs) => readSince(cluster, toSafekeeperId(id), sinceMs),
     repairs: (crashing) =>
@@ -62,7 +61,7 @@ function isRestoring({ discovery, inventory }: ClusterRuntime, pod: string, id: 
   const state = id === undefined ? undefined : inventory.views.get(toSafekeeperId(id))?.state;
   return (
     discovery?.unidentified.some((each) => each.pod === pod && each.isRestoring === true) === true ||
-    (state?.kind === 'Unreachable' && state.problem.includes(BEING_RESTORED))
+    (state?.kind === 'Unreachable' && state.isRestoring === true)
   );
 }
 

@@ -31,6 +31,7 @@ import type { ClusterRuntime } from '../state/cluster-runtime.ts';
 import { NOTICE_REASONS, noticesOf } from './notices.ts';
 import { countReplacements } from '../state/replacements.ts';
 import { describeUnavailable, ID_ZERO, internalError, judgeCluster, needsYou } from './verdict.ts';
+import { storeMessage } from '../../api/command.ts';
 
 /** The status of a scanned cluster. Without `refillRemaining`, the last progress of `restore` stays. */
 export function buildClusterStatus(
@@ -44,7 +45,9 @@ export function buildClusterStatus(
   const stored = timelines.stored.write(timelines.values(), [...cluster.safekeepers.keys()]);
   const { safekeepers = [], maintenance } = maintenanceOf(cluster, census);
   const isRefilling = safekeepers.some(({ waiting }) => waiting === true);
-  const verdict = judgeCluster(cluster, census, object.status?.protection);
+  const { advice = [], ...judged } = judgeCluster(cluster, census, object.status?.protection);
+  const address = { namespace: cluster.namespace, cluster: cluster.name };
+  const verdict = { ...judged, message: storeMessage(judged.message, advice, address) };
   const claims = conditions(object, verdict, cluster.paused, census, wallTimeMs);
   const { generation } = object.metadata;
   const found = noticesOf(cluster, census);
@@ -52,7 +55,7 @@ export function buildClusterStatus(
   return {
     observedGeneration: object.metadata.generation,
     state: stateOf(claims),
-    message: cut(verdict.message),
+    message: verdict.message,
     safekeepers: withLastPlaces(
       safekeepers,
       object.status?.safekeepers ?? [],

@@ -9,14 +9,19 @@ import { areTooManyAway, RELEASE_BRAKE } from '../../domain/recovery/storm-brake
 import type { Assessment } from '../state/assessment.ts';
 import { type Census, isUpIn, type TimelineCounts } from './census.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
+import { adviseCredentials, adviseIds } from '../access/connection/remedies.ts';
 import type { SafekeeperView } from '../access/inventory/inventory.ts';
-import { type Action, commandOf, describeAdvice, MAKE_OBJECTS } from '../../domain/advice.ts';
+import { MAKE_OBJECTS, type Steps } from '../../domain/advice.ts';
 import { findForgottenSeals } from './forgotten-seals.ts';
-import { describeStuckPageserver } from './notices.ts';
+import { findStuckPageserver } from './notices.ts';
+
+export interface ClusterVerdict extends Verdict {
+  /** Follows the message. Absent where timelines or outages have their own. */
+  readonly advice?: Steps | undefined;
+}
 
 /** What the status of a scanned cluster says first. */
-export function judgeCluster(cluster: ClusterRuntime, census: Census, protection?: ProtectionStatus): Verdict {
+export function judgeCluster(cluster: ClusterRuntime, census: Census, protection?: ProtectionStatus): ClusterVerdict {
   const verdict = unlessMissing(
     unlessPlanned(judgeFaults(cluster, census, protection?.outages ?? []), cluster, census),
     protection,
@@ -29,30 +34,47 @@ export function judgeCluster(cluster: ClusterRuntime, census: Census, protection
   if (isBasic || undecidedCount + rescuingCount === 0) return { ...verdict, message: verdict.message + retired };
   const some = (count: number, one: string, many: string) =>
     `${count} of ${counts.total} timelines ${count === 1 ? one : many}`;
-  const keep = 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits.';
-  const quoted = (action: Action) =>
-    `\`${commandOf(action, { namespace: cluster.namespace, cluster: cluster.name })}\``;
   if (undecidedCount > 0) {
-    const first =
-      cluster.spec.inventory.timelines === 'None' ? `give the timelines objects with ${quoted(MAKE_OBJECTS)} and ` : '';
-    const next = census.isAnyRescuable
-      ? `run ${quoted({ kind: 'Rescue' })}`
-      : `see what a rescue needs: ${quoted({ kind: 'ShowRescue' })}`;
-    const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum. ${keep} Bring the lost disks back, or ${first}${next}.`;
-    return { ...verdict, message };
+    const message = `Needs you: ${some(undecidedCount, 'has lost its', 'have lost their')} quorum.`;
+    return { ...verdict, message, advice: adviseRescue(cluster, census) };
   }
-  const message = `${some(rescuingCount, 'is', 'are')} being rescued. ${keep}`;
+  const message = `${some(rescuingCount, 'is', 'are')} being rescued.`;
+  const advice: Steps = [
+    KEEP_COPIES,
+    { text: 'Some are blocked, and', action: { kind: 'Status' }, rest: ' says by what' },
+  ];
   return counts.blocked > 0
-    ? { ...verdict, message: `Needs you: ${message} Some are blocked, and ${quoted({ kind: 'Status' })} says by what.` }
+    ? { ...verdict, message: `Needs you: ${message}`, advice }
     : {
         ready: { status: 'False', reason: 'ReplicaLost' },
         reconciling: 'Rescuing',
         stalled: undefined,
         message: `At risk: ${message}`,
+        advice: KEEP_COPIES,
       };
 }
 
-function unlessMissing(verdict: Verdict, protection: ProtectionStatus | undefined): Verdict {
+const KEEP_COPIES = {
+  text: 'Do not stop a compute, and do not let a pageserver crash: they may have the last copy of commits',
+};
+
+function adviseRescue({ spec }: ClusterRuntime, { isAnyRescuable }: Census): Steps {
+  const either = 'Bring the lost disks back, or';
+  const first =
+    spec.inventory.timelines === 'None'
+      ? [{ text: `${either} give the timelines objects with`, action: MAKE_OBJECTS, rest: '' }]
+      : [];
+  const lead = first.length === 0 ? either : 'Then';
+  return [
+    KEEP_COPIES,
+    ...first,
+    isAnyRescuable
+      ? { text: `${lead} run`, action: { kind: 'Rescue' }, rest: '' }
+      : { text: `${lead} see what a rescue needs`, action: { kind: 'ShowRescue' } },
+  ];
+}
+
+function unlessMissing(verdict: ClusterVerdict, protection: ProtectionStatus | undefined): ClusterVerdict {
   const missing = findMissingPod(protection);
   if (missing === undefined || verdict.ready.status !== 'True') return verdict;
   return {
@@ -65,10 +87,10 @@ function unlessMissing(verdict: Verdict, protection: ProtectionStatus | undefine
 
 /** Nothing is wrong but that one safekeeper is being restarted on purpose. It is still not ready, and no other may stop. */
 function unlessPlanned(
-  verdict: Verdict,
+  verdict: ClusterVerdict,
   cluster: ClusterRuntime,
   { counts, troubles, detached, lostOn }: Census,
-): Verdict {
+): ClusterVerdict {
   const { reason } = verdict.ready;
   if (reason !== 'ReplicaUnreachable' && reason !== 'ReplicaDetached') return verdict;
   const { current, away } = cluster.podWatch.restarts;
@@ -83,8 +105,8 @@ function unlessPlanned(
     counts.blocked + (counts.unavailable ?? 0) + lostOn.size === 0;
   if (current === undefined || !isOnlyCause) return verdict;
   const what = lacking.length > 0 ? 'is away' : 'catches up';
-  const message = `Restarting: safekeeper ${current} ${what}, as planned. Stop no other one until it is back.`;
-  return { ...verdict, reconciling: 'Restarting', message };
+  const message = `Restarting: safekeeper ${current} ${what}, as planned.`;
+  return { ...verdict, reconciling: 'Restarting', message, advice: { text: 'Stop no other one until it is back' } };
 }
 
 /** Safekeepers that respond to the operator, but that a compute may not find by their name. */
@@ -98,22 +120,19 @@ function judgeFaults(
   cluster: ClusterRuntime,
   { counts, troubles, detached }: Census,
   outages: readonly Outage[],
-): Verdict {
+): ClusterVerdict {
   const { presence, expected } = cluster;
   const { unnamedCount } = cluster.timelines;
   const views = expected.map((view) => presence.views.get(view.id) ?? view);
   if (cluster.fault !== undefined) return internalError(cluster.fault);
   const conflict = views.find(({ state }) => state.kind === 'IdConflict');
   if (conflict?.state.kind === 'IdConflict') {
-    return needsYou(
-      'SafekeeperIdConflict',
-      `${conflict.state.problem}. ${describeIdRemedy(cluster.spec, conflict.state.problem)}.`,
-    );
+    return needsYou('SafekeeperIdConflict', `${conflict.state.problem}.`, adviseIds(cluster.spec, conflict.state));
   }
   const refused = views.find(({ state }) => state.kind === 'Refused');
   if (refused?.state.kind === 'Refused') {
-    const remedy = describeCredentialRemedy(cluster.spec);
-    return needsYou('CredentialsInvalid', `safekeeper ${refused.id}: ${refused.state.problem}. ${remedy}.`);
+    const advice = adviseCredentials(cluster.spec);
+    return needsYou('CredentialsInvalid', `safekeeper ${refused.id}: ${refused.state.problem}.`, advice);
   }
   if (cluster.credentialProblem !== undefined) {
     const { message } = cluster.credentialProblem;
@@ -123,19 +142,19 @@ function judgeFaults(
   if (unlisted !== undefined) return needsYou('InvalidSpec', `${unlisted}. Until then the known pods stay in use.`);
   const { ownership } = cluster;
   if (ownership?.problem?.kind === 'Refused') {
-    const message = `the storage controller refuses the operator: ${ownership.problem.message}. Renew or set spec.storageController.tokenSecretRef. Until then nothing is restored.`;
-    return needsYou('CredentialsInvalid', message);
+    const message = `the storage controller refuses the operator: ${ownership.problem.message}.`;
+    return needsYou('CredentialsInvalid', message, {
+      text: 'Renew or set spec.storageController.tokenSecretRef',
+      note: 'Until then nothing is restored.',
+    });
   }
   const areAway = areTooManyAway({
     safekeeperCount: views.length,
     unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,
     maxUnavailable: cluster.spec.recovery.maxUnavailablePercent / 100,
   });
-  if (cluster.brake !== undefined && !areAway) {
-    const advice = describeAdvice(RELEASE_BRAKE, { namespace: cluster.namespace, cluster: cluster.name });
-    return needsYou('StormBrake', `${cluster.brake} ${advice}`);
-  }
-  if (unnamedCount > 0) return needsYou('AllReplicasLost', describeAllDisksEmpty(unnamedCount));
+  if (cluster.brake !== undefined && !areAway) return needsYou('StormBrake', cluster.brake, RELEASE_BRAKE);
+  if (unnamedCount > 0) return allDisksEmpty(unnamedCount);
   const figures = `${counts.redundant} of ${counts.total} timelines have all their replicas`;
   const unreachable = describeAbsent(cluster, views, outages);
   if (unreachable !== undefined) {
@@ -157,7 +176,7 @@ function judgeRedundant(
   { counts, detached }: Pick<Census, 'counts' | 'detached'>,
   figures: string,
   views: readonly SafekeeperView[],
-): Verdict {
+): ClusterVerdict {
   const unready = unreadyIds(cluster);
   if (unready.length > 0) {
     return {
@@ -183,13 +202,14 @@ function judgeRedundant(
       message: `At risk: a compute does not stream to ${nameAll('safekeeper', detached)}, or that has not caught up. ${figures}.`,
     };
   }
-  const stuck = describeStuckPageserver(cluster);
-  if (stuck !== undefined) return needsYou('PageserverStuck', `${stuck}.`);
+  const stuck = findStuckPageserver(cluster);
+  if (stuck !== undefined) return needsYou('PageserverStuck', stuck.message, stuck.advice);
   const seals = findForgottenSeals(cluster);
   if (seals?.areAllThereIs === true)
     return needsYou(
       'LeftoverSeals',
-      'the disks have only seals of forgotten timelines, so no compute can start on those. The condition LeftoverSeals says how to lift them.',
+      'the disks have only seals of forgotten timelines, so no compute can start on those.',
+      { text: 'The condition LeftoverSeals says how to lift them' },
     );
   const sealed = seals === undefined ? '' : ' Not counted: forgotten timelines that are sealed (LeftoverSeals).';
   return {
@@ -216,12 +236,12 @@ export function describeUnavailable(count: number): string {
   return `On ${count} ${count === 1 ? 'timeline' : 'timelines'} commits have probably stopped`;
 }
 
-function describeAllDisksEmpty(count: number): string {
-  return (
-    `all safekeepers were empty when the operator came back, and had ${count} timelines or more before. Keep their old ` +
-    'disks and volumes, and bring them back (docs/runbooks/lost-timelines.md). If the timelines were deleted on purpose, delete ' +
-    'this SafekeeperCluster and create it again.'
-  );
+function allDisksEmpty(count: number): ClusterVerdict {
+  const message = `all safekeepers were empty when the operator came back, and had ${count} timelines or more before.`;
+  return needsYou('AllReplicasLost', message, {
+    text: 'Keep their old disks and volumes, and bring them back (docs/runbooks/lost-timelines.md)',
+    note: 'If the timelines were deleted on purpose, delete this SafekeeperCluster and create it again.',
+  });
 }
 
 /** Names the safekeepers that do not respond, and the first problem; undefined when all respond. */
@@ -300,7 +320,7 @@ function nameByKind(all: ReadonlyArray<{ readonly kind: string; readonly name: s
  * For a cluster in which all safekeepers respond but timelines are not redundant. A loss determines the reason,
  * otherwise the first timeline.
  */
-function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): Verdict {
+function judgeDegraded(troubles: readonly Assessment[], counts: TimelineCounts, figures: string): ClusterVerdict {
   const reasons = (type: 'ready' | 'stalled' | 'reconciling') =>
     troubles.flatMap((trouble) => trouble[type] ?? []).sort();
   const notReady = reasons('ready');
@@ -327,16 +347,17 @@ function waitReason(reasons: readonly Reason[]): Reason {
   return reasons.includes('GracePeriod') ? 'GracePeriod' : (reasons[0] ?? 'Observing');
 }
 
-export function needsYou(reason: Reason, message: string): Verdict {
+export function needsYou(reason: Reason, message: string, advice?: Steps): ClusterVerdict {
   return {
     ready: { status: 'False', reason },
     reconciling: undefined,
     stalled: reason,
     message: `Needs you: ${message}`,
+    advice,
   };
 }
 
 /** Earlier observations may no longer be true. */
-export function internalError(message: string): Verdict {
+export function internalError(message: string): ClusterVerdict {
   return { ...needsYou('InternalError', message), ready: { status: 'Unknown', reason: 'InternalError' } };
 }

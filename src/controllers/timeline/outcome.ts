@@ -3,7 +3,7 @@ import type { SafekeeperId } from '../../domain/ids.ts';
 import { blocked, type Plan } from '../../domain/recovery/plan.ts';
 import type { Replica } from '../../domain/replicas/replica-state.ts';
 import type { ClusterRuntime } from '../state/cluster-runtime.ts';
-import { describeCredentialRemedy, describeIdRemedy } from '../access/connection/remedies.ts';
+import { adviseCredentials, adviseIds } from '../access/connection/remedies.ts';
 import { explainRefusal } from './decisions.ts';
 import { beforeMigration, waitForMigration } from './migration.ts';
 import type { RecoveryTask } from '../recoveries/recovery-task.ts';
@@ -117,12 +117,12 @@ function configurationProblem(
     }
     if (view === undefined) continue;
     if (view.state.kind === 'IdConflict') {
-      const message = `${view.state.problem}, so safekeeper ${id} is not used. ${describeIdRemedy(spec, view.state.problem)}.`;
-      return { kind: 'Problem', reason: 'SafekeeperIdConflict', message };
+      const message = `${view.state.problem}, so safekeeper ${id} is not used.`;
+      return { kind: 'Problem', reason: 'SafekeeperIdConflict', message, advice: adviseIds(spec, view.state) };
     }
     if (view.state.kind === 'Refused') {
-      const message = `Safekeeper ${id} refuses the operator's credentials: ${view.state.problem}. ${describeCredentialRemedy(spec)}.`;
-      return { kind: 'Problem', reason: 'CredentialsInvalid', message };
+      const message = `Safekeeper ${id} refuses the operator's credentials: ${view.state.problem}.`;
+      return { kind: 'Problem', reason: 'CredentialsInvalid', message, advice: adviseCredentials(spec) };
     }
   }
   return undefined;

@@ -36,7 +36,7 @@ export class CrdGaps {
   get problem(): string | undefined {
     if (this.unknown.size === 0) return undefined;
     const parts = [...this.unknown].sort().join(', ');
-    return `The CRD of ${this.type.kind} on the API server is older than this operator and does not know ${parts}. Apply the CRDs of this version.`;
+    return `The CRD of ${this.type.kind} on the API server is older than this operator and does not know ${parts}.`;
   }
 
   /** The status without the unknown parts. */

@@ -2,7 +2,15 @@ import type { ClusterSpec } from '../../api/cluster-spec.ts';
 import { PROTECTED, type ProtectionStatus, type StoredFinding } from '../../api/protection.ts';
 import type { ConditionClaim } from '../../kube/reporting/conditions.ts';
 import { bounds, cut } from '../../api/bounds.ts';
-import { type Action, type Advice, commandOf, describeAdvice, partsOf, type Steps } from '../../domain/advice.ts';
+import {
+  type Action,
+  type Advice,
+  type Alarm,
+  commandOf,
+  describeAdvice,
+  partsOf,
+  type Steps,
+} from '../../domain/advice.ts';
 import type { GateView } from '../disruptions/gate.ts';
 import { adviseRestart } from '../disruptions/restart-advice.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
@@ -46,10 +54,8 @@ export const FINDING_REASONS = [
 type Named = Pick<ClusterView, 'name' | 'namespace'>;
 
 /** Why a lost disk might not be healed. Only `check` finds the last three reasons. */
-export interface Finding {
+export interface Finding extends Alarm {
   readonly reason: (typeof FINDING_REASONS)[number] | 'InvalidSpec' | 'NoOperator' | 'NoCluster';
-  readonly message: string;
-  readonly advice: Steps;
 }
 
 export const APPLY_MANIFESTS: Advice = { text: 'Run', action: { kind: 'Protect' }, rest: '' };

@@ -315,10 +315,18 @@ export class SafekeeperClient {
 
   protected refusal(response: HttpResponse): Failure {
     const refusal = `${this.url}: ${describeRefusal(response)}`;
-    if (response.status !== 401 && response.status !== 403) return new Failure('SafekeeperRefused', refusal);
+    const cause = parseErrorMessage(response.text) === BEING_RESTORED ? RESTORING : undefined;
+    if (response.status !== 401 && response.status !== 403) return new Failure('SafekeeperRefused', refusal, { cause });
     const setting = this.http.settings?.token;
     return new Failure('CredentialsInvalid', setting === undefined ? refusal : `${refusal} (see ${setting})`);
   }
+}
+
+const RESTORING = new Failure('SafekeeperRefused', BEING_RESTORED);
+
+/** Whether a request has failed because `restore` responds in place of the safekeeper. */
+export function isBeingRestored(error: unknown): boolean {
+  return error instanceof Failure && error.cause === RESTORING;
 }
 
 const NO_ANSWER: ReadonlySet<string> = new Set(['Unreachable', 'DeadlineExceeded']);

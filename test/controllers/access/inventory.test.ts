@@ -25,7 +25,7 @@ function scanner() {
   return async (
     before: Inventory,
     lists: Readonly<Record<number, string | undefined>>,
-    disputed: ReadonlyMap<SafekeeperId, string> = new Map(),
+    disputed: ReadonlyMap<SafekeeperId, { problem: string }> = new Map(),
   ): Promise<Inventory> => {
     const handles = Object.entries(lists).map(([number, digits]) => {
       const client = {
@@ -75,7 +75,7 @@ test('an interrupted list leaves the last one in place', async () => {
 test('a list under a disputed id does not count', async () => {
   const scan = scanner();
   const first = await scan(EMPTY_INVENTORY, { 1: '12', 2: '12' });
-  const now = await scan(first, { 1: '12', 2: '9' }, new Map([[safekeeperId(2), 'two of them']]));
+  const now = await scan(first, { 1: '12', 2: '9' }, new Map([[safekeeperId(2), { problem: 'two of them' }]]));
   expect(now.views.get(safekeeperId(2))?.state).toEqual({ kind: 'IdConflict', problem: 'two of them' });
   expect(listed(now, 2)).toEqual([key('1'), key('2')]);
 });

@@ -41,7 +41,7 @@ function rig(known: Readonly<Record<number, string | Place>> = {}) {
     return {
       found: seen.safekeepers.map(({ id, url, isGone }) => `${id} ${isGone ? 'gone' : url}`),
       conflicts: [...seen.conflicts.keys()].map(Number),
-      why: [...seen.conflicts.values()].join(),
+      why: [...seen.conflicts.values()].map(({ problem }) => problem).join(),
       unidentified: seen.unidentified.map(({ pod }) => pod),
       moved: seen.moved.map(({ id }) => Number(id)),
       isComplete: seen.isComplete,

@@ -37,7 +37,7 @@ test('an operator that is newer than the definitions heals, and names what they 
   );
   expect(conditionOf(cluster, 'DefinitionsOutdated')).toMatchObject({
     status: 'True',
-    message: expect.stringContaining('does not know status.message'),
+    message: expect.stringMatching(/does not know status\.message.* Apply the CRDs/),
   });
   await world.untilEvents('DefinitionsOutdated');
   await world.wipe(2);

@@ -35,7 +35,7 @@ test('undeclared fields are left out, in lists, too', () => {
       { id: 2, state: 'Sticky' },
     ],
   });
-  expect(gaps.problem).toContain('does not know status.coats.by, status.lease. Apply the CRDs');
+  expect(gaps.problem).toContain('does not know status.coats.by, status.lease.');
 });
 
 test('an item is left out with a refused value that it requires; other values stay', () => {

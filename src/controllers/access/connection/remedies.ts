@@ -1,19 +1,28 @@
 import type { ClusterSpec } from '../../../api/cluster-spec.ts';
+import type { Advice } from '../../../domain/advice.ts';
 
-/** What to do when a safekeeper refuses the operator's credentials; the end of a sentence. */
-export function describeCredentialRemedy({ tokenSecretRef }: Pick<ClusterSpec, 'tokenSecretRef'>): string {
+/** For a safekeeper that refuses the operator's credentials. */
+export function adviseCredentials({ tokenSecretRef }: Pick<ClusterSpec, 'tokenSecretRef'>): Advice {
   return tokenSecretRef === undefined
-    ? 'Set spec.auth.tokenSecretRef of the cluster'
-    : `Renew the token at key ${tokenSecretRef.key} of Secret ${tokenSecretRef.name}, to which spec.auth.tokenSecretRef refers`;
+    ? { text: 'Set spec.auth.tokenSecretRef of the cluster' }
+    : {
+        text: `Renew the token at key ${tokenSecretRef.key} of Secret ${tokenSecretRef.name}, to which spec.auth.tokenSecretRef refers`,
+      };
 }
 
-export const FORMER_PROCESS = 'which may still be in use at';
+/** Why an id must not be used. */
+export interface IdConflict {
+  readonly problem: string;
+  /** The id may still be in use at the address of the safekeeper's last pod. */
+  readonly hasFormerProcess?: true;
+}
 
-/** What to do when safekeepers respond with wrong ids; the end of a sentence. */
-export function describeIdRemedy({ source }: Pick<ClusterSpec, 'source'>, problem = ''): string {
-  if (problem.includes(FORMER_PROCESS))
-    return 'The second address is a process that has outlived its pod: reconnect its node or switch that off, and keep the new pod';
+export function adviseIds({ source }: Pick<ClusterSpec, 'source'>, { hasFormerProcess }: IdConflict): Advice {
+  if (hasFormerProcess === true)
+    return {
+      text: 'The second address is a process that has outlived its pod: reconnect its node or switch that off, and keep the new pod',
+    };
   return source.kind === 'static'
-    ? 'Correct spec.safekeepers of the cluster'
-    : 'Give every safekeeper an id of its own, and delete the pod that should not have this one';
+    ? { text: 'Correct spec.safekeepers of the cluster' }
+    : { text: 'Give every safekeeper an id of its own, and delete the pod that should not have this one' };
 }

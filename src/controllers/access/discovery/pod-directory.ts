@@ -2,8 +2,8 @@ import { mapBounded } from '../../../base/concurrency.ts';
 import { describeError } from '../../../base/failure.ts';
 import type { SafekeeperId } from '../../../domain/ids.ts';
 import { USUAL_MEMBER_COUNT } from '../../../domain/membership.ts';
-import { BEING_RESTORED } from '../../../safekeeper/http-api/api.ts';
-import { FORMER_PROCESS } from '../connection/remedies.ts';
+import { isBeingRestored } from '../../../safekeeper/http-api/client.ts';
+import type { IdConflict } from '../connection/remedies.ts';
 import type { SafekeeperPod } from './pods.ts';
 import { toSafekeeperId } from '../../../api/fields.ts';
 import type { PodTrouble } from '../../../kube/pod-trouble.ts';
@@ -33,7 +33,7 @@ interface SilentPod extends PodTrouble {
 export interface Discovery {
   readonly safekeepers: readonly FoundSafekeeper[];
   /** Ids that must not be used, and why ("Verified ids" in docs/internals/safety.md). */
-  readonly conflicts: ReadonlyMap<SafekeeperId, string>;
+  readonly conflicts: ReadonlyMap<SafekeeperId, IdConflict>;
   /** Pods that have not reported an id, and why, unless they belong to a known safekeeper. */
   readonly unidentified: readonly SilentPod[];
   /** Whether every pod is one of `safekeepers`. Otherwise the size of the cluster is unknown. */
@@ -108,7 +108,7 @@ export class PodDirectory {
     signal: AbortSignal,
   ): Promise<Discovery> {
     const { claims, unreachable } = await this.identify(pods, signal);
-    const conflicts = new Map<SafekeeperId, string>();
+    const conflicts = new Map<SafekeeperId, IdConflict>();
     const moved: Array<Pick<FoundSafekeeper, 'id' | 'url'>> = [];
     /** Ids for which the right safekeeper is not known. */
     const disputed = new Map<SafekeeperId, string>();
@@ -122,8 +122,11 @@ export class PodDirectory {
         conflicts.set(
           id,
           former === undefined
-            ? `${url} and ${second?.pod.url} both respond with id ${id}`
-            : `${url} responds with id ${id}, ${FORMER_PROCESS} ${former}`,
+            ? { problem: `${url} and ${second?.pod.url} both respond with id ${id}` }
+            : {
+                problem: `${url} responds with id ${id}, which may still be in use at ${former}`,
+                hasFormerProcess: true,
+              },
         );
         extraCount += second === undefined ? 0 : more.length + 1;
         if (home === undefined) disputed.set(id, url);
@@ -196,7 +199,7 @@ export class PodDirectory {
       } catch (error) {
         signal.throwIfAborted();
         const problem = describeError(error);
-        const restoring = problem.includes(BEING_RESTORED) ? ({ isRestoring: true } as const) : {};
+        const restoring = isBeingRestored(error) ? ({ isRestoring: true } as const) : {};
         unreachable.push({ pod: name, url, problem, ...trouble, ...restoring });
       }
     });

@@ -4,6 +4,8 @@ import type { SafekeeperId } from '../../../domain/ids.ts';
 import type { ProcessStart } from '../../../domain/observation.ts';
 import type { TimelineName, TimelineNames } from '../../../recovery/access/timeline-names.ts';
 import { readProcess, type SafekeeperHandle } from '../connection/safekeeper-handle.ts';
+import { isBeingRestored } from '../../../safekeeper/http-api/client.ts';
+import type { IdConflict } from '../connection/remedies.ts';
 
 /** Result of the last scan of a safekeeper, or of the last one that it responded to. */
 export interface SafekeeperView {
@@ -12,12 +14,17 @@ export interface SafekeeperView {
   readonly state:
     | { readonly kind: 'Reachable' }
     /** `hasTimedOut` means that the request took long to fail, as every other request would. */
-    | { readonly kind: 'Unreachable'; readonly problem: string; readonly hasTimedOut: boolean }
+    | {
+        readonly kind: 'Unreachable';
+        readonly problem: string;
+        readonly hasTimedOut: boolean;
+        readonly isRestoring?: boolean;
+      }
     /**
      * It responds with a wrong id, or another address claims its id. Its responses are not used ("Verified ids" in
      * docs/internals/safety.md).
      */
-    | { readonly kind: 'IdConflict'; readonly problem: string }
+    | ({ readonly kind: 'IdConflict' } & IdConflict)
     | { readonly kind: 'Refused'; readonly problem: string };
   /** By `tenant/timeline`; undefined until its first list. */
   readonly timelines: ReadonlyMap<string, TimelineName> | undefined;
@@ -53,7 +60,7 @@ export interface ScanContext {
  */
 export async function scanCluster(
   safekeepers: Iterable<SafekeeperHandle>,
-  disputed: ReadonlyMap<SafekeeperId, string>,
+  disputed: ReadonlyMap<SafekeeperId, IdConflict>,
   before: Inventory,
   { names, clock }: ScanContext,
   signal: AbortSignal,
@@ -67,16 +74,16 @@ export async function scanCluster(
   signal.throwIfAborted();
   const distinct = views.map((view): SafekeeperView => {
     // Another safekeeper may have responded there, so the earlier result stays.
-    const conflict = (problem: string): SafekeeperView => ({
+    const conflict = (why: IdConflict): SafekeeperView => ({
       ...view,
       timelines: before.views.get(view.id)?.timelines,
-      state: { kind: 'IdConflict', problem },
+      state: { kind: 'IdConflict', ...why },
     });
     const dispute = disputed.get(view.id);
     if (dispute !== undefined) return conflict(dispute);
     const elsewhere = idsAtWrongAddress.get(view.id);
     if (elsewhere === undefined || view.state.kind !== 'Reachable') return view;
-    return conflict(`${elsewhere} responds with id ${view.id} too, besides ${view.url}`);
+    return conflict({ problem: `${elsewhere} responds with id ${view.id} too, besides ${view.url}` });
   });
   const dated = distinct.map((view) => {
     const earlier = before.views.get(view.id);
@@ -125,7 +132,11 @@ async function scanSafekeeper(
     const isDown =
       !hasAnswered && error instanceof Failure && ['Unreachable', 'DeadlineExceeded'].includes(error.reason);
     const downSinceMs = isDown ? (before?.downSinceMs ?? context.clock.monotonicMs()) : undefined;
-    return { ...earlier, state: { kind: 'Unreachable', problem, hasTimedOut }, downSinceMs };
+    return {
+      ...earlier,
+      state: { kind: 'Unreachable', problem, hasTimedOut, isRestoring: isBeingRestored(error) },
+      downSinceMs,
+    };
   }
 }
 
