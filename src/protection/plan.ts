@@ -108,7 +108,7 @@ function outlooksOf(observed: Observed, { backoffs = [] }: Repairs): Plan['outlo
       const id = idOf(observed, pod);
       const backoff = backoffs.find(({ safekeeper }) => safekeeper === id);
       const failure = failureOf(pod, nextImageIn(observed));
-      const obstacles = blockersOf(observed, pod, 'Repair').filter(({ isPassing }) => !isPassing);
+      const obstacles = blockersOf(observed, pod, 'Repair').filter((blocker) => !blocker.isPassing);
       const refusals = steady(blockersOf(observed, pod, 'Request'));
       const rehearsal = rehearsalOf(observed, pod);
       const lacksStorageAccess = (rehearsal?.restore === 'Template' && !hasStorageAccess(rehearsal.next)) || undefined;

@@ -5,7 +5,7 @@ import type { TenantTimelineId } from '../domain/ids.ts';
 import type { PodLister } from '../kube/core-objects.ts';
 import type { ObjectKey } from '../kube/object.ts';
 import type { SafekeeperClient } from '../safekeeper/http-api/client.ts';
-import type { Blocker } from './disruptions/blocker.ts';
+import type { Blocker, LastingBlocker } from './disruptions/blocker.ts';
 
 /** By safekeeper. Of a crashing one no timeline is known. */
 export type WantedRepairs = ReadonlyMap<number, Trouble>;
@@ -16,7 +16,7 @@ export interface RepairOutlook {
   /** Undefined while it has none, and for a safekeeper that is listed by URL. */
   readonly pod?: string;
   /** What keeps the operator from restarting it until a person acts. */
-  readonly obstacles: readonly Blocker[];
+  readonly obstacles: readonly LastingBlocker[];
   /** Why `repair` would refuse. */
   readonly refusals: readonly Blocker[];
   /** Set if its next pod gets `restore` from a template that gives it no access to remote storage. */

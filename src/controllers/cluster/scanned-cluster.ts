@@ -2,7 +2,7 @@ import { toSafekeeperId } from '../../api/fields.ts';
 import { seedEntry } from '../../api/rescue.ts';
 import type { SafekeeperId } from '../../domain/ids.ts';
 import { acceptedLosses, badReplicas, isRepairBlocked } from '../../domain/maintenance/repairs.ts';
-import type { Blocker } from '../../protection/disruptions/blocker.ts';
+import type { LastingBlocker } from '../../protection/disruptions/blocker.ts';
 import { CRASHING } from '../../protection/disruptions/repair-plan.ts';
 import type { RepairOutlook, ScannedCluster } from '../../protection/scanned-cluster.ts';
 import { SafekeeperClient } from '../../safekeeper/http-api/client.ts';
@@ -13,9 +13,10 @@ import { isUpIn } from './census.ts';
 import { sharedWith, whyNoNewDisk } from './lost-member.ts';
 import { censusOf, maintenanceOf, repairsOf } from './maintenance.ts';
 
-const NEEDED: Blocker = {
+const NEEDED: LastingBlocker = {
   reason: 'Needed',
   message: 'another timeline in trouble cannot do without it',
+  advice: { text: 'Follow the advice for that timeline first' },
   isPassing: false,
 };
 

@@ -116,7 +116,7 @@ function byOperator(context: ReconcileContext, id: SafekeeperId, outcome: Troubl
   const [obstacle] = obstacles;
   if (obstacle !== undefined) {
     const holdsForAll = refusals.some(({ reason }) => reason === obstacle.reason);
-    const advice = holdsForAll ? (obstacle.advice ?? { text: 'Mend that first' }) : byPerson(context, id, outcome);
+    const advice = holdsForAll ? obstacle.advice : byPerson(context, id, outcome);
     return needsPerson(outcome, `The operator does not restart its pod, because ${obstacle.message}.`, advice);
   }
   const last = lastRepair(context, id, outcome);
@@ -189,11 +189,21 @@ function byHand(advice: Advice | undefined, refusals: readonly Blocker[]): Advic
   return first.advice === undefined ? { text } : { ...first.advice, text: `${text}. ${first.advice.text}` };
 }
 
-/** What has to happen before a person may stop these safekeepers for work by hand. A rescue may pause commits, but lose no disk. */
-export function beforeStop({ cluster }: ReconcileContext, ids: readonly SafekeeperId[]): Advice | undefined {
+/**
+ * What has to happen before a person may stop these safekeepers for work by hand. A rescue may pause commits, but lose no disk.
+ * The others may be unable to spare a disk until the rescue has ended, so `inPlace` says how to do the work in the same pod.
+ */
+export function beforeStop(
+  { cluster }: ReconcileContext,
+  ids: readonly SafekeeperId[],
+  inPlace: string,
+): Advice | undefined {
   for (const { pod, refusals } of ids.map((id) => cluster.repairOutlooks.of(id))) {
     const refusal = refusals.find((each) => (each.isPassing ? each.reason === 'DiskNeeded' : !allowsWorkByHand(each)));
-    if (pod !== undefined && refusal !== undefined) return adviseAgainst(pod, refusal);
+    if (pod === undefined || refusal === undefined) continue;
+    const advice = adviseAgainst(pod, refusal);
+    const way = `If that lasts, keep the pod and ${inPlace}, but first read docs/runbooks/lost-timelines.md#pods-without-a-persistent-volume`;
+    return refusal.isPassing ? { text: `${advice.text}. ${way}` } : advice;
   }
   return undefined;
 }

@@ -28,11 +28,19 @@ export type BlockerReason =
 export interface Objection {
   /** Follows "because". */
   readonly message: string;
-  readonly advice?: Advice | undefined;
+  readonly advice: Advice;
 }
 
-export interface Blocker extends Objection {
+/** It stays until a person acts. */
+export interface LastingBlocker extends Objection {
   readonly reason: BlockerReason;
-  /** It ends by itself, or with an incident that has its own advice. */
-  readonly isPassing: boolean;
+  readonly isPassing: false;
 }
+
+/** It ends by itself, or with an incident that has its own advice. */
+interface PassingBlocker extends Pick<LastingBlocker, 'reason' | 'message'> {
+  readonly isPassing: true;
+  readonly advice?: undefined;
+}
+
+export type Blocker = LastingBlocker | PassingBlocker;

@@ -2,7 +2,7 @@ import { idOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
 import { isPersistent } from '../pods/layout.ts';
 import { type Pod, workloadOf } from '../pods/pod.ts';
-import { whyNotRestartable } from '../pods/restartable.ts';
+import { USE_WORKLOAD, whyNotRestartable } from '../pods/restartable.ts';
 import type { EvictionWebhook } from '../proofs/eviction-probe.ts';
 import type { Blocker, BlockerReason, Objection } from './blocker.ts';
 import { whyBudgetHolds } from './budget-plan.ts';
@@ -11,8 +11,10 @@ import { absentIds, objectionTo, whyDiskStays } from './may-go.ts';
 import type { RolloutStates } from './rollout-state.ts';
 import { obstaclesAt, whyOutOfOrder } from './stranding.ts';
 import {
+  CHECK,
   type Doubt,
   doubtAboutSuccessor,
+  INJECT_RESTORE,
   type SuccessorView,
   whyNoRestore,
   whyRefused,
@@ -20,6 +22,7 @@ import {
   whyUntried,
 } from './successor-rules.ts';
 import { rivalOf } from './turn.ts';
+import type { Advice } from '../../domain/advice.ts';
 
 export type Purpose =
   /** The operator gives a pod `restore`, or has one prove it. */
@@ -46,12 +49,13 @@ export interface GateView extends SuccessorView {
   readonly mayRestart?: boolean;
 }
 
-interface Rule {
-  readonly ask: (view: GateView, pod: Pod, losesDisk: boolean) => Objection | string | false | undefined;
-  /** A rule holds for every purpose that is not named here. */
-  readonly except: readonly Purpose[];
-  readonly isPassing?: boolean;
-}
+type Ask<Answer> = (view: GateView, pod: Pod, losesDisk: boolean) => Answer | false | undefined;
+
+/** A rule holds for every purpose that is not in `except`. Only one that passes may answer without advice. */
+type Rule = { readonly except: readonly Purpose[] } & (
+  | { readonly ask: Ask<Objection>; readonly isPassing?: false }
+  | { readonly ask: Ask<string>; readonly isPassing: true }
+);
 
 /** Others have chosen the moment. The operator's own new volume has its limits in new-disk-plan.ts. */
 const ORDERED = ['Request', 'NewVolume', 'GiveUpDisk', 'Drain'] as const;
@@ -66,12 +70,20 @@ const NECESSARY = [...LEAVING, 'Rollout', 'Repair', 'Request'] as const;
 const RULES: Readonly<Record<BlockerReason, Rule>> = {
   NotPermitted: { ask: whyNoMandate, except: [...ORDERED, ...PLAIN, 'Adopt'] },
   NoController: {
-    ask: (_, pod) => workloadOf(pod) === undefined && `nothing would create pod ${pod.metadata.name} again`,
+    ask: (_, pod) =>
+      workloadOf(pod) === undefined && {
+        message: `nothing would create pod ${pod.metadata.name} again`,
+        advice: USE_WORKLOAD,
+      },
     except: ['Drain'],
   },
   Unmanaged: { ask: whyNotRestartable, except: [...ORDERED, ...PLAIN] },
   WouldUpdate: {
-    ask: (view, pod) => view.rolloutStates?.get(pod) === 'OnDelete' && 'a restart would also update it (OnDelete)',
+    ask: (view, pod) =>
+      view.rolloutStates?.get(pod) === 'OnDelete' && {
+        message: 'a restart would also update it (OnDelete)',
+        advice: { text: 'Finish the rollout' },
+      },
     except: NECESSARY,
   },
   Doubted: { ask: (view) => nameFinding(doubtAboutSuccessor(view, 'TooFewSafekeepers')), except: NECESSARY },
@@ -122,12 +134,12 @@ const RULES: Readonly<Record<BlockerReason, Rule>> = {
 /** All that speaks against the removal of a pod. A pure function. Nobody removes a pod, or advises that, without asking it. */
 export function blockersOf(view: GateView, pod: Pod, purpose: Purpose): Blocker[] {
   const losesDisk = purpose === 'NewVolume' || purpose === 'GiveUpDisk' || !outlivesPod(view, pod);
-  return (Object.keys(RULES) as BlockerReason[]).flatMap((reason) => {
-    const { ask, except, isPassing = false } = RULES[reason];
+  return (Object.keys(RULES) as BlockerReason[]).flatMap((reason): Blocker | [] => {
+    const { ask, except } = RULES[reason];
     const found = except.includes(purpose) ? undefined : ask(view, pod, losesDisk);
     if (found === undefined || found === false) return [];
-    const { message, advice }: Objection = typeof found === 'string' ? { message: found } : found;
-    return { reason, message, advice, isPassing };
+    if (typeof found === 'string') return { reason, message: found, isPassing: true };
+    return { reason, message: found.message, advice: found.advice, isPassing: false };
   });
 }
 
@@ -139,14 +151,20 @@ function outlivesPod({ identities, sites }: GateView, pod: Pod): boolean {
   return isPersistent(layout) && (typeof claim !== 'object' || claim.metadata.deletionTimestamp === undefined);
 }
 
-function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): string | undefined {
-  if (spec.protection?.injectRestore !== true) return 'spec.protection.injectRestore is off';
-  if (mayChange === false) return 'it has no permission to change pods';
+const ALLOW_BUDGET: Advice = {
+  text: 'Set spec.discovery.disruptionBudget',
+  action: { kind: 'SetCluster', spec: { discovery: { disruptionBudget: true } } },
+};
+
+function whyNoMandate({ spec, mayChange, evictionWebhook }: GateView): Objection | undefined {
+  if (spec.protection?.injectRestore !== true)
+    return { message: 'spec.protection.injectRestore is off', advice: INJECT_RESTORE };
+  if (mayChange === false) return { message: 'it has no permission to change pods', advice: CHECK };
   // Nothing else keeps a drain from taking a second pod meanwhile.
   if (evictionWebhook?.kind === 'Unavailable')
-    return 'neither its PodDisruptionBudget nor its webhook holds drains back';
+    return { message: 'neither its PodDisruptionBudget nor its webhook holds drains back', advice: CHECK };
   const hasBudget = spec.source.kind === 'pods' && spec.source.disruptionBudget;
-  return hasBudget ? undefined : 'it has no PodDisruptionBudget of its own';
+  return hasBudget ? undefined : { message: 'it has no PodDisruptionBudget of its own', advice: ALLOW_BUDGET };
 }
 
 function whyUnlocked({ budgets, evictionWebhook }: GateView): string | false {

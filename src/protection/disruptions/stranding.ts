@@ -7,12 +7,11 @@ import { awaitedBefore } from '../pods/workloads.ts';
 import { rehearsalOf } from '../proofs/rehearsals.ts';
 import { claimNames, type Site } from '../proofs/site.ts';
 import type { SuccessorView } from './successor-rules.ts';
+import type { Objection } from './blocker.ts';
 
 // Rules of the gate: would the pod's successor get a node, and start there?
 
-interface Obstacle {
-  readonly message: string;
-  readonly advice?: Advice;
+interface Obstacle extends Objection {
   /** Otherwise the successor may find another node or volume. */
   readonly isCertain: boolean;
 }
@@ -30,11 +29,14 @@ export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefin
   return [...ofReferences(site), ...ofClaims(view, pod, site), ...ofNode(pod, scheduledSuccessor(view, pod), site)];
 }
 
-export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): string | undefined {
+export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): Objection | undefined {
   const awaited = pod.spec.nodeName === undefined ? undefined : awaitedBefore(pod, pods, owners?.get(pod)?.workload);
   return awaited === undefined
     ? undefined
-    : `its OrderedReady StatefulSet would not create it again until pod ${awaited} is ready`;
+    : {
+        message: `its OrderedReady StatefulSet would not create it again until pod ${awaited} is ready`,
+        advice: { text: 'Bring that pod back first' },
+      };
 }
 
 /** Admission adds tolerations, selectors and requests. */
@@ -60,7 +62,7 @@ function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstac
     if (claim === 'Missing')
       return claimNames(pod).includes(name)
         ? []
-        : { message: `PVC ${name} of its successor does not exist`, isCertain };
+        : { message: `PVC ${name} of its successor does not exist`, advice: { text: 'Create that' }, isCertain };
     return claim.metadata.deletionTimestamp === undefined
       ? []
       : { message: `PVC ${name} is being deleted, and would go with the pod`, advice: KEEP_VOLUME, isCertain };
@@ -87,7 +89,7 @@ function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
         advice:
           stateOf(node).state === 'Cordoned'
             ? { text: 'Uncordon the node', action: { kind: 'Uncordon', nodes: [node.metadata.name] } }
-            : { text: 'Correct that' },
+            : { text: 'Change the node or the pod template, so that the successor fits there' },
         isCertain: isBound,
       },
     ];
@@ -101,7 +103,11 @@ function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
   if (rival === undefined) return [];
   const { namespace, name } = rival.metadata;
   return [
-    { message: `pod ${namespace}/${name} waits for a node, and could take its place on ${its}`, isCertain: false },
+    {
+      message: `pod ${namespace}/${name} waits for a node, and could take its place on ${its}`,
+      advice: { text: 'Make room for that pod elsewhere' },
+      isCertain: false,
+    },
   ];
 }
 

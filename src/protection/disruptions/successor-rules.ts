@@ -37,7 +37,11 @@ export const OF_SUCCESSORS = [
   'PeersUnreachable',
 ];
 
-const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
+export const INJECT_RESTORE: Advice = {
+  text: 'Set spec.protection.injectRestore',
+  action: { kind: 'SetCluster', spec: { protection: { injectRestore: true } } },
+};
+export const CHECK: Advice = { text: 'See why, and how to correct that', action: { kind: 'Check' } };
 
 /** The first finding against any pod's successor, or with one of `more` reasons. */
 export function doubtAboutSuccessor(view: SuccessorView, ...more: string[]): Doubt | undefined {
@@ -64,13 +68,7 @@ export function whyNoRestore(view: SuccessorView, pod: Pod): { message: string; 
     !isWithheld(view, pod) &&
     !['NotInjected', 'RestoreRefused'].includes(admissionOf(view, pod) ?? '');
   if (isSelected && (findRestore(next) !== undefined || isInjected)) return undefined;
-  const advice: Advice = injects
-    ? CHECK
-    : {
-        text: 'Set spec.protection.injectRestore',
-        action: { kind: 'SetCluster', spec: { protection: { injectRestore: true } } },
-      };
-  return { message: 'its successor would have no restore container', advice };
+  return { message: 'its successor would have no restore container', advice: injects ? CHECK : INJECT_RESTORE };
 }
 
 /** Any result will do: without the permission for dry runs, as after an upgrade of the image alone, restarts go on. */

@@ -2,10 +2,24 @@ import type { ClusterView } from './cluster-view.ts';
 import { layoutOf } from './identities.ts';
 import { findRestore, isPersistent, readsRoster } from './layout.ts';
 import { hasTemplate, type Pod } from './pod.ts';
+import type { Advice } from '../../domain/advice.ts';
+
+export const USE_WORKLOAD: Advice = {
+  text: 'For restarts, let a StatefulSet or Deployment own the pod, with the same volume',
+};
 
 /** Why the operator never restarts this pod on its own: it has to come back, with its disk. */
-export function whyNotRestartable(view: ClusterView, pod: Pod): string | undefined {
-  if (!hasTemplate(pod)) return 'it has no StatefulSet or Deployment';
-  if (!isPersistent(layoutOf(pod, view.identities))) return 'its data is on no persistent volume';
-  return findRestore(pod) === undefined || readsRoster(pod) ? undefined : 'its restore container reads no roster';
+export function whyNotRestartable(view: ClusterView, pod: Pod): { message: string; advice: Advice } | undefined {
+  if (!hasTemplate(pod)) return { message: 'it has no StatefulSet or Deployment', advice: USE_WORKLOAD };
+  if (!isPersistent(layoutOf(pod, view.identities)))
+    return {
+      message: 'its data is on no persistent volume',
+      advice: { text: 'See how to give it one', action: { kind: 'Check' } },
+    };
+  return findRestore(pod) === undefined || readsRoster(pod)
+    ? undefined
+    : {
+        message: 'its restore container reads no roster',
+        advice: { text: 'With spec.protection.injectRestore on, take that container out of the pod template' },
+      };
 }

@@ -7,7 +7,12 @@ import type { RescueInput } from '../../../src/domain/rescue/rescue-plan.ts';
 import type { Blocker } from '../../../src/protection/disruptions/blocker.ts';
 
 const ID = 2n as SafekeeperId;
-const NO_RESTORE: Blocker = { reason: 'NoRestore', message: 'its successor would have no restore', isPassing: false };
+const NO_RESTORE: Blocker = {
+  reason: 'NoRestore',
+  message: 'its successor would have no restore',
+  advice: { text: 'Inject it' },
+  isPassing: false,
+};
 const CORDONED: Blocker = {
   reason: 'Stranded',
   message: 'node-2 is cordoned',
@@ -46,6 +51,7 @@ test('a rescue may have a person pause commits, but not drop a disk that is need
   const advise = (reason: Blocker['reason']) => moveAway(observedWith({ reason, message: 'why', isPassing: true }));
   expect(advise('Needed').action?.kind).toBe('Quarantine');
   expect(advise('DiskNeeded')).toEqual({ problem: expect.stringContaining('must not be restarted yet, because why') });
+  expect(advise('DiskNeeded').problem).toContain('keep the pod and move the directory');
 });
 
 test('a pod with restore is restarted by repair', () => {

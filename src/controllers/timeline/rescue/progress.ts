@@ -232,9 +232,9 @@ function describeLate(observed: Observed, step: RescueStep, doing: string): Obst
     return { problem: `${doing}, which is no longer in the cluster. Add it again.` };
   const [blocker] = step.kind === 'Restart' ? observed.cluster.repairOutlooks.of(step.id).obstacles : [];
   if (blocker === undefined) return { problem: `${doing}, which takes long.` };
-  const { text, action } = blocker.advice ?? {};
+  const { text, action } = blocker.advice;
   return {
-    problem: `${doing}, which the operator does not do because ${blocker.message}.${text === undefined ? '' : ` ${text}.`}`,
+    problem: `${doing}, which the operator does not do because ${blocker.message}. ${text}.`,
     action,
   };
 }

@@ -104,7 +104,7 @@ export function describeRefusal(observed: Observed, input: RescueInput, refusal:
 }
 
 function describeTooOld(observed: Observed, { members }: RescueInput): Obstacle {
-  const { text, action }: Advice = beforeStop(observed, members.all) ?? {
+  const { text, action }: Advice = beforeStop(observed, members.all, 'upgrade only its container') ?? {
     text: 'Upgrade them, or give their pods restore, which replaces the replicas',
     action: { kind: 'Check' },
   };
@@ -127,6 +127,8 @@ export function describeRetirement({ refusal }: RescueEntry): string {
   return `It cannot go on under its id (${refusal}). Its data stays on the pageserver for its branches.`;
 }
 
+const MOVE_IN_PLACE = 'move the directory while only its container is stopped';
+
 export function describeMoveAway(observed: Observed, input: RescueInput, id: SafekeeperId): Obstacle {
   const { timeline, cluster, observation } = observed;
   // The pod still reports a seal in whose place a compute has created a replica.
@@ -138,7 +140,7 @@ export function describeMoveAway(observed: Observed, input: RescueInput, id: Saf
       problem: `Safekeeper ${id} has a seal of this timeline, and the operator does not restart its pod. ${describeComputeAtSeal(input)}Lift the seal. The rescue then goes on within a minute.`,
       action: lifting,
     };
-  const first = beforeStop(observed, [id]);
+  const first = beforeStop(observed, [id], MOVE_IN_PLACE);
   if (first !== undefined)
     return {
       problem: `Safekeeper ${id} has a directory of this timeline, which takes a restart to move away. ${first.text}.`,
@@ -164,7 +166,7 @@ function movedTogether(observed: Observed, { replicas, managed }: RescueInput, i
   const ids = replicas.flatMap((each) => (each.state === 'Hollow' && !managed.includes(each.id) ? each.id : []));
   const isIdle = replicas.every(({ status }) => (status?.computes ?? 0) === 0);
   const mayList = observed.rescue?.phase === 'Copying' && replicas.length > USUAL_MEMBER_COUNT && isIdle;
-  return mayList && ids.includes(id) && beforeStop(observed, ids) === undefined ? ids : [id];
+  return mayList && ids.includes(id) && beforeStop(observed, ids, MOVE_IN_PLACE) === undefined ? ids : [id];
 }
 
 export function describeReopen(observed: Observed, { decision }: RescueInput, id: SafekeeperId): Obstacle {
