@@ -242,6 +242,20 @@ describe('architecture', () => {
     ]);
   });
 
+  test('only the renderer writes commands, apart from the help of the commands themselves', () => {
+    const command =
+      /\bkubectl (safekeepers |-|get|describe|logs|exec|apply|create|patch|edit|set|annotate|label|delete|uncordon|taint)|\bcurl | …\/\w|\b(restore|inspect|rescue|repair|replace|check|force-donor) (\$\{\w+\} )?--\w/;
+    const found = readdirSync(SRC, { recursive: true, encoding: 'utf8' })
+      .filter((file) => file.endsWith('.ts') && layerOf(file) !== 'cli' && file !== join('domain', 'advice.ts'))
+      .flatMap((file) =>
+        readFileSync(join(SRC, file), 'utf8')
+          .split('\n')
+          .filter((line) => !/^\s*(\/\/|\/?\*)/.test(line) && command.test(line))
+          .map((line) => `${file}: ${line.trim()}`),
+      );
+    expect(found).toEqual([]);
+  });
+
   test('no files import each other', () => {
     expect(cycles()).toEqual([]);
   });

@@ -1,6 +1,9 @@
 import { REASON_GUIDES } from '../../src/domain/conditions/reason-guide.ts';
 import { type Reason, REASONS } from '../../src/domain/conditions/reasons.ts';
 import { MADE } from './made.ts';
+import { ANYWHERE } from '../../src/domain/advice.ts';
+import { type Prose, writeProse } from '../../src/domain/conditions/prose.ts';
+import { REASON_COMMANDS } from './reason-commands.ts';
 
 export function troubleshootingPage(): string {
   const all = Object.keys(REASONS) as Reason[];
@@ -34,12 +37,25 @@ export function troubleshootingPage(): string {
 }
 
 function reasonSection(reason: Reason): string[] {
-  const { todo = '', more, commands = [] } = REASON_GUIDES[reason];
+  const { todo = '', more } = REASON_GUIDES[reason];
+  const commands = REASON_COMMANDS[reason] ?? [];
   const block = commands.length === 0 ? [] : ['```sh', ...commands.map(withNamespace), '```', ''];
-  return [`## ${reason}`, '', REASONS[reason], '', more === undefined ? todo : `${todo} ${more}`, '', ...block];
+  return [
+    `## ${reason}`,
+    '',
+    REASONS[reason],
+    '',
+    (more === undefined ? [todo] : [todo, more]).map(markdown).join(' '),
+    '',
+    ...block,
+  ];
 }
 
 function withNamespace(command: string): string {
   const needsNone = !command.startsWith('kubectl ') || / (-n|-A|--all-namespaces|explain|apply)( |$)/.test(command);
   return needsNone ? command : command.replace(/(?= -- |$)/, ' -n neon');
+}
+
+function markdown(prose: Prose): string {
+  return writeProse(prose, ANYWHERE, ({ text, href }) => (href === undefined ? `\`${text}\`` : `[${text}](${href})`));
 }

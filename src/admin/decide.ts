@@ -10,6 +10,7 @@ import { findCondition } from '../kube/reporting/conditions.ts';
 import type { Target } from '../status/objects/targets.ts';
 import { clusterOf, findTimeline } from './find.ts';
 import type { Session } from './session.ts';
+import { MENTIONS } from '../domain/advice.ts';
 
 /** A kind of decision about a proposal. */
 export interface Decision {
@@ -54,7 +55,9 @@ export async function openProposal(
   const what = `timeline ${timeline.metadata.name}`;
   if (proposal === undefined) throw refused(`${what} has no open proposal. Its status: ${message}`);
   if (proposal.forced && decision.verb === 'approve') {
-    throw refused(`the proposal for ${what} may lose WAL, so an approval is not enough: see force-donor --help`);
+    throw refused(
+      `the proposal for ${what} may lose WAL, so an approval is not enough: see ${MENTIONS.forceDonorHelp}`,
+    );
   }
   if (!proposal.forced && decision.verb === 'force-donor') {
     throw refused(`the proposal for ${what} is safe, nothing needs to be forced: approve it`);

@@ -6,6 +6,7 @@ import { formatAge } from '../terminal/quantities.ts';
 import { findCluster } from './find.ts';
 import { count, notLeaving, staying, survey, type Survey, withEntry, write } from './leaving.ts';
 import { confirm, type Session } from './session.ts';
+import { commandOf } from '../domain/advice.ts';
 
 export interface DrainOptions {
   readonly to?: SafekeeperId | undefined;
@@ -37,7 +38,7 @@ export async function drain(
     return;
   }
   const affected = await survey(session, cluster, safekeeper, to);
-  refuseUnlessPossible(cluster, safekeeper, to, affected);
+  refuseUnlessPossible(session, cluster, safekeeper, to, affected);
   const moving = affected.timelines - affected.shared;
   const seconds = formatAge(Math.max(1, Math.ceil(moving / MIGRATIONS_MAX)) * MIGRATION_MS);
   for (const line of [
@@ -57,6 +58,7 @@ export async function drain(
 }
 
 function refuseUnlessPossible(
+  session: Session,
   { spec, status, metadata }: SafekeeperCluster,
   safekeeper: SafekeeperId,
   to: SafekeeperId,
@@ -70,13 +72,15 @@ function refuseUnlessPossible(
   if (spec.drain?.some((entry) => entry.safekeeper === Number(to)) === true)
     throw refused(`safekeeper ${to} is drained itself`);
   if (!isReachable(to)) throw refused(`safekeeper ${to} is unreachable, or is not in the cluster`);
+  const replace = commandOf(
+    { kind: 'Replace', safekeeper: Number(safekeeper), by: Number(to) },
+    { ...session, cluster: metadata.name },
+  );
   if (!isReachable(safekeeper))
-    throw refused(
-      `safekeeper ${safekeeper} is unreachable. If it is gone for good, use replace ${safekeeper} --by ${to}`,
-    );
+    throw refused(`safekeeper ${safekeeper} is unreachable. If it is gone for good, use \`${replace}\``);
   if (configured < timelines)
     throw refused(
-      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Nothing keeps their computes from using it while it runs, and commits would be lost. Stop it for good, and use replace ${safekeeper} --by ${to}`,
+      `${count(timelines - configured)} of safekeeper ${safekeeper} ${timelines - configured === 1 ? 'has' : 'have'} no membership configuration. Nothing keeps their computes from using it while it runs, and commits would be lost. Stop it for good, and use \`${replace}\``,
     );
   if (spec.storageController === undefined)
     throw refused('only the storage controller can change the members of these timelines: set spec.storageController');

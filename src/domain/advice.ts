@@ -100,6 +100,7 @@ export interface Address extends Reader {
 /** For programs that know nothing of Kubernetes: the library, `restore` and `inspect`. */
 export const ANYWHERE: Address = { namespace: undefined };
 
+export const DELETE_REPLICA: Action = { kind: 'Request', method: 'DELETE', rest: '?only_local=true' };
 export const MAKE_OBJECTS: Action = { kind: 'SetCluster', spec: { inventory: { timelines: 'UnderReplicated' } } };
 
 /** For messages: "Uncordon the node: `kubectl uncordon node-3`." */
@@ -266,9 +267,9 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
     case 'Quarantine':
       return `mkdir -p quarantine && mv ${tenantId}/${timelineId} quarantine/${tenantId}_${timelineId}_$(date +%s)`;
     case 'RestoreMissing':
-      return 'safekeeper-operator restore --missing';
+      return `safekeeper-operator ${MENTIONS.restoreMissing}`;
     case 'InspectRemoteStorage':
-      return `safekeeper-operator inspect --remote-storage URL --tenant ${tenantId} --timeline ${timelineId}`;
+      return `safekeeper-operator ${MENTIONS.inspectRemoteStorage} URL --tenant ${tenantId} --timeline ${timelineId}`;
     case 'Sequence':
       return action.steps.map((step) => commandOf(step, address)).join(' && ');
     case 'Get':
@@ -281,6 +282,17 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
       return `${action.method} /v1/tenant/${tenantId}/timeline/${timelineId}${action.rest}`;
   }
 }
+
+/** Commands that a sentence only names: only the reader knows their other arguments, or the sentence is about many timelines. */
+export const MENTIONS = {
+  restoreMissing: 'restore --missing',
+  restoreRepair: 'restore --repair',
+  inspectRemoteStorage: 'inspect --remote-storage',
+  cancelRescue: 'rescue --cancel',
+  forceDonorHelp: 'force-donor --help',
+  putMembership: 'PUT …/membership',
+  abortMigration: '…/safekeeper_migrate_abort',
+} as const;
 
 /** The flags of `rescue` by which a person gives up members and outdated replicas. */
 export function consentFlags(gone: readonly number[], deletesOutdated: boolean): string[] {

@@ -5,7 +5,7 @@ import { formatLsn } from '../domain/lsn.ts';
 import { ASK_PEERS, capitalize, explainOfWal } from './explain-wal.ts';
 import { type DirectoryFinding, type Finding, needOfCopy, type Segments, type TimelineFinding } from './finding.ts';
 import type { TimelineReport } from './report.ts';
-import { ANYWHERE, describeAdvice } from '../domain/advice.ts';
+import { ANYWHERE, describeAdvice, MENTIONS } from '../domain/advice.ts';
 
 export type Replica = Pick<TimelineReport, 'id' | 'safekeeperId'>;
 
@@ -15,7 +15,7 @@ export function explainFinding(finding: Finding, { id, safekeeperId }: Partial<R
   // A start checks only as much as it has time for, so the advice names the timeline.
   const name = id === undefined ? 'TENANT/TIMELINE' : formatTenantTimelineId(id);
   return (
-    `${describeFinding(finding)} Stop the safekeeper, and replace the replica with "restore --repair ${name}". ` +
+    `${describeFinding(finding)} Stop the safekeeper, and replace the replica with "${MENTIONS.restoreRepair} ${name}". ` +
     describeAdvice(
       {
         text: 'For a pod, do this instead',

@@ -70,7 +70,7 @@ test('drain says which timelines cannot move there', async () => {
 });
 
 test.each<[string, Parameters<typeof prepare>, string]>([
-  ['a safekeeper that does not answer', [CONTROLLER, '2', 3], 'use replace 3 --by 4'],
+  ['a safekeeper that does not answer', [CONTROLLER, '2', 3], 'replace 3 --by 4 -n '],
   ['it to one that does not answer', [CONTROLLER, '2', 4], 'safekeeper 4 is unreachable'],
   ['what nothing keeps from answering', [CONTROLLER, '0'], 'Nothing keeps their computes from using it'],
   ['without a storage controller', [{}, '2'], 'set spec.storageController'],

@@ -14,6 +14,7 @@ import type { KnownDisks } from '../../recovery/known-disks.ts';
 import { checkMemberRecords } from '../../recovery/member-records.ts';
 import type { Copied, RecoveryResult } from './conclude.ts';
 import type { Observer } from './replica-reads.ts';
+import { MENTIONS } from '../../domain/advice.ts';
 
 // A safekeeper's pull checks no byte, so the operator compares the witnesses before it and reads the copy back.
 
@@ -69,7 +70,7 @@ export function suspectSegment(comparisons: readonly Comparison[], id: Safekeepe
 export function refuseDonor({ comparisons, intent }: Compared, donor: SafekeeperId): Failed | undefined {
   const segment = suspectSegment(comparisons, donor);
   if (segment === undefined) return undefined;
-  const message = `the witnesses differ in segment ${segment}, and that of the donor, safekeeper ${donor}, may be damaged. Only "restore --missing" on the disk of safekeeper ${intent.recipient} takes each record from a witness that has it`;
+  const message = `the witnesses differ in segment ${segment}, and that of the donor, safekeeper ${donor}, may be damaged. Only "${MENTIONS.restoreMissing}" on the disk of safekeeper ${intent.recipient} takes each record from a witness that has it`;
   return { kind: 'Failed', reason: 'RecoveryFailed', message };
 }
 

@@ -1,4 +1,6 @@
 import type { Reason } from './reasons.ts';
+import { DELETE_REPLICA } from '../advice.ts';
+import { code, link, type Prose, prose } from './prose.ts';
 
 /**
  * What a person should do about a reason. Together with the meanings in `reasons.ts` it becomes
@@ -6,23 +8,14 @@ import type { Reason } from './reasons.ts';
  */
 export interface ReasonGuide {
   /** The first step, which the status shows. Undefined when there is nothing to do. */
-  readonly todo: string | undefined;
-  readonly more?: string;
-  /** Shell commands. NAME stands for the object's name, CLUSTER for its cluster's. */
-  readonly commands?: readonly string[];
+  readonly todo: Prose | undefined;
+  readonly more?: Prose;
 }
-
-const WATCH = ['kubectl get skt NAME -w'];
-const DETAILS = ['kubectl safekeepers NAME'];
 
 export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   Observing: {
     todo: 'Nothing for some seconds.',
     more: 'If it stays, no operator is running: check its pods and their log.',
-    commands: [
-      'kubectl -n safekeeper-operator get pods',
-      'kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator',
-    ],
   },
   AllReplicasPresent: { todo: undefined },
   QuorumPresent: { todo: undefined },
@@ -35,31 +28,26 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   ReplicaLost: {
     todo: 'Nothing, if Stalled is False: the operator restores the replica.',
     more: 'Leave the other safekeepers alone until it has; another lost disk may lose commits.',
-    commands: WATCH,
   },
   ReplicaUnreachable: {
     todo: 'Bring the safekeeper back: its pod, its node, the network, its certificate.',
-    more: 'Nothing is restored in its place, because its disk may be intact. If it is gone for good, [give it a new disk](../guides/dead-nodes.md).',
-    commands: DETAILS,
+    more: prose`Nothing is restored in its place, because its disk may be intact. If it is gone for good, ${link('give it a new disk', '../guides/dead-nodes.md')}.`,
   },
-  GracePeriod: { todo: undefined, commands: WATCH },
+  GracePeriod: { todo: undefined },
   WaitingForWitnesses: {
     todo: 'Bring back the members that the message names.',
     more: 'Without them the copy might lack acknowledged commits.',
-    commands: DETAILS,
   },
   WaitingForCompute: {
-    todo: 'Nothing, unless `spec.recovery.fencing` is Never: then stop the compute for a moment, or allow the restart of its walproposer with Always.',
-    commands: WATCH,
+    todo: prose`Nothing, unless ${code('spec.recovery.fencing')} is Never: then stop the compute for a moment, or allow the restart of its walproposer with Always.`,
   },
   ReplicaDetached: {
     todo: 'Nothing for a minute after a pod has returned: computes may have cached its old address.',
-    more: 'If it stays, check that `neon.safekeepers` of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.',
+    more: prose`If it stays, check that ${code('neon.safekeepers')} of each compute names this safekeeper, and that they can reach its WAL port. Until then no other safekeeper may stop.`,
   },
   Repairing: {
     todo: 'Nothing.',
-    more: "The cluster's `status.protection.history` has [each restart and its result](../guides/protection.md#repairs).",
-    commands: WATCH,
+    more: prose`The cluster's ${code('status.protection.history')} has ${link('each restart and its result', '../guides/protection.md#repairs')}.`,
   },
   Restarting: {
     todo: 'Nothing, but stop no other safekeeper.',
@@ -67,231 +55,190 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   Queued: {
     todo: 'Nothing.',
-    more: '`spec.recovery.maxConcurrent`, `maxPerRecipient`, `maxPerDonor` and `maxRate` of the cluster limit the copies.',
+    more: prose`${code('spec.recovery.maxConcurrent')}, ${code('maxPerRecipient')}, ${code('maxPerDonor')} and ${code('maxRate')} of the cluster limit the copies.`,
   },
   Migrating: {
     todo: 'Nothing.',
     more: 'If it lasts, the message has the last response of the storage controller; until a migration ends, every commit needs a majority of both the old and the new safekeepers.',
-    commands: DETAILS,
   },
-  Pulling: { todo: undefined, commands: WATCH },
+  Pulling: { todo: undefined },
   Verifying: { todo: undefined },
-  RetryBackoff: { todo: 'Nothing yet; the message has the error of the last attempt.', commands: DETAILS },
+  RetryBackoff: { todo: 'Nothing yet; the message has the error of the last attempt.' },
   CommitsWaiting: {
-    todo: 'Nothing, if Stalled is False: after the grace period this timeline is restored before all others, whatever `spec.recovery.maxRate` says.',
+    todo: prose`Nothing, if Stalled is False: after the grace period this timeline is restored before all others, whatever ${code('spec.recovery.maxRate')} says.`,
     more: 'Otherwise remove what stalls it. Then find out why the other member lags: its disk, or its connection to the compute.',
-    commands: DETAILS,
   },
   RecoveryStarted: { todo: undefined },
   RecoveryFailed: {
     todo: 'Read the message.',
     more: 'The operator tries again, and waits longer each time.',
-    commands: DETAILS,
   },
   RecoveryKeepsFailing: {
     todo: 'Remove the cause that the message names.',
     more: 'The recipient copies with its own token and certificates, not with the operator’s: check that it reaches its peers. A change of this annotation starts the next attempt at once.',
-    commands: ['kubectl annotate skt NAME --overwrite safekeeper.dev/reconcile-at="$(date)"'],
   },
-  RecoveryProposed: { todo: 'Approve it if you agree.', commands: ['kubectl safekeepers approve NAME'] },
+  RecoveryProposed: { todo: 'Approve it if you agree.' },
   ApprovalNeeded: {
     todo: 'Approve the proposal.',
     more: 'The timeline’s message names the donor and the recipient.',
-    commands: ['kubectl safekeepers approve NAME'],
   },
   QuorumLost: {
     todo: 'Keep computes and pageservers running: they may have the last copy of commits.',
-    more: 'Bring a lost disk back if you can. Otherwise [rescue the timeline](lost-timelines.md): the command says what is left and what is lost, and asks before it acts.',
-    commands: ['kubectl safekeepers rescue'],
+    more: prose`Bring a lost disk back if you can. Otherwise ${link('rescue the timeline', 'lost-timelines.md')}: the command says what is left and what is lost, and asks before it acts.`,
   },
   Rescuing: {
     todo: 'Keep computes and pageservers running.',
-    more: 'If the timeline is stalled, `status.rescue` has the problem and the next command, and [Lost timelines](lost-timelines.md#refusals) explains them.',
-    commands: ['kubectl safekeepers rescue'],
+    more: prose`If the timeline is stalled, ${code('status.rescue')} has the problem and the next command, and ${link('Lost timelines', 'lost-timelines.md#refusals')} explains them.`,
   },
   NoMajorityReachable: {
     todo: 'Bring the unreachable safekeepers back, with their disks.',
-    more: 'No commit is known to be lost unless `QuorumIntact` is False, so do not force a donor. If computes still commit, check the network between the operator and the safekeepers.',
-    commands: ['kubectl safekeepers status', 'kubectl get pods -o wide'],
+    more: prose`No commit is known to be lost unless ${code('QuorumIntact')} is False, so do not force a donor. If computes still commit, check the network between the operator and the safekeepers.`,
   },
   AllReplicasLost: {
     todo: 'Keep computes and pageservers running: they have all that is left.',
-    more: 'Bring the disks back if you can. Otherwise [rescue the timeline](lost-timelines.md), which then goes on from the pageserver under its old id.',
-    commands: ['kubectl safekeepers rescue'],
+    more: prose`Bring the disks back if you can. Otherwise ${link('rescue the timeline', 'lost-timelines.md')}, which then goes on from the pageserver under its old id.`,
   },
   Retired: {
     todo: 'Start no compute on it.',
-    more: '`status.rescue` says [why it was given up](lost-timelines.md#retired-timelines). Keep this object until the timeline is deleted in Neon: except for a lost branch, it is the only record of the retirement.',
-    commands: ['kubectl get skt NAME -o jsonpath={.status.rescue}'],
+    more: prose`${code('status.rescue')} says ${link('why it was given up', 'lost-timelines.md#retired-timelines')}. Keep this object until the timeline is deleted in Neon: except for a lost branch, it is the only record of the retirement.`,
   },
   TimelineDeleted: {
     todo: 'If the timeline was deleted on purpose, delete this object, which never deletes a timeline.',
-    more: 'The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true`.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.',
-    commands: ['kubectl delete skt NAME'],
+    more: prose`The operator removes its own objects once no safekeeper has the timeline.\n\nIf the message names a safekeeper with a leftover replica, send it ${DELETE_REPLICA}.\n\nIf the deletion was a mistake, restart any safekeeper that responds "deleted", and then delete the object, so that both forget the deletion. The replica is then restored, if a majority still has the timeline, and a storage controller still names it.`,
   },
   BranchInDoubt: {
     todo: 'Find out when the branch was created, and keep or retire it with the annotation in its message.',
-    more: 'See [branches in doubt](lost-timelines.md#branches-in-doubt).',
-    commands: DETAILS,
+    more: prose`See ${link('branches in doubt', 'lost-timelines.md#branches-in-doubt')}.`,
   },
   ReplicaHollow: {
-    todo: '[Repair the replica](../guides/restore.md#repairs) soon, unless the message says that a compute refills it.',
-    more: 'With `injectRestore` the operator restarts the pod to do that. Until then it may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their `neon.safekeepers` begins with the generation (`g#N:`).',
-    commands: ['kubectl safekeepers repair ID'],
+    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')} soon, unless the message says that a compute refills it.`,
+    more: prose`With ${code('injectRestore')} the operator restarts the pod to do that. Until then it may vote with incomplete WAL, so commits can be lost; the message says whether it does. Computes create no such replicas if their ${code('neon.safekeepers')} begins with the generation (${code('g#N:')}).`,
   },
   ReplicaDamaged: {
-    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`).',
+    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
     more: 'The restore container fetches a good copy and keeps this one in quarantine. If the message names remote storage, check that the safekeeper reaches it, and replace that object by a healthy member’s file or an earlier version.',
-    commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   ReplicaCorrupt: {
-    todo: '[Repair the replica](../guides/restore.md#repairs), unless the operator does (`injectRestore`).',
+    todo: prose`${link('Repair the replica', '../guides/restore.md#repairs')}, unless the operator does (${code('injectRestore')}).`,
     more: 'The restore container fetches a good copy and keeps this one in quarantine. If only a copy was interrupted, any restart of the safekeeper loads it.',
-    commands: ['kubectl safekeepers inspect ID --deep', 'kubectl safekeepers repair ID'],
   },
   GenerationConflict: {
-    todo: 'Finish or repeat the membership change, or make `spec.members` name the members that the replicas report.',
-    commands: DETAILS,
+    todo: prose`Finish or repeat the membership change, or make ${code('spec.members')} name the members that the replicas report.`,
   },
   ReplacedSafekeeperRuns: {
     todo: 'Stop that safekeeper now, and make sure that nothing starts it again.',
-    more: 'If it should come back instead, remove its entry from `spec.replace` of the cluster, as long as the timelines have not been copied yet.',
-    commands: ['kubectl get skc CLUSTER -o jsonpath="{.spec.replace}"'],
+    more: prose`If it should come back instead, remove its entry from ${code('spec.replace')} of the cluster, as long as the timelines have not been copied yet.`,
   },
   RecipientDiskFull: {
     todo: 'Free space on the recipient’s disk or enlarge its volume.',
-    more: 'A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for [leftovers](../guides/operations.md#what-grows-over-time) in `quarantine/` and `tmp/` of its data directory.',
+    more: prose`A reserve of 10 % stays free, because a full disk stops the healthy timelines too. Look for ${link('leftovers', '../guides/operations.md#what-grows-over-time')} in ${code('quarantine/')} and ${code('tmp/')} of its data directory.`,
   },
   DonorAtSegmentBoundary: {
     todo: 'Have the compute write one more WAL record; the next attempt succeeds.',
-    commands: ["psql -c 'SELECT pg_logical_emit_message(false, $$note$$, $$one more record$$)'"],
   },
   Duplicate: {
     todo: 'Delete the object that you do not want to keep; the message names the other one.',
     more: 'No timeline is deleted.',
-    commands: ['kubectl get skt -A | grep TIMELINE', 'kubectl get skc -A'],
   },
   InvalidSpec: {
     todo: 'Correct the field that the message names.',
-    commands: ['kubectl explain skt.spec', 'kubectl explain skc.spec'],
   },
   ClusterNotFound: {
     todo: 'Create the SafekeeperCluster, in the same namespace.',
-    more: '`spec.clusterRef` is immutable: if it is wrong, delete this object and create it again.',
-    commands: ['kubectl get skc'],
+    more: prose`${code('spec.clusterRef')} is immutable: if it is wrong, delete this object and create it again.`,
   },
   MembersUnknown: {
-    todo: 'Name the safekeepers of the timeline in `spec.members`, also one that has lost its replica: without it the loss is not noticed.',
+    todo: prose`Name the safekeepers of the timeline in ${code('spec.members')}, also one that has lost its replica: without it the loss is not noticed.`,
     more: 'A wrong list may lose commits, so the operator does not guess.',
-    commands: ['kubectl patch skt NAME --type=merge -p \'{"spec":{"members":[1,2,3]}}\''],
   },
   TimelineNotFound: {
-    todo: 'Compare `spec.tenantId` and `spec.timelineId` with what was meant.',
+    todo: prose`Compare ${code('spec.tenantId')} and ${code('spec.timelineId')} with what was meant.`,
     more: 'They cannot be changed: delete the object and create it again.',
-    commands: ['kubectl delete skt NAME'],
   },
   SafekeeperNotFound: {
     todo: 'Add the safekeeper that the message names to the cluster.',
-    more: 'If it is gone for good, [replace it](../guides/replacing.md) then. Name other members in `spec.members` only if the compute uses them already: a safekeeper that is still in use would have commits that they lack.',
-    commands: ['kubectl edit skc CLUSTER', 'kubectl patch skt NAME --type=merge -p \'{"spec":{"members":[1,2,3]}}\''],
+    more: prose`If it is gone for good, ${link('replace it', '../guides/replacing.md')} then. Name other members in ${code('spec.members')} only if the compute uses them already: a safekeeper that is still in use would have commits that they lack.`,
   },
   SafekeeperIdConflict: {
     todo: 'Give every safekeeper its own id, and its own disk.',
     more: 'The message names the addresses that respond with the same one.',
-    commands: ['kubectl safekeepers skc/CLUSTER'],
   },
   CredentialsInvalid: {
     todo: 'Correct the Secret or ConfigMap that the message names; it is read again within 10 s.',
-    more: 'The token needs the scope `safekeeperdata`.',
+    more: prose`The token needs the scope ${code('safekeeperdata')}.`,
   },
   StormBrake: {
     todo: 'Find out what took several disks at once before anything is copied: a wrong volume, a restored backup, a network that hides safekeepers.',
-    more: 'Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set `maxLost` back afterwards (5% by default). Timelines that have lost their quorum need [a rescue](lost-timelines.md) instead, which the brake does not hold back.',
-    commands: [
-      'kubectl safekeepers skc/CLUSTER',
-      `kubectl patch skc CLUSTER --type merge -p '{"spec":{"recovery":{"maxLost":"100%"}}}'`,
-    ],
+    more: prose`Recoveries continue by themselves when the replicas or the safekeepers are back. If the disks are really lost, the second command lets the operator restore all timelines that still have a quorum. Set ${code('maxLost')} back afterwards (5% by default). Timelines that have lost their quorum need ${link('a rescue', 'lost-timelines.md')} instead, which the brake does not hold back.`,
   },
   DefinitionsOutdated: {
-    todo: 'Apply the CRDs (`crds/`) of the version that the operator has.',
+    todo: prose`Apply the CRDs (${code('crds/')}) of the version that the operator has.`,
     more: 'Timelines are healed without them, but statuses have fewer fields.',
-    commands: ['kubectl apply --server-side -k crds/'],
   },
   BeingDeleted: {
     todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer.',
     more: 'Until then a timeline is healed as if it had no object, and in a cluster nothing is restored. No timeline is deleted. If the object was deleted by mistake, create it again afterwards.',
-    commands: ['kubectl get skc,skt -o custom-columns="NAME:.metadata.name,FINALIZERS:.metadata.finalizers"'],
   },
   LeftoverReplicas: {
     todo: 'Nothing is urgent: they only take space.',
-    more: 'Without generations Neon leaves them after every deletion. To remove one, send `DELETE /v1/tenant/TENANT/timeline/TIMELINE?only_local=true` to each safekeeper that still has it. Its object goes by itself then, and comes back if you delete it earlier.',
-    commands: ['kubectl get skt'],
+    more: prose`Without generations Neon leaves them after every deletion. To remove one, send ${DELETE_REPLICA} to each safekeeper that still has it. Its object goes by itself then, and comes back if you delete it earlier.`,
   },
   LeftoverSeals: {
     todo: 'If the disks were wiped on purpose, lift the seals with the commands in the condition’s message.',
     more: 'The pods may run meanwhile. A compute then creates the timeline again, empty. If its commits are wanted, bring the old disks back instead.',
-    commands: ["kubectl exec POD -- find /data -name lost+found -prune -o -name '*.sealed' -exec cat {} +"],
   },
   ReplicaRecreated: {
-    todo: 'Give the pods `restore` with `kubectl safekeepers check`, so that the next lost disk is refilled before its safekeeper starts.',
+    todo: prose`Give the pods ${code('restore')} with ${{ kind: 'Check' }}, so that the next lost disk is refilled before its safekeeper starts.`,
     more: 'If no compute was started meanwhile, no commit is lost.',
-    commands: ['kubectl safekeepers check'],
   },
   ReplicaSealed: {
-    todo: 'If its message says why `restore` has failed, remove that cause; then restart the safekeeper with `restore`, which replaces the seal.',
-    more: 'With `protection.injectRestore` the operator restarts the pod, unless the message says that it does not.',
-    commands: ['kubectl safekeepers repair ID'],
+    todo: prose`If its message says why ${code('restore')} has failed, remove that cause; then restart the safekeeper with ${code('restore')}, which replaces the seal.`,
+    more: prose`With ${code('protection.injectRestore')} the operator restarts the pod, unless the message says that it does not.`,
   },
   ReplicaStuck: {
     todo: 'Look at the log and the disk of that safekeeper, and restart it: after a full disk it writes nothing until then.',
     more: 'Leave the others alone meanwhile, because every commit needs them.',
-    commands: ['kubectl logs POD --tail=50', 'kubectl safekeepers repair ID'],
   },
   StorageControllerSilent: {
-    todo: 'Compare `spec.storageController.url` with the address of the storage controller, and check that it runs and that the operator reaches it.',
-    more: 'If there is none any more, remove `spec.storageController`.',
-    commands: ["kubectl get skc NAME -o jsonpath='{.spec.storageController.url}'"],
+    todo: prose`Compare ${code('spec.storageController.url')} with the address of the storage controller, and check that it runs and that the operator reaches it.`,
+    more: prose`If there is none any more, remove ${code('spec.storageController')}.`,
   },
   PageserverSilent: {
-    todo: 'Check that the pageservers run, and that `spec.pageservers` has the addresses of all of them and a token with the scope `pageserverapi`.',
+    todo: prose`Check that the pageservers run, and that ${code('spec.pageservers')} has the addresses of all of them and a token with the scope ${code('pageserverapi')}.`,
     more: 'Recoveries go on meanwhile, but a rescue waits.',
-    commands: ["kubectl get skc NAME -o jsonpath='{.spec.pageservers}'"],
   },
   PageserverStuck: {
     todo: 'Read the log of the pageserver.',
     more: 'If it does not reach the broker or the safekeepers, mend that. If it cannot decode their WAL, volumes may have gone back unseen: the pageserver then has the only copy of the earlier commits, and the safekeepers that of the later ones. Keep both, and do not restart the pageserver.',
-    commands: ['kubectl logs POD --tail=50'],
   },
   ObjectsRefused: {
     todo: 'Raise the quota, exempt SafekeeperTimelines from the policy, or give the operator permission to create them: the message has the API server’s response.',
     more: 'Until then the cluster’s status and events report on its timelines.',
-    commands: ['kubectl describe skc CLUSTER', 'kubectl get resourcequota'],
   },
   TermAheadOfClock: {
-    todo: 'Check the clocks of the nodes that run the operator and `restore`.',
-    more: 'Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run `restore` or `install` by hand.',
+    todo: prose`Check the clocks of the nodes that run the operator and ${code('restore')}.`,
+    more: prose`Terms never go back, so after a clock that was ahead this stays until that time. Recoveries go on, and are safe as long as only one runs for a timeline: keep leader election on, and pause the cluster before you run ${code('restore')} or ${code('install')} by hand.`,
   },
   RecordsIncomplete: {
-    todo: 'The operator cannot write the ConfigMaps of its [ledger](../reference/inventory.md#the-ledger), and the message says why.',
-    more: 'Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and `restore` may know only old positions, and miss a rollback.',
+    todo: prose`The operator cannot write the ConfigMaps of its ${link('ledger', '../reference/inventory.md#the-ledger')}, and the message says why.`,
+    more: prose`Apply the RBAC rules of this release, or make room in the quota for ConfigMaps. Recoveries go on. But a restarted operator and ${code('restore')} may know only old positions, and miss a rollback.`,
   },
   AnotherOperator: {
-    todo: 'Stop one of the two operators, or limit it to other namespaces with `--namespace`.',
-    commands: ['kubectl get leases --all-namespaces'],
+    todo: prose`Stop one of the two operators, or limit it to other namespaces with ${code('--namespace')}.`,
   },
-  RecoveryDisabled: { todo: 'Set `spec.recovery.mode` to `Automatic` or `Propose`, or restore the replica by hand.' },
+  RecoveryDisabled: {
+    todo: prose`Set ${code('spec.recovery.mode')} to ${code('Automatic')} or ${code('Propose')}, or restore the replica by hand.`,
+  },
   Paused: {
     todo: 'Resume when your work is done.',
     more: 'Until then nothing is restored.',
-    commands: ['kubectl safekeepers resume NAME'],
   },
   InternalError: {
     todo: 'Please report this error of the operator, with the message and its log.',
     more: 'Other objects are not affected.',
-    commands: ['kubectl -n safekeeper-operator logs -l app.kubernetes.io/name=safekeeper-operator'],
   },
   SafekeeperIdZero: {
     todo: 'Nothing now: the timelines are healed like any others.',
-    more: '[Replace it](../guides/replacing.md) by one with another id before you turn membership generations on. Never change the id of a safekeeper.',
+    more: prose`${link('Replace it', '../guides/replacing.md')} by one with another id before you turn membership generations on. Never change the id of a safekeeper.`,
   },
 };

@@ -8,7 +8,7 @@ import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, RECHECK_MS } from '../recovery/recovery-rules.ts';
 import { NOT_ARRIVED, type Replica } from '../replicas/replica-state.ts';
-import type { Advice } from '../advice.ts';
+import { type Advice, MENTIONS } from '../advice.ts';
 
 const FINISH = 'Finish or repeat the membership change';
 
@@ -123,7 +123,7 @@ function unfinished(input: PlanInput, members: Members, message: string): Plan {
   const [current = [], added] = members.sets;
   if (added === undefined) return blocked('GenerationConflict', message, undefined, { text: FINISH });
   const since = formatTimestamp(input.wallTimeMs - unchangedForMs(input, members));
-  const advice = { ...finishChange(added), note: 'Or abort the change with …/safekeeper_migrate_abort.' };
+  const advice = { ...finishChange(added), note: `Or abort the change with ${MENTIONS.abortMigration}.` };
   const what = `The change is from safekeepers ${current.join(', ')} to ${added.join(', ')}, unchanged since ${since} or longer.`;
   return blocked('GenerationConflict', `${message} ${what}`, undefined, advice);
 }

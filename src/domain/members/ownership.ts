@@ -1,4 +1,4 @@
-import type { Advice } from '../advice.ts';
+import { type Advice, DELETE_REPLICA, MENTIONS } from '../advice.ts';
 import type { SafekeeperId } from '../ids.ts';
 import type { Members } from './members.ts';
 import { finishChange, planPendingMembership } from './membership-change.ts';
@@ -43,7 +43,7 @@ export function controllerObjection(
         undefined,
         {
           text: 'If the other safekeepers keep it, send them this',
-          action: { kind: 'Request', method: 'DELETE', rest: '?only_local=true' },
+          action: DELETE_REPLICA,
         },
       );
     case 'NoAnswer':
@@ -88,13 +88,15 @@ function objectionByPlacement(
     return planPendingMembership(input, members, replicas, message, adviseCatchingUp(replicas, placement));
   }
   if (safekeepersOf(placement).includes(lost.id)) return undefined;
-  const remedy =
+  const text =
     seen === 0
       ? `Set ${input.sources.declaredIn ?? 'spec.members'} to [${joined(placement.members)}]`
       : 'Repeat the migration that the storage controller did last';
   return blocked(
     'GenerationConflict',
-    `The storage controller assigns this timeline to safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}. ${remedy}.`,
+    `The storage controller assigns this timeline to safekeepers ${describePlacement(placement)}, so it is not restored on safekeeper ${lost.id}.`,
+    undefined,
+    { text },
   );
 }
 
@@ -106,7 +108,7 @@ function adviseCatchingUp(replicas: readonly Replica[], { generation, members, n
     ...finishChange(members),
     note:
       'If that changes nothing while all of these run, their disks have gone back in time, and later commits may be lost. ' +
-      `To go on without those, give safekeeper ${holder.id} generation ${generation} with the members ${joined(members)} by PUT …/membership.`,
+      `To go on without those, give safekeeper ${holder.id} generation ${generation} with the members ${joined(members)} by ${MENTIONS.putMembership}.`,
   };
 }
 

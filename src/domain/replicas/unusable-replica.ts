@@ -6,6 +6,7 @@ import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, probationMs } from '../recovery/recovery-rules.ts';
 import { isBarred, planRefill } from './refill.ts';
 import type { Replica, ReplicaStateKind } from './replica-state.ts';
+import { MENTIONS } from '../advice.ts';
 
 /** Replicas that exist but are unusable, when nothing else is lost. Those that endanger commits come first. */
 export function planUnusable(input: PlanInput, members: Members, replicas: readonly Replica[]): Plan | undefined {
@@ -71,7 +72,7 @@ export function planHalfway(input: PlanInput, replicas: readonly Replica[]): Pla
 }
 
 function repairOf({ id }: Replica, flags: string, note?: string) {
-  const text = `Stop safekeeper ${id}, run restore --repair for this timeline${flags} on its disk, and start it again`;
+  const text = `Stop safekeeper ${id}, run ${MENTIONS.restoreRepair} for this timeline${flags} on its disk, and start it again`;
   return { advice: { text, note }, restart: { id, needsRestore: true } };
 }
 

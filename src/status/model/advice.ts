@@ -6,7 +6,7 @@ import { isUnderWay } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { describePosition, storyOf } from './rescue-story.ts';
 import type { ViewContext } from './view-context.ts';
-import { type Action, commandOf } from '../../domain/advice.ts';
+import { type Action, type Address, commandOf } from '../../domain/advice.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import { readCommand, type StoredCommand } from '../../api/command.ts';
 
@@ -78,10 +78,16 @@ export function commandFor(
   action: Action,
   context: ViewContext,
 ): string {
+  return commandOf(action, addressFor(object, context));
+}
+
+export function addressFor(object: SafekeeperTimeline | SafekeeperCluster, context: ViewContext): Address {
   const { name, namespace } = object.metadata;
   const names =
-    object.kind === CLUSTER_NAMES.kind ? { cluster: name } : { cluster: object.spec.clusterRef.name, object: name };
-  return commandOf(action, { ...context, ...names, namespace: context.isContextNamespace ? undefined : namespace });
+    object.kind === CLUSTER_NAMES.kind
+      ? { cluster: name }
+      : { cluster: object.spec.clusterRef.name, object: name, timeline: object.spec };
+  return { ...context, ...names, namespace: context.isContextNamespace ? undefined : namespace };
 }
 
 /** The command that the operator advises for a timeline. It goes to the API server that the status came from. */

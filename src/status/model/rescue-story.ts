@@ -3,6 +3,7 @@ import { countOf } from '../../base/text.ts';
 import { mayCancel } from '../../domain/rescue/rescue.ts';
 import { formatBytes } from '../../terminal/quantities.ts';
 import { nameSafekeepers } from './words.ts';
+import { MENTIONS } from '../../domain/advice.ts';
 
 // The plan of a rescue in words, for the command, the status and the page.
 
@@ -116,7 +117,7 @@ function whatIsUnknown(entry: RescueEntry) {
       "whether remote storage has more of the survivor's last segment",
     mayLack &&
       (survivor !== undefined || readsPartialSegments !== true) &&
-      'what partial segments in remote storage have: inspect --remote-storage shows that',
+      `what partial segments in remote storage have: ${MENTIONS.inspectRemoteStorage} shows that`,
     walLostBytes > 0 &&
       (entry.restarts ?? []).length > 0 &&
       'how much of that WAL sealed replicas in quarantine/ have: it is taken when their pods restart',
@@ -139,7 +140,7 @@ function whatChanges({ restarts = [], deletes, pageserverLsn }: RescueEntry) {
 
 function untilWhen({ phase, survivor, isReplayed = false }: RescueEntry): string | false {
   const isOpen = phase === 'Planned' || mayCancel({ phase, isReplayed });
-  return isOpen && `with rescue --cancel, until the ${survivor === undefined ? 'seeding' : 'copying'} begins`;
+  return isOpen && `with ${MENTIONS.cancelRescue}, until the ${survivor === undefined ? 'seeding' : 'copying'} begins`;
 }
 
 /** Whether the pageserver has started since its last commit, and may have had later ones. A survivor's position does not rule that out. */

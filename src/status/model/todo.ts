@@ -6,6 +6,7 @@ import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import type { Reason } from '../../domain/conditions/reasons.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
 import {
+  addressFor,
   adviceOf,
   advisedCommand,
   commandFor,
@@ -20,11 +21,12 @@ import { answer, type Answer, type ClusterFacts, type Note, unreachableIds, wait
 import { nameOfGroup, sizeOf, type TimelineGroup } from './groups.ts';
 import { needsNewList } from './timeline.ts';
 import { nameSafekeepers } from './words.ts';
-import { MAKE_OBJECTS } from '../../domain/advice.ts';
+import { type Address, MAKE_OBJECTS } from '../../domain/advice.ts';
 import { RELEASE_BRAKE } from '../../domain/recovery/storm-brake.ts';
 import { isDecidable } from '../../api/rescue.ts';
 import { describeAbsent, NO_QUARANTINE, restartedIn } from './consent.ts';
 import { readFix } from './commands.ts';
+import { writeProse } from '../../domain/conditions/prose.ts';
 
 /** Groups that get a step of their own. */
 const GROUPS_MAX = 3;
@@ -183,7 +185,7 @@ function clusterSteps({ cluster, groups }: ClusterFacts, context: ViewContext): 
       return [
         { text: `StormBrake: ${RELEASE_BRAKE.text}.`, command: commandFor(cluster, RELEASE_BRAKE.action, context) },
       ];
-    return [{ text: `${stalled.reason}: ${firstStep(stalled.reason)}`, command }];
+    return [{ text: `${stalled.reason}: ${firstStep(stalled.reason, addressFor(cluster, context))}`, command }];
   }
   const unseen = Math.min(
     (timelines?.blocked ?? 0) - sizeOf(groups.filter(needsPerson)),
@@ -218,16 +220,16 @@ function stepOf(group: TimelineGroup, context: ViewContext): Note {
     ? undefined
     : example.status?.advice;
   return {
-    text: `${reason} of ${who}: ${advice?.text ?? firstStep(reason)}`,
+    text: `${reason} of ${who}: ${advice?.text ?? firstStep(reason, addressFor(example, context))}`,
     command: commandFor(example, { kind: 'ShowTimeline' }, context),
     ...(advice === undefined || reason === 'TimelineDeleted' ? {} : advisedCommand(example, context)),
   };
 }
 
 /** The first step of the reason's runbook, and where the rest is. A newer operator may have other reasons. */
-function firstStep(reason: string): string {
+function firstStep(reason: string, address: Address): string {
   const todo = Object.hasOwn(REASON_GUIDES, reason) ? REASON_GUIDES[reason as Reason].todo : undefined;
-  const plain = todo?.replaceAll(/\]\(.*?\)|[[`]/g, '') ?? 'Read its message.';
+  const plain = writeProse(todo ?? 'Read its message.', address);
   return `${plain} See docs/runbooks/troubleshooting.md#${reason.toLowerCase()}`;
 }
 

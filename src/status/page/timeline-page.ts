@@ -1,7 +1,7 @@
 import type { SafekeeperTimeline } from '../../api/resources.ts';
 import { REASON_GUIDES } from '../../domain/conditions/reason-guide.ts';
 import { keyOf } from '../../kube/object.ts';
-import { adviceOf } from '../model/advice.ts';
+import { addressFor, adviceOf } from '../model/advice.ts';
 import { viewSafekeeper } from '../model/cluster.ts';
 import {
   describeHistory,
@@ -19,6 +19,8 @@ import type { ViewContext } from '../model/view-context.ts';
 import { fullCells, type ReplicaPosition, replicaPositions } from '../model/wal-bars.ts';
 import { eventList, type ShownEvents } from './events.ts';
 import { bar, document, html, type Html, link, mark, note, phrases } from './parts.ts';
+import { type Prose, writeProse } from '../../domain/conditions/prose.ts';
+import type { Address } from '../../domain/advice.ts';
 
 const BAR_CELLS = 20;
 
@@ -39,7 +41,9 @@ export function timelinePage(
     return found === undefined ? [] : [found.url, ...viewSafekeeper(found, context.nowMs).facts];
   };
   const advice = [
-    ...(status.advice === undefined ? guideOf(reasonOf(timeline)) : [{ text: status.advice.text }]),
+    ...(status.advice === undefined
+      ? guideOf(reasonOf(timeline), addressFor(timeline, context))
+      : [{ text: status.advice.text }]),
     ...adviceOf(timeline, context),
   ];
   return document(
@@ -59,12 +63,13 @@ export function timelinePage(
   );
 }
 
-/** The advice of the troubleshooting page, without its Markdown. */
-function guideOf(reason: string): Array<{ readonly text: string }> {
+/** The advice of the troubleshooting page. */
+function guideOf(reason: string, address: Address): Array<{ readonly text: string }> {
   const { todo, more } = Object.entries(REASON_GUIDES).find(([known]) => known === reason)?.[1] ?? {};
   if (todo === undefined) return [];
-  const markdown = more === undefined ? todo : `${todo} ${more}`;
-  return [{ text: markdown.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1 (in the manual)').replaceAll('`', '') }];
+  const write = (prose: Prose) =>
+    writeProse(prose, address, ({ text, href }) => (href === undefined ? text : `${text} (in the manual)`));
+  return [{ text: more === undefined ? write(todo) : `${write(todo)} ${write(more)}` }];
 }
 
 function replicaCard(

@@ -39,9 +39,8 @@ test('a timeline that has moved away is not restored, and the message names its 
   expect(planWith(placed(1, [1, 2, 4]), 0)).toMatchObject({
     kind: 'Blocked',
     reason: 'GenerationConflict',
-    message: expect.stringMatching(
-      /to safekeepers 1, 2, 4, .* not restored on safekeeper 3\. Set spec.members to \[1, 2, 4\]/,
-    ) as string,
+    message: expect.stringMatching(/to safekeepers 1, 2, 4, .* not restored on safekeeper 3\./) as string,
+    advice: { text: 'Set spec.members to [1, 2, 4]' },
   });
 });
 

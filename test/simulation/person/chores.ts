@@ -227,7 +227,7 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     applies: ({ resources, setup }) => setup.volume === 'None' && !resources.saysSafe,
   },
   'mend the storage controller': {
-    words: /The storage controller has to name the members|Finish or repeat/,
+    words: /The storage controller has to name the members|Finish or repeat|Repeat the migration that/,
     applies: ({ setup, neon }) =>
       !setup.storageController || neon.liveTimelines.some(({ membership }) => membership.newMembers),
   },
