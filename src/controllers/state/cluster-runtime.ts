@@ -9,7 +9,6 @@ import type { Ingested } from '../../domain/rescue/pageserver.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { nameOf, type ObjectKey } from '../../kube/object.ts';
 import type { Priority } from '../../kube/queue/queue.ts';
-import { BEING_RESTORED } from '../../safekeeper/http-api/api.ts';
 import { StorageControllerClient } from '../../safekeeper/storage-controller.ts';
 import type { TimelineRecord } from './record.ts';
 import { CheckSchedule, screen } from './schedule.ts';
@@ -202,8 +201,7 @@ export class ClusterRuntime {
     const state = this.inventory.views.get(id)?.state;
     if (state?.kind !== 'Unreachable') return false;
     return (
-      state.problem.includes(BEING_RESTORED) ||
-      this.podSearch?.pods?.some(({ waitingId }) => waitingId === Number(id)) === true
+      state.isRestoring === true || this.podSearch?.pods?.some(({ waitingId }) => waitingId === Number(id)) === true
     );
   }
 

@@ -7,7 +7,7 @@ import type { Observation } from '../observation.ts';
 import { blocked, type Plan, type PlanInput } from '../recovery/plan.ts';
 import { sameAnswerForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, RECHECK_MS } from '../recovery/recovery-rules.ts';
-import { NOT_ARRIVED, type Replica } from '../replicas/replica-state.ts';
+import type { Replica } from '../replicas/replica-state.ts';
 import { type Advice, MENTIONS } from '../advice.ts';
 
 const FINISH = 'Finish or repeat the membership change';
@@ -140,7 +140,7 @@ export function nameNotArrived({ sets }: Members, replicas: readonly Replica[]):
   const [current = [], added = []] = sets;
   return replicas.map((replica) =>
     replica.state === 'Lost' && added.includes(replica.id) && !current.includes(replica.id)
-      ? { ...replica, message: NOT_ARRIVED }
+      ? { ...replica, isAwaited: true, message: 'the timeline is moving here and has not arrived yet' }
       : replica,
   );
 }

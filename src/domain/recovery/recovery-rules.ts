@@ -7,7 +7,7 @@ import { REASONS } from '../conditions/reasons.ts';
 import { chooseDonor, hasWitnessBound, highestTerm, possibleDonors, sendsWal, witnessesOf } from './recovery-intent.ts';
 import { GRACE_PERIOD_MIN_MS, sameAnswerForMs } from './recovery-memory.ts';
 import { ATTEMPTS_BEFORE_STALLED, retryDelayMs, urgentDelayMs } from './recovery-policy.ts';
-import { mayServe, NOT_ARRIVED, type Replica, type Witness } from '../replicas/replica-state.ts';
+import { mayServe, type Replica, type Witness } from '../replicas/replica-state.ts';
 import { maxTerm } from '../term.ts';
 
 // Rules between a loss and the pull. Each returns what prevents the pull, or undefined.
@@ -68,7 +68,7 @@ export function grace(input: PlanInput, lost: Replica): Plan | undefined {
   return wait(
     'GracePeriod',
     input.nowMs + remainingMs,
-    lost.message === NOT_ARRIVED
+    lost.isAwaited === true
       ? `Safekeeper ${lost.id} does not have the timeline yet, which is moving there. It is copied when the grace period ends, unless it arrives before.`
       : `Safekeeper ${lost.id} lost its replica. It is restored when the grace period ends, unless it returns.`,
   );

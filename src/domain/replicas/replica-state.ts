@@ -23,10 +23,9 @@ export interface Replica {
   readonly message: string;
   /** A lost replica that was there before its safekeeper crashed. It may still be on the disk, and then no pull can replace it. */
   readonly mayBeUnloaded?: boolean;
+  /** A new member without the timeline, which has probably never had it. For the rules it counts as lost. */
+  readonly isAwaited?: boolean;
 }
-
-/** Message of a new member without the timeline, which has probably never had it. For the rules it counts as lost. */
-export const NOT_ARRIVED = 'the timeline is moving here and has not arrived yet';
 
 /** Reads of a busy timeline are milliseconds apart. */
 export const READ_SKEW_BYTES = 1024n * 1024n;
