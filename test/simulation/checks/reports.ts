@@ -78,6 +78,7 @@ export class Reports {
     this.wasRightlySafe = isCalm && resources.saysSafe;
     this.isDataUntouched &&= neon.liveTimelines.every((each) => hasAllData(world, each));
     this.isDataUntouched ||= this.wasRightlySafe;
+    this.isDataUntouched &&= !neon.timelines.some((each) => each.isWantedAgain);
   }
 
   /** Something was done to the world, so a new alarm may have a cause. */
