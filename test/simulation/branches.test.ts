@@ -366,7 +366,7 @@ test.each([
     world.operator.start();
     await world.pass(100);
     world.operator.kill();
-    for (const each of world.inService) disks === 'old' ? world.rollBack(each) : world.restart(each);
+    for (const each of world.inService) world[disks === 'old' ? 'rollBack' : 'restart'](each);
     await writeOn(it);
     branch.start();
     world.operator.start();

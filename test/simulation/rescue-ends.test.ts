@@ -93,9 +93,23 @@ test('a decision takes effect under a compute that writes another history, whose
     expect(entryOf(it)?.lsn).toBe(lsn);
   }));
 
-test('a refused plan keeps its id while a compute writes WAL that the pageserver does not take', () =>
+test('a repeated term is given up if the pageserver stands in the middle of its record', () =>
   hour({ ...ONE, isProtected: false }, async (it) => {
-    expect((await writeAnotherHistory(it)).refusal).toBe('WalBehindGap');
+    const { refusal, walLostBytes } = await writeAnotherHistory(it);
+    expect([refusal, walLostBytes > 0]).toEqual([undefined, true]);
+    await it.decideUntilSafe();
+    await it.expectToGoOn(new Map());
+  }));
+
+test('without that proof the refused plan keeps its id, and the timeline stays retired', () =>
+  hour({ ...ONE, isProtected: false, oldSafekeepers: true }, async (it) => {
+    it.timelines[0]!.rowBytes = '\0'.repeat(8);
+    const { id, refusal } = await writeAnotherHistory(it);
+    expect(refusal).toBe('WalBehindGap');
+    it.world.resources.annotate(it.timelines[0]!, annotations.rescue, `${id} retire`);
+    await untilPhase(it, 'Retired');
+    await it.world.pass(200);
+    expect(it.world.resources.describe(it.timelines[0])).toContain('under its id (WalBehindGap)');
   }));
 
 test('a rescue gives up a new term that the pageserver rejects, although the record is older than the disks', () =>

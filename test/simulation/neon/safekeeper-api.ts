@@ -246,7 +246,7 @@ function digestOf({ pageserver }: Neon, timeline: Timeline, replica: Replica, qu
   const position = Math.floor(positionAt(from));
   const offset = from - bytesAt(position) - 8;
   if (pageserver === undefined || bytesOf('until_lsn') !== from + 1 || offset < 0 || offset >= 8) return 'a'.repeat(64);
-  const link = Buffer.from('some row');
+  const link = Buffer.from(timeline.rowBytes);
   if (position !== pageserver.of(timeline).memory || !pageserver.contradicts(timeline, replica))
     link.writeBigUInt64LE(BigInt(bytesAt(position - 1)));
   return createHash('sha256')

@@ -34,6 +34,8 @@ export class Timeline {
   remoteLog: Log | undefined;
   /** The whole segments from before each new beginning. The segment of that beginning has zeros up to it. */
   readonly earlierRemote: Log[] = [];
+  /** Any eight bytes in the middle of a record. */
+  rowBytes = 'some row';
   deletedAtMs: number | undefined;
   /** It was wiped on purpose, and a script tries to create one with the same id. */
   isWantedAgain = false;

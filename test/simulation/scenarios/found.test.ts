@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { json, type Request } from '../machine/network.ts';
-import { historyOf } from '../history.ts';
-import { play, scenario } from '../play.ts';
+import { scenario } from '../play.ts';
 
 // Faults that random histories have found.
 
@@ -173,11 +172,4 @@ test('a new pod is told of commits that the operator has read, but not stored ye
     await world.pass(30);
     expect(world.neon.holdersOf(timeline)).toEqual([]);
   });
-});
-
-test('a timeline stays retired while the pageserver takes nothing from its replicas', async () => {
-  const lines: string[] = [];
-  const { failures } = await play(historyOf(159351599), (line) => lines.push(line));
-  expect([...failures]).toEqual([]);
-  expect(lines.findLast((line) => line.includes('Timeline changed'))).toContain('under its id (WalBehindGap)');
 });
