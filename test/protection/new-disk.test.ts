@@ -104,6 +104,7 @@ function factsWith({
     neighbours: [],
     ended: [],
     foreign: [],
+    otherClaims: [],
     volumes: [],
     classes: [LOCAL],
     next: PENDING,

@@ -5,6 +5,7 @@ import { fixedAccess } from '../../src/kube/access/kube-access.ts';
 import { KubeClient } from '../../src/kube/kube-client.ts';
 import { safekeeperId } from '../support/agent/test-agent.ts';
 import { FakeConsole } from '../support/cli/api-objects.ts';
+import { volumeOn } from '../support/protection/nodes.ts';
 import { isHealthy } from './checks/truth.ts';
 import { NAMESPACE } from './machine/kubernetes.ts';
 import { Nodes } from './machine/nodes.ts';
@@ -375,5 +376,26 @@ test('a node that keeps coming back without its disk does not start the delay an
       await world.pass(20);
     }
     await expectHealed(world, 10);
+  });
+});
+
+test('a second local claim would hold the successor, so nothing is replaced until that is deleted', async () => {
+  await onNodes(ON, async (world, nodes) => {
+    const { kubernetes } = world;
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'logs' } };
+    kubernetes.put('persistentvolumes', { ...volumeOn('logs', 'node-3') });
+    kubernetes.put('persistentvolumeclaims', { ...claim, spec: { volumeName: 'logs' } });
+    const volumes = [
+      { name: 'data', persistentVolumeClaim: { claimName: 'safekeeper-3' } },
+      { name: 'logs', persistentVolumeClaim: { claimName: 'logs' } },
+    ];
+    kubernetes.patch('pods', 'safekeeper-3', { spec: { volumes } });
+    nodes.fail('node-3', 'Off');
+    await world.pass(2 * DELAY_S);
+    expect(nodes.writes).toEqual([]);
+    expect(world.resources.status.message).toContain('claim logs also ties its pod to node node-3');
+    await expect(orderNewDisk(world)).rejects.toThrow('claim logs also ties');
+    kubernetes.patch('persistentvolumeclaims', 'logs', { metadata: { deletionTimestamp: outageOf(world)!.since } });
+    await expectHealed(world, 90);
   });
 });

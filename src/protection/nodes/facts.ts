@@ -13,6 +13,7 @@ import { hasEnded, type Pod, PODS } from '../pods/pod.ts';
 import { whyNotOn } from '../pods/scheduling.ts';
 import { successorOf } from '../pods/successor.ts';
 import { readOwners } from '../pods/workloads.ts';
+import { claimNames } from '../proofs/site.ts';
 
 export type StorageClass = BuiltIn<V1StorageClass>;
 
@@ -38,6 +39,8 @@ export interface Surroundings {
   readonly next: Pod | undefined;
   /** How many pods that workload wants. */
   readonly podCount?: number | undefined;
+  /** Those of the safekeeper's pod beside the one with its data, unless they are being deleted. */
+  readonly otherClaims: readonly Claim[];
   /** Nodes that it may fit, and the pods on them. */
   readonly candidates: readonly Node[];
   readonly neighbours: readonly Pod[];
@@ -134,12 +137,21 @@ export async function readSurroundings(
     classes,
     next,
     podCount,
+    otherClaims: await readOtherClaims(client, view, pods[0], signal),
     candidates,
     neighbours: neighbours.flat(),
     ended,
     foreign,
     autoscaler,
   };
+}
+
+async function readOtherClaims(client: Reader, view: ClusterView, pod: Pod | undefined, signal: AbortSignal) {
+  const own = claimNameOf(view, pod);
+  const names = pod === undefined || own === undefined ? [] : claimNames(pod).filter((name) => name !== own);
+  const read = (name: string) => unlessMissing(client.get(CLAIMS, { namespace: view.namespace, name }, signal));
+  const claims = await Promise.all(names.map(read));
+  return claims.flatMap((claim) => claim ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
 }
 
 async function findAutoscaler(client: Reader, nodes: readonly Node[], signal: AbortSignal) {

@@ -37,6 +37,8 @@ function lastNodeOf(view: ClusterView, id: number): string | undefined {
 export function placeSuccessor(facts: DiskFacts, claim: Claim): Result<Placement, NoPlace> {
   const { view, operator } = facts;
   const fitting = fittingNodes(facts, claim);
+  const tie = fitting.length === 0 ? whyTied(facts) : undefined;
+  if (tie !== undefined) return err({ why: tie });
   const placement = crowdedPlaces(facts, claim);
   const isFree = (node: Node) =>
     !placement.avoidNodes.includes(node.metadata.name) && !placement.avoidZones.includes(zoneOf(node) ?? '');
@@ -103,9 +105,26 @@ function fittingNodes(facts: DiskFacts, claim: Claim): Node[] {
   const own = podsOf(view, id).map(({ metadata }) => metadata.uid);
   const all = new Map([...neighbours, ...view.pods].map((pod) => [pod.metadata.uid, pod]));
   const around = { nodes, pods: [...all.values()].filter(({ metadata }) => !own.includes(metadata.uid)) };
-  return candidates.filter(
-    (node) => next !== undefined && whyNotOn(next, node, around) === undefined && hasVolume(facts, claim, node),
-  );
+  const kept = facts.otherClaims.map((other) => volumeOf(facts, other)?.spec?.nodeAffinity?.required);
+  return candidates
+    .filter((node) => kept.every((selector) => matchesNode(selector, node)))
+    .filter(
+      (node) => next !== undefined && whyNotOn(next, node, around) === undefined && hasVolume(facts, claim, node),
+    );
+}
+
+/** Only the claim with the safekeeper's data is replaced: nothing would refill another one. */
+function whyTied(facts: DiskFacts): string | undefined {
+  for (const claim of facts.otherClaims) {
+    const node = nodeOfVolume(volumeOf(facts, claim), facts.nodes);
+    if (node !== undefined)
+      return `claim ${claim.metadata.name} also ties its pod to node ${node}. If you can spare its data, delete that claim, and create it again unless a StatefulSet does`;
+  }
+  return undefined;
+}
+
+function volumeOf({ volumes }: DiskFacts, { spec }: Claim): PersistentVolume | undefined {
+  return volumes.find(({ metadata }) => metadata.name === spec.volumeName);
 }
 
 /** Its own node and zone are left out: there nothing gets worse, and a pod that keeps the old claim has to get there. */
