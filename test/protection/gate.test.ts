@@ -11,10 +11,11 @@ const clusterOf = (changes: PodChanges = {}, spec = {}) =>
   rehearsed(viewOf(threePods({ labels: VERIFIED, ...changes }), spec));
 const healthy = clusterOf();
 const withoutVolume = clusterOf({ container: { volumeMounts: [] } });
+const onHostPath = clusterOf({ spec: { volumes: [{ name: 'data', hostPath: { path: '/mnt/wal' } }] } });
 
-function cordoned(volumes: unknown[], allNodes?: unknown[]): GateView {
+function cordoned(volumes: unknown[], allNodes?: unknown[], view = healthy): GateView {
   const site = { ...EMPTY_SITE, nodes: [{ ...nodeNamed('node-1'), spec: { unschedulable: true } }], volumes, allNodes };
-  return { ...healthy, sites: new Map([...healthy.sites!, ['uid-1', site as never]]) };
+  return { ...view, sites: new Map([...view.sites!, ['uid-1', site as never]]) };
 }
 
 function admitted(admission: unknown): GateView {
@@ -35,6 +36,7 @@ test.each<[string, GateView, string]>([
     'Adopt Rollout Repair Request Revive NewVolume',
   ],
   ['a local volume on a cordoned node', cordoned([volumeOn('disk', 'node-1')]), 'Adopt Rollout Repair Request'],
+  ['a hostPath on a cordoned node', cordoned([], [nodeNamed('spare')], onHostPath), 'Adopt Rollout Repair Request'],
   ['a volume that may leave its cordoned node', cordoned([]), 'Adopt'],
   ['a cordoned node beside a free one', cordoned([], [nodeNamed('spare')]), 'Adopt'],
   [

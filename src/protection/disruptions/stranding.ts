@@ -1,5 +1,6 @@
 import type { Advice } from '../../domain/advice.ts';
-import { type Node, nodeOfVolume, stateOf } from '../pods/nodes.ts';
+import { layoutOf } from '../pods/identities.ts';
+import { HOSTNAME, type Node, nodeOfVolume, stateOf } from '../pods/nodes.ts';
 import type { Pod } from '../pods/pod.ts';
 import { matchesNode, whyNotOn } from '../pods/scheduling.ts';
 import { successorOf } from '../pods/successor.ts';
@@ -16,7 +17,6 @@ interface Obstacle extends Objection {
   readonly isCertain: boolean;
 }
 
-const HOSTNAME = 'kubernetes.io/hostname';
 const KEEP_VOLUME: Advice = {
   text: 'To keep its volume, bind a new claim to it (docs/guides/dead-nodes.md#keeping-the-volume-of-a-deleted-claim)',
 };
@@ -26,7 +26,7 @@ export function obstaclesAt(view: SuccessorView, pod: Pod): Obstacle[] | undefin
   if (pod.spec.nodeName === undefined) return [];
   const site = view.sites?.get(pod.metadata.uid ?? '');
   if (site === undefined) return undefined;
-  return [...ofReferences(site), ...ofClaims(view, pod, site), ...ofNode(pod, scheduledSuccessor(view, pod), site)];
+  return [...ofReferences(site), ...ofClaims(view, pod, site), ...ofNode(view, pod, site)];
 }
 
 export function whyOutOfOrder({ pods, owners }: SuccessorView, pod: Pod): Objection | undefined {
@@ -69,7 +69,8 @@ function ofClaims({ owners }: SuccessorView, pod: Pod, { claims }: Site): Obstac
   });
 }
 
-function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
+function ofNode(view: SuccessorView, pod: Pod, site: Site): Obstacle[] {
+  const next = scheduledSuccessor(view, pod);
   const { nodes, volumes, neighbours, unscheduled } = site;
   const found = nodes.find(({ metadata }) => metadata.name === pod.spec.nodeName);
   if (found === undefined || next.spec.nodeName !== undefined) return [];
@@ -81,7 +82,7 @@ function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
   if (why !== undefined) {
     const isBound =
       fitsNoNode(next, site) ||
-      volumes.some((volume) => nodeOfVolume(volume, nodes) !== undefined) ||
+      hasLocalData(view, pod, site) ||
       (next.spec.nodeSelector?.[HOSTNAME] ?? '') === node.metadata.labels?.[HOSTNAME];
     return [
       {
@@ -109,6 +110,13 @@ function ofNode(pod: Pod, next: Pod, site: Site): Obstacle[] {
       isCertain: false,
     },
   ];
+}
+
+/** The scheduler lets a pod leave its `hostPath` behind. */
+function hasLocalData({ identities }: SuccessorView, pod: Pod, { volumes, nodes }: Site): boolean {
+  const layout = layoutOf(pod, identities);
+  const isOnHost = layout.ok && layout.value.volume?.hostPath !== undefined;
+  return isOnHost || volumes.some((volume) => nodeOfVolume(volume, nodes) !== undefined);
 }
 
 function fitsNoNode(next: Pod, { allNodes: nodes, volumes, neighbours: pods }: Site): boolean {
