@@ -5,7 +5,7 @@ import { fixedAccess } from '../../src/kube/access/kube-access.ts';
 import { KubeClient } from '../../src/kube/kube-client.ts';
 import { safekeeperId } from '../support/agent/test-agent.ts';
 import { FakeConsole } from '../support/cli/api-objects.ts';
-import { volumeOn } from '../support/protection/nodes.ts';
+import { nodeNamed, volumeOn } from '../support/protection/nodes.ts';
 import { isHealthy } from './checks/truth.ts';
 import { NAMESPACE } from './machine/kubernetes.ts';
 import { Nodes } from './machine/nodes.ts';
@@ -398,4 +398,22 @@ test('a second local claim would hold the successor, so nothing is replaced unti
     kubernetes.patch('persistentvolumeclaims', 'logs', { metadata: { deletionTimestamp: outageOf(world)!.since } });
     await expectHealed(world, 90);
   });
+});
+
+test.each(['zone', 'volume'])('the only node with a free %s is found behind sixty others', async (free) => {
+  const script = async (world: World, nodes: Nodes) => {
+    const { kubernetes } = world;
+    if (free === 'zone') {
+      for (const name of nodes.names)
+        kubernetes.put('nodes', { ...nodeNamed(name, { zone: name.startsWith('spare') ? 'node-1' : name }) });
+    } else {
+      kubernetes.patch('storageclasses', 'local', { provisioner: 'kubernetes.io/no-provisioner' });
+      kubernetes.put('persistentvolumes', { ...volumeOn('free', 'the-last') });
+    }
+    nodes.add('the-last');
+    nodes.fail('node-3', 'Off');
+    await world.pass(DELAY_S);
+    await expectHealed(world, 120);
+  };
+  await onNodes(ON, script, 60);
 });

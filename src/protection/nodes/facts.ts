@@ -8,7 +8,7 @@ import type { BuiltIn, ResourceType } from '../../kube/object.ts';
 import { getIfPossible, listAll, unlessForbidden, unlessMissing } from '../api-calls.ts';
 import { type ClusterView, idOf } from '../pods/cluster-view.ts';
 import { layoutOf } from '../pods/identities.ts';
-import { type Node, NODES, type PersistentVolume, VOLUMES } from '../pods/nodes.ts';
+import { type Node, nodeOfVolume, NODES, type PersistentVolume, VOLUMES, zoneOf } from '../pods/nodes.ts';
 import { hasEnded, type Pod, PODS } from '../pods/pod.ts';
 import { whyNotOn } from '../pods/scheduling.ts';
 import { successorOf } from '../pods/successor.ts';
@@ -122,9 +122,10 @@ export async function readSurroundings(
   ]);
   const [next] = pods.map((pod) => successorOf(pod, owners.get(pod)?.workload));
   const [podCount] = pods.map((pod) => owners.get(pod)?.workload.spec.replicas);
-  const candidates = nodes
-    .filter((node) => next !== undefined && whyNotOn(next, node, { nodes: [node], pods: [] }) === undefined)
-    .slice(0, CANDIDATES_MAX);
+  const fitting = nodes.filter(
+    (node) => next !== undefined && whyNotOn(next, node, { nodes: [node], pods: [] }) === undefined,
+  );
+  const candidates = sampleOf(fitting, volumes);
   const neighbours = await mapBounded(candidates, READ_CONCURRENCY, (node) => podsOn(client, node, signal));
   const { source } = view.spec;
   const isOurs = (pod: Pod) =>
@@ -144,6 +145,23 @@ export async function readSurroundings(
     foreign,
     autoscaler,
   };
+}
+
+/** Takes turns among the zones, and among nodes with and without a free volume, because names often sort by zone or pool. */
+function sampleOf(nodes: readonly Node[], volumes: readonly PersistentVolume[]): Node[] {
+  const free = volumes.filter(({ spec }) => spec?.claimRef?.uid === undefined);
+  const withVolume = new Set(free.map((volume) => nodeOfVolume(volume, nodes)));
+  const counts = new Map<string, number>();
+  const turns = nodes.map((node) => {
+    const kind = `${zoneOf(node)} ${withVolume.has(node.metadata.name)}`;
+    const turn = counts.get(kind) ?? 0;
+    counts.set(kind, turn + 1);
+    return { node, turn };
+  });
+  return turns
+    .toSorted((a, b) => a.turn - b.turn)
+    .slice(0, CANDIDATES_MAX)
+    .map(({ node }) => node);
 }
 
 async function readOtherClaims(client: Reader, view: ClusterView, pod: Pod | undefined, signal: AbortSignal) {
