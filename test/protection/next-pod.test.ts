@@ -248,6 +248,7 @@ describe('a pod is not restarted when', () => {
   const large = {
     admission: { kind: 'Admitted', pod: pod(3, { ...needing('1500m'), spec: { nodeName: undefined } }) },
   };
+  const waiting = pod(9, { ...needing('1'), spec: { nodeName: undefined } });
   const room = { nodes: [nodeNamed('node-3')], volumes: local };
   const deleted = new Map([['data-sk-2', { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } }]]);
   const tainted = nodeNamed('node-3', { spec: { taints: [{ key: 'spot', effect: 'NoSchedule' }] } });
@@ -261,7 +262,7 @@ describe('a pod is not restarted when', () => {
     ['its successor is refused', {}, { admission: { kind: 'PodRefused', message: '' } }, /would be refused/],
     // A rollout may be meant to move it.
     ['its volume may not move', { nodes: [cordoned] }, {}, undefined],
-    ['another pod waits for its place', { ...room, unscheduled: [pod(9, needing('1'))] }, large, undefined],
+    ['another pod waits for its place', { ...room, unscheduled: [waiting] }, large, undefined],
   ])('%s', (_, site, rehearsed, heldBy) => {
     const { restart } = planned(pods, { site, rehearsed });
     expect(restart?.heldBy === undefined && restart?.pod === pods[2]).toBe(false);

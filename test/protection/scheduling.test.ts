@@ -26,6 +26,7 @@ const notOn = (name: string) => {
   const nodeSelectorTerms = [{ matchFields: [{ key: 'metadata.name', operator: 'NotIn', values: [name] }] }];
   return { affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } } };
 };
+const sidecar = { name: 'mesh', restartPolicy: 'Always', resources: { limits: { cpu: '300m' } } };
 const spread = { topologyKey: ZONE, labelSelector, maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' };
 
 test.each([
@@ -37,6 +38,8 @@ test.each([
   ['an anti-affinity by node', podWith(repelledBy(HOSTNAME)), 'beside free'],
   ['an anti-affinity by zone', podWith(repelledBy(ZONE)), 'free'],
   ['a spread over zones', podWith({ topologySpreadConstraints: [spread] }), 'free'],
+  ['a node in its template', podWith({ nodeName: 'down' }), ''],
+  ['a sidecar', podWith({ initContainers: [sidecar] }, '300m'), 'beside free'],
   ['a large request', podWith({}, '1'), 'beside free'],
 ])('a pod with %s', (_, pod, expected) => {
   const around = { nodes, pods: [podWith({ nodeName: 'taken' }, '1500m')] };
@@ -51,4 +54,16 @@ test.each([
   [ZONE, 'c', undefined],
 ])('a volume with an affinity to %s=%s belongs to node %s', (key, value, node) => {
   expect(nodeOfVolume(volumeOn('disk', value, key), nodes)).toBe(node);
+});
+
+test.each([
+  ['pods', '1'],
+  ['ephemeral-storage', '3Gi'],
+])('a node may run out of %s', (resource, amount) => {
+  const node = nodeNamed('small');
+  const small = { ...node, status: { ...node.status, allocatable: { [resource]: amount } } };
+  const containers = [{ name: 'main', resources: { requests: { 'ephemeral-storage': '2Gi' } } }];
+  const whyNotBeside = (...pods: Pod[]) => whyNotOn(podWith({ containers }), small, { nodes: [small], pods });
+  expect(whyNotBeside()).toBeUndefined();
+  expect(whyNotBeside(podWith({ containers, nodeName: 'small' }))).toContain(resource);
 });

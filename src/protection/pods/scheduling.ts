@@ -2,7 +2,7 @@ import type { V1NodeSelector, V1NodeSelectorRequirement, V1Taint } from '@kubern
 import { matchesSelector } from '../../api/pod-selection.ts';
 import type { AsJson } from '../../base/json.ts';
 import { type Node, stateOf } from './nodes.ts';
-import { hasEnded, type Pod } from './pod.ts';
+import { type Container, hasEnded, type Pod } from './pod.ts';
 
 // The filters of Kubernetes' scheduler that a safekeeper's pod usually meets. Passing them is no promise: host ports, affinity
 // to other pods, preemption and other schedulers are left out.
@@ -25,7 +25,7 @@ export function whyNotOn(pod: Pod, node: Node, around: Neighbourhood): string | 
   if (isRepelled(pod, node, around)) return "is excluded by the pod's anti-affinity";
   if (isSkewed(pod, node, around)) return "is excluded by the pod's topology spread constraints";
   const lacking = lackingResource(pod, node, around.pods);
-  return lacking === undefined ? undefined : `has too little free ${lacking}`;
+  return lacking === undefined ? undefined : `has too little free ${lacking === 'pods' ? 'room for pods' : lacking}`;
 }
 
 /** An absent selector matches every node. */
@@ -49,6 +49,7 @@ function meets(requirement: AsJson<V1NodeSelectorRequirement>, labels: Readonly<
 
 function isSelected({ spec }: Pod, node: Node): boolean {
   return (
+    [undefined, node.metadata.name].includes(spec.nodeName) &&
     matchesSelector({ matchLabels: spec.nodeSelector ?? {} }, node.metadata.labels ?? {}) &&
     matchesNode(spec.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution, node)
   );
@@ -101,24 +102,24 @@ function isSkewed(pod: Pod, node: Node, around: Neighbourhood): boolean {
 
 function lackingResource(pod: Pod, node: Node, pods: readonly Pod[]): string | undefined {
   const all = [pod, ...pods.filter((each) => each.spec.nodeName === node.metadata.name && !hasEnded(each))];
-  return ['cpu', 'memory'].find(
+  return ['cpu', 'memory', 'ephemeral-storage', 'pods'].find(
     (resource) =>
-      requestOf(pod, resource) > 0 &&
-      all.reduce((sum, each) => sum + requestOf(each, resource), 0) >
+      usageOf(pod, resource) > 0 &&
+      all.reduce((sum, each) => sum + usageOf(each, resource), 0) >
         amountOf(node.status?.allocatable?.[resource] ?? ''),
   );
 }
 
-function requestOf({ spec }: Pod, resource: string): number {
-  const [main = [], init = []] = [spec.containers, spec.initContainers ?? []].map((containers) =>
-    containers.map(({ resources }) =>
-      amountOf(resources?.requests?.[resource] ?? resources?.limits?.[resource] ?? '0'),
-    ),
-  );
-  return Math.max(
-    main.reduce((sum, amount) => sum + amount, 0),
-    ...init,
-  );
+/** `resource` as a quota names it. A container's limit is its request, too, unless it names one. */
+export function usageOf({ spec }: Pod, resource: string): number {
+  if (resource === 'pods' || resource === 'count/pods') return 1;
+  const kind = resource.startsWith('limits.') ? 'limits' : 'requests';
+  const name = resource.replace(/^(limits|requests)\./, '');
+  const amount = ({ resources }: Container) => amountOf(resources?.[kind]?.[name] ?? resources?.limits?.[name] ?? '0');
+  const { containers, initContainers = [], overhead } = spec;
+  const running = [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always')];
+  const sum = running.reduce((all, each) => all + amount(each), 0);
+  return Math.max(sum, ...initContainers.map(amount)) + amountOf(overhead?.[name] ?? '0');
 }
 
 /** Of a Kubernetes quantity; NaN for an empty one. */

@@ -3,7 +3,7 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import type { BuiltIn, ResourceType } from '../../kube/object.ts';
 import { listAll } from '../api-calls.ts';
 import type { Container, Pod } from '../pods/pod.ts';
-import { amountOf } from '../pods/scheduling.ts';
+import { amountOf, usageOf } from '../pods/scheduling.ts';
 
 type Quota = BuiltIn<V1ResourceQuota>;
 type Amounts = Readonly<Record<string, string>>;
@@ -93,15 +93,4 @@ export function fitsInPlaceOf(refusal: string, next: Pod, pod: Pod): boolean {
 function parseAmounts(list: string): Map<string, number> {
   const entries = list.split(',').map((each) => each.split('='));
   return new Map(entries.map(([resource = '', quantity = '']) => [resource, amountOf(quantity)]));
-}
-
-function usageOf({ spec }: Pod, resource: string): number {
-  if (resource === 'pods' || resource === 'count/pods') return 1;
-  const kind = resource.startsWith('limits.') ? 'limits' : 'requests';
-  const name = resource.replace(/^(limits|requests)\./, '');
-  const amount = ({ resources }: Container) => amountOf(resources?.[kind]?.[name] ?? '0');
-  const { containers, initContainers = [], overhead } = spec;
-  const running = [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always')];
-  const sum = running.reduce((all, each) => all + amount(each), 0);
-  return Math.max(sum, ...initContainers.map(amount)) + amountOf(overhead?.[name] ?? '0');
 }
