@@ -7,7 +7,7 @@ import type { DiskFacts } from '../../src/protection/nodes/facts.ts';
 import { planNewDisk } from '../../src/protection/nodes/new-disk-plan.ts';
 import { withRemedies } from '../../src/protection/nodes/remedies.ts';
 import { NOTHING_YET } from '../../src/protection/observe.ts';
-import type { ClusterView } from '../../src/protection/pods/cluster-view.ts';
+import { type ClusterView, neededIds } from '../../src/protection/pods/cluster-view.ts';
 import { findRestore } from '../../src/protection/pods/layout.ts';
 import { type Node, ZONE } from '../../src/protection/pods/nodes.ts';
 import type { Pod } from '../../src/protection/pods/pod.ts';
@@ -131,6 +131,17 @@ describe('the decision', () => {
     expect(JSON.parse(disk.emptyClaim)).toMatchObject({ metadata: { annotations: { mine: 'yes' } } });
     expect(parseNewDisk(JSON.stringify(disk))).toEqual(disk);
     expect(['{', '{}', '7'].map(parseNewDisk)).toEqual([undefined, undefined, undefined]);
+  });
+
+  test('keeps it off the node of a spare, also while that has no pod', () => {
+    const safekeepers = factsWith().view.status.safekeepers!;
+    const status = {
+      safekeepers: [...safekeepers, { ...safekeepers[0]!, id: 4, podUid: 'uid-4', timelines: 0, reachable: false }],
+      internal: { places: [{ safekeeper: 4, node: 'spare' }] },
+    };
+    expect(neededIds(factsWith({ status }).view)).not.toContain(4);
+    expect(planNewDisk(factsWith({ status }))).toEqual(refusal('could share a node'));
+    expect(decision({ status, nodes: nodesWith(nodeNamed('free')) }).avoidNodes).toEqual(['node-1', 'node-2', 'spare']);
   });
 
   test('the delay counts from the last sign of life, also for a deleted Node, and not for a person', () => {

@@ -58,6 +58,13 @@ test('a small cluster is enough to say that all is well, until a third safekeepe
   expect(resolve({ 1: [], 2: [] }, { cluster: ids(1, 2) })).toBe('MembersUnknown');
 });
 
+test('two remembered members count only while the cluster is known to have no other safekeeper', () => {
+  const among = (cluster: MemberSources['cluster']) => resolve({ 1: [], 2: [] }, { lastWhole: ids(1, 2), cluster });
+  expect(among(ids(1, 2))).toBe('Members 1,2');
+  expect(among(ids(1, 2, 3))).toBe('MembersUnknown');
+  expect(among(undefined)).toBe('MembersUnknown');
+});
+
 test('three safekeepers with a compute are the members, where every other one has nothing', () => {
   const withCompute = present({ compute: 'Streaming' });
   const members = (answers: Parameters<typeof observe>[0], cluster = ids(1, 2, 3, 4)) =>
