@@ -109,11 +109,11 @@ function findCut(observed: Observed, acted: Acted, before: Baseline | undefined)
 
 /** Where a compute may have written past a branch point before the returning members were read. */
 function possibleCut(
-  { cluster, timeline }: Observed,
+  { cluster, timeline, rescue }: Observed,
   { planned }: Acted,
   before: Baseline | undefined,
 ): Lsn | undefined {
-  if (before === undefined || planned.baseline === undefined) return undefined;
+  if (before === undefined || planned.baseline === undefined || SEEDED.has(rescue?.phase)) return undefined;
   return electionBeforeOwed(before, planned.baseline, cluster.pageservers?.positions.ingested(timeline)?.startedMs);
 }
 
