@@ -1,7 +1,7 @@
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { hasFed, type Ingested } from '../rescue/pageserver.ts';
-import { maxTerm, termAbove } from '../term.ts';
+import { maxTerm, type Term, termAbove } from '../term.ts';
 import { type Baseline, baselineFrom } from './baseline.ts';
 import {
   type Fork,
@@ -164,6 +164,12 @@ export function proposeHistory(
   const term = termAbove(known.term, 1n);
   const terms = [{ term, lsn: forkLsn }];
   return { ...known, endLsn, term, terms, replacedBytes, conflict: undefined, decidedLsn: forkLsn };
+}
+
+/** The record's terms without the one that {@link proposeHistory} may have made up. On a seed that would restart a compute that is given up. */
+export function realTermsOf(known: Baseline | undefined): Term[] {
+  const forkLsn = known?.replacedBytes === undefined ? undefined : known.decidedLsn;
+  return (known?.terms ?? []).flatMap((each) => (each.lsn === forkLsn ? [] : each.term));
 }
 
 interface Side {

@@ -1,3 +1,4 @@
+import { realTermsOf } from '../replicas/conflict.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { maxLsn } from '../lsn.ts';
 import { areMajority } from '../membership.ts';
@@ -162,7 +163,7 @@ export function learnWriter(input: RescueInput, rescue: Rescue): Partial<Rescue>
   const writers = [
     ...statuses.map(({ termHistory, lastLogTerm }) => termHistory?.at(-1)?.term ?? lastLogTerm),
     ...[...input.recorded.values()].map(({ lastLogTerm }) => lastLogTerm),
-    ...(input.baseline?.terms ?? []).map(({ term }) => term),
+    ...realTermsOf(input.baseline),
   ];
   // A foreign compute can win the seeds' term on the old replicas. It would then take them for its own log, and send its history.
   const guess = [...writers, rescue.term].filter((each) => each !== foreignTerm).reduce(maxTerm, INITIAL_TERM);
