@@ -12,15 +12,23 @@ import type { Replica } from './replica-state.ts';
 // "The pageserver's position" in docs/internals/safety.md. Replicas that only the pageserver has shown to be hollow fit it again
 // after its crash. So they owe its position, as if they had committed it. The record cannot end there, because its terms are unknown.
 
-/** The pageserver's position, if neither the record nor a replica has it and the quorum is lost. */
+/** The position that the pageserver or a horizon shows, if neither the record nor a replica has it and the quorum is lost. */
 export function findOwedLsn(
   { baseline, ingested }: Pick<PlanInput, 'baseline' | 'ingested'>,
   members: Members,
   replicas: readonly Replica[],
 ): Lsn | undefined {
   if (isContested(baseline) || hasWitnessBound(members, witnessesOf(replicas))) return undefined;
-  const shownLsn = maxLsn(ingested?.highestLsn ?? INVALID_LSN, baseline?.owedLsn ?? INVALID_LSN);
+  const told = replicas.flatMap(({ status }) => (status === undefined ? [] : knownCommit(status)));
+  // Without a pageserver no rescue could accept the loss.
+  const shown = ingested === undefined ? [] : [ingested.highestLsn, ...told];
+  const shownLsn = shown.reduce(maxLsn, baseline?.owedLsn ?? INVALID_LSN);
   return isBeyondAll(shownLsn, baseline, replicas) ? shownLsn : undefined;
+}
+
+/** The storage broker tells an old disk what all members once had. A compute that tells it also sends that WAL. */
+export function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStatus): Lsn {
+  return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
 /** A member that does not respond may merely lag, and so owes nothing by itself. The record keeps `shownLsn` for its return. */

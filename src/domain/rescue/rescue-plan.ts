@@ -1,3 +1,4 @@
+import { knownCommit } from '../replicas/forgotten-commits.ts';
 import { createHash } from 'node:crypto';
 import { formatTenantTimelineId, type SafekeeperId, type TenantTimelineId, type TimelineId } from '../ids.ts';
 import { mostAdvanced } from '../log-position.ts';
@@ -229,11 +230,6 @@ function furthestCommit(input: RescueInput, foreignTerm: Term | undefined, earli
   const lost = hasGoneBack ? pageserverLsn : INVALID_LSN;
   const recordedLsn = isForeignCommit(input, earlier) ? INVALID_LSN : input.committedLsn;
   return [recordedLsn, committedLsn, lost, ...branchPoints].reduce(maxLsn, ofReplicas);
-}
-
-/** The storage broker tells an old disk what all members once had. A compute that tells it also sends that WAL. */
-function knownCommit({ commitLsn, peerHorizonLsn, computes }: ReplicaStatus): Lsn {
-  return computes > 0 ? commitLsn : maxLsn(commitLsn, peerHorizonLsn);
 }
 
 /** The plan gives up all commits of a foreign compute. Counting each new one would void every decision. */
