@@ -198,21 +198,27 @@ function isFromBeforeLoss({ input: { baseline }, rescue }: Scene, status: Replic
 function followNewWal(scene: Scene): RescueStep | undefined {
   const { input, rescue, position, replicas } = scene;
   const { isReplayed, remoteLsn = INVALID_LSN, keepLsn, foreignTerm } = rescue;
-  const lsn = maxLsn(maxLsn(position.highestLsn, keepLsn), isReplayed ? INVALID_LSN : remoteLsn);
+  const fedLsn = maxLsn(position.highestLsn, keepLsn);
+  const lsn = maxLsn(fedLsn, isReplayed ? INVALID_LSN : remoteLsn);
   // What the rescue's own source has given the pageserver says nothing about a foreign log.
   const isFedBySource = rescue.source !== undefined && position.highestLsn <= keepLsn;
   const isBetter = ({ status }: Holder) =>
     isBeyond(status, { lsn, foreignTerm }, input.baseline) ||
     (status.lastLogTerm === foreignTerm && !isFedBySource && hasFed(status, input.ingested));
-  const better = replicas.filter(isBetter);
-  const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
-  if (best === undefined) return undefined;
   const canFeed = ({ id, status }: Holder) =>
     input.managed.includes(id) &&
     isFromBeforeLoss(scene, status) &&
     status.lastLogTerm !== foreignTerm &&
     status.flushLsn < (input.baseline?.endLsn ?? INVALID_LSN) &&
     reachesPageserver(status, position);
+  // No relay replaces a replica that is ahead of the pageserver, and beside one it could elect a compute.
+  const feedsFirst = (each: Holder) =>
+    canFeed(each) &&
+    isBeyond(each.status, { lsn: fedLsn, foreignTerm }, input.baseline) &&
+    !input.replicas.some(({ id, state }) => id === each.id && state === 'Damaged');
+  const better = replicas.filter((each) => isBetter(each) || feedsFirst(each));
+  const [best] = mostAdvanced(better.map(({ id, status }) => ({ ...status, id })));
+  if (best === undefined) return undefined;
   return better.every(canFeed)
     ? enter(input, rescue, 'Feeding', { source: best.id, keepLsn: soundEnd(input.baseline, best) })
     : enter(input, rescue, 'Abandoned');
@@ -298,7 +304,7 @@ function forceUpload(scene: Scene): RescueStep {
   const source = sourceOf(scene);
   // Only a seed gets past a tombstone.
   const mayCopy = rescue.lostBranches.length === 0 && !scene.present.some(({ isExcluded }) => isExcluded);
-  if (source?.status.flushLsn === rescue.keepLsn && mayCopy)
+  if (source?.status.flushLsn === rescue.keepLsn && mayCopy && (rescue.remoteLsn ?? INVALID_LSN) <= rescue.keepLsn)
     return save(rescue, { survivor: source.id, source: undefined, deletes: [], readsPartialSegments: false });
   if (input.emptyRecords === 'Needed' || source !== undefined)
     return save(rescue, { keepsEmptyRecords: true, lsn: position.lowestLsn });
