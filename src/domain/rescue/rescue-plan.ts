@@ -314,7 +314,7 @@ function mayHideMore(input: RescueInput, replica: ReplicaStatus, committedLsn: L
 /** The pageserver would show the lag, unless it has restarted since. That matters where safekeepers upload their WAL. */
 function mayLagUnseen({ lastCommit, baseline }: RescueInput, replica: ReplicaStatus): boolean {
   const { backupLsn = INVALID_LSN, timelineStartLsn, flushLsn } = replica;
-  if (lastCommit === undefined || backupLsn <= timelineStartLsn || showsCompute(replica)) return false;
+  if (lastCommit === undefined || backupLsn <= timelineStartLsn || replica.compute === 'Streaming') return false;
   const wasLevel = baseline !== undefined && baseline.commitLsn >= flushLsn;
   return lastCommit.pageserverStartedMs > Math.max(lastCommit.atMs, wasLevel ? baseline.readAtMs : 0);
 }
