@@ -15,7 +15,7 @@ import { cut } from '../../api/bounds.ts';
 import type { TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
 import { sealsOf } from '../../domain/replicas/sealed-replica.ts';
 import { findDetached } from '../../domain/replicas/stuck-replica.ts';
-import { withReplacedEnd } from '../../domain/rescue/remote-history.ts';
+import { foreignUploadEnd, withReplacedEnd } from '../../domain/rescue/remote-history.ts';
 import { isUnderWay as isRescuing } from '../../domain/rescue/rescue.ts';
 import { isGone, isNamed } from './absent.ts';
 import { decisionInForce } from './decisions.ts';
@@ -49,7 +49,8 @@ export function judge(observed: Observed, acted: Acted): Judged {
   const losses = new Map([...record.losses].filter(([id]) => (members?.all ?? memberFacts.holders).includes(id)));
   followRest(observed, planned);
   const { positions } = record;
-  record.learn({ memberFacts, losses, positions: learnPositions(positions, planned, clock.wallTimeMs()) });
+  const foreignLsn = foreignUploadEnd(planned.replicas, observed.rescue);
+  record.learn({ memberFacts, losses, positions: learnPositions(positions, planned, clock.wallTimeMs(), foreignLsn) });
   if (rescuing?.baseline !== undefined) record.beginAnew(withReplacedEnd(record.positions.baseline, rescuing.baseline));
   learnLostBranches(observed, acted, positions.baseline);
   learnOwedBranchPoint(observed, acted);

@@ -122,13 +122,13 @@ export function learnMemberFacts(before: MemberFacts, { plan, members, replicas 
 }
 
 /** The positions after a judged observation. */
-export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number): Positions {
+export function learnPositions(before: Positions, planned: Planned, wallTimeMs: number, foreignLsn?: Lsn): Positions {
   const { plan, replicas } = planned;
   const witnesses = witnessesOf(replicas);
   const kept = forcedLog(planned);
   const read = planned.baseline === undefined ? undefined : withOwedLsn(planned.baseline, replicas, planned.owedLsn);
   const next = kept === undefined ? read : acceptLog(planned.baseline, kept, wallTimeMs);
-  const baseline = next === undefined ? undefined : withReplacedEnd(before.baseline, next);
+  const baseline = next === undefined ? undefined : withReplacedEnd(before.baseline, next, foreignLsn);
   const positionOf = ({ id, state, status }: Replica): KnownPosition => {
     const known = before.replicas.get(id) ?? {};
     // Nobody expects of a member what was given up.

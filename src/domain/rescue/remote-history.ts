@@ -28,13 +28,13 @@ export function mayStorageDiffer(baseline: Baseline | undefined, last: LastCommi
 }
 
 /** The next record with its `replacedEndLsn`. No decision resets that, because none deletes a segment. */
-export function withReplacedEnd(before: Baseline | undefined, next: Baseline): Baseline {
+export function withReplacedEnd(before: Baseline | undefined, next: Baseline, foreignLsn = INVALID_LSN): Baseline {
   if (before === undefined) return next;
   const hasLeft =
     (next.replacedBytes ?? 0n) > (before.replacedBytes ?? 0n) ||
     (before.conflict !== undefined && next.conflict === undefined);
   const ends = hasLeft ? [before.endLsn, ...(before.conflict ?? []).map(({ lsn }) => lsn)] : [];
-  const endLsn = ends.reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
+  const endLsn = [...ends, foreignLsn].reduce(maxLsn, before.replacedEndLsn ?? INVALID_LSN);
   if (endLsn === INVALID_LSN) return next;
   const size = BigInt(SEGMENT_BYTES);
   return { ...next, replacedEndLsn: next.endLsn / size > endLsn / size ? undefined : endLsn };
@@ -50,4 +50,14 @@ export function hasFilledSegment(
   return replicas.some(
     ({ status }) => status !== undefined && status.lastLogTerm === term && status.commitLsn / size > position / size,
   );
+}
+
+/** The last commit of a foreign term that a rescue gives up, if its segments stay in remote storage behind the seeds. */
+export function foreignUploadEnd(
+  replicas: readonly Pick<Replica, 'status'>[],
+  rescue: { readonly phase: string; readonly lsn: Lsn; readonly foreignTerm: Term | undefined } | undefined,
+): Lsn {
+  if (rescue?.phase !== 'Seeding') return INVALID_LSN;
+  const uploaders = replicas.filter((each) => hasFilledSegment([each], rescue.foreignTerm, rescue.lsn));
+  return uploaders.flatMap(({ status }) => status?.commitLsn ?? []).reduce(maxLsn, INVALID_LSN);
 }
