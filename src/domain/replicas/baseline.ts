@@ -66,8 +66,10 @@ export function followPageserver(
   const next = latestOf(related.filter((log) => beginsLater(log, known) || (isLeft && sources.includes(log))));
   if (next === undefined) return known;
   const contested = (known.conflict ?? []).reduce((sum, { lsn }) => sum + lsn - known.endLsn, 0n);
+  // The WAL before the record's start is replaced too, if the pageserver has lost it and this log ends earlier.
+  const keptLsn = next.flushLsn < known.startLsn ? (ingested?.shortfall?.lsn ?? next.flushLsn) : known.startLsn;
   const replacedBytes =
-    (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(known.startLsn, known.endLsn));
+    (known.replacedBytes ?? contested) + known.endLsn - maxLsn(next.sharedLsn, minLsn(keptLsn, known.endLsn));
   return { ...baselineFrom(next, known.readAtMs), generation: known.generation, rescue: known.rescue, replacedBytes };
 }
 
