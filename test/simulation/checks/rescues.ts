@@ -221,6 +221,9 @@ export class RescueChecks {
       : prefixOf(this.pageserver.of(timeline).log, Math.floor(parsePosition(lsn)));
     const leader = timeline.compute?.leader;
     if (leader?.term === Number(foreignTerm) && commonLength(leader.log, kept) < kept.end) leader.isGivenUp = true;
+    // Its old acknowledgements would make the very commits count again that were given up.
+    const acks = kept.end < timeline.acknowledged.end ? leader?.acks : undefined;
+    for (const [id, end] of acks ?? []) acks!.set(id, Math.min(end, kept.end));
     neon.acceptLoss(timeline, kept);
     for (const promise of timeline.promises.values()) promise.term = 0;
   }
