@@ -167,7 +167,9 @@ export function baselineAfter(
 ): Baseline | undefined {
   const status = rescue.survivor === undefined ? undefined : statusOf(observation, rescue.survivor);
   if (rescue.phase === 'Copying' && status !== undefined) {
-    const commitLsn = maxLsn(status.commitLsn, pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN);
+    const ingestedLsn = pageserver.kind === 'Position' ? pageserver.highestLsn : INVALID_LSN;
+    const recordedLsn = minLsn(soundEnd(baseline, status), baseline?.endLsn ?? INVALID_LSN);
+    const commitLsn = [ingestedLsn, recordedLsn].reduce(maxLsn, status.commitLsn);
     const accepted = acceptLog(baseline, { ...status, commitLsn }, wallTimeMs);
     const lagging = rescue.absent.length === 0 ? replicas.filter(isWitness) : [];
     const owedLsn = lagging.map((each) => soundEnd(accepted, each.status)).reduce(minLsn, accepted.endLsn);
