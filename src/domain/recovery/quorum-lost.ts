@@ -2,6 +2,7 @@ import { nameAll } from '../../base/text.ts';
 import { isCreatedAgain } from '../replicas/baseline.ts';
 import type { SafekeeperId } from '../ids.ts';
 import { formatLsn, INVALID_LSN, maxLsn } from '../lsn.ts';
+import { INITIAL_TERM } from '../term.ts';
 import { blocked, type Plan, type PlanInput } from './plan.ts';
 import type { Remedy } from '../conditions/reasons.ts';
 import { type RecoveryIntent, witnessesOf } from './recovery-intent.ts';
@@ -19,7 +20,9 @@ export function adviseRescue(note?: string): Advice {
 /** Undefined unless two histories were committed. */
 export function planConflict({ baseline }: Pick<PlanInput, 'baseline'>): Plan | undefined {
   if (baseline?.conflict === undefined) return undefined;
-  const sides = baseline.conflict.map(({ term, lsn }) => `one from term ${term} up to ${formatLsn(lsn)}`);
+  const sides = baseline.conflict.map(
+    ({ term, lsn }) => `one from ${term === INITIAL_TERM ? 'an unknown term' : `term ${term}`} up to ${formatLsn(lsn)}`,
+  );
   return blocked(
     'QuorumLost',
     `Two histories were committed after ${formatLsn(baseline.endLsn)}: ${sides.join(', and ')}. Only one can go on, and no replica is replaced until you decide.`,

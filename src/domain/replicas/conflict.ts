@@ -1,7 +1,7 @@
 import { INVALID_LSN, type Lsn, lsn, maxLsn, minLsn } from '../lsn.ts';
 import type { ReplicaStatus } from '../observation.ts';
 import { hasFed, type Ingested } from '../rescue/pageserver.ts';
-import { maxTerm, type Term, termAbove } from '../term.ts';
+import { INITIAL_TERM, maxTerm, type Term, termAbove } from '../term.ts';
 import { type Baseline, baselineFrom } from './baseline.ts';
 import {
   type Fork,
@@ -71,11 +71,13 @@ export function possibleFork(known: Baseline | undefined, log: Log, ingestedLsn:
   if (known === undefined || known.conflict !== undefined || log.timelineStartLsn >= ingestedLsn) return undefined;
   if (minLsn(log.commitLsn, log.flushLsn) <= ingestedLsn + LINK_END_BYTES_MAX) return undefined;
   const { terms, endLsn } = historyOf(log, Infinity);
-  const [earlier, last] = terms.filter((each) => each.lsn <= ingestedLsn).slice(-2);
-  if (earlier === undefined || last === undefined || last.lsn === ingestedLsn) return undefined;
+  const [last, earlier] = terms.filter((each) => each.lsn <= ingestedLsn).toReversed();
+  if (last === undefined || last.lsn === ingestedLsn) return undefined;
+  // A timeline that has begun again has lost the terms of the history before.
+  if (earlier === undefined && known.replacedBytes === undefined) return undefined;
   if (relate(known, log).kind === 'Other') return undefined;
   const own = { term: last.term, lsn: maxLsn(endLsn, known.endLsn) };
-  return { lsn: last.lsn, own, other: { term: earlier.term, lsn: ingestedLsn } };
+  return { lsn: last.lsn, own, other: { term: earlier?.term ?? INITIAL_TERM, lsn: ingestedLsn } };
 }
 
 function isFollowed({ commitLsn, flushLsn }: Log, { own }: Fork, ingested: Ingested | undefined): boolean {
