@@ -51,7 +51,7 @@ export function findRepairs(
     (isForRescue(id) &&
       hasNoQuorum(record) &&
       !isBeingCopied(record) &&
-      (!isUndecidedSurvivor(record, id) || (bringsQuorum(id) && !awaitsDecision(record, isUp))));
+      (!isUndecidedSurvivor(record, id) || (bringsQuorum(id) && !awaitsDecision(record, id, isUp))));
   const deadlocked = [...wanted].filter((id) => spare.length === 0 && records.every((each) => mayDoWithout(each, id)));
   return new Map(
     [...spare, ...deadlocked].map((id) => {
@@ -86,14 +86,20 @@ function isOnlyWayOn({ verdict, isStale }: JudgedTimeline, id: SafekeeperId): bo
 
 /** While it is away, only replicas without their history are left to elect a leader, and nobody has accepted a loss. */
 function isUndecidedSurvivor({ verdict }: JudgedTimeline, id: SafekeeperId): boolean {
-  return verdict?.rescue === undefined && verdict?.witnesses.includes(id) === true;
+  return (
+    verdict?.rescue === undefined && (verdict?.witnesses.includes(id) === true || verdict?.survivor === Number(id))
+  );
 }
 
 /** Its bad replicas could elect a leader by themselves, and `rescue` offers a plan. Other rescues wait for that decision. */
-function awaitsDecision({ verdict }: JudgedTimeline, isUp: (id: SafekeeperId) => boolean): boolean {
+function awaitsDecision(
+  { verdict }: JudgedTimeline,
+  survivor: SafekeeperId,
+  isUp: (id: SafekeeperId) => boolean,
+): boolean {
   if (verdict?.isRescuable !== true) return false;
   const { sets, witnesses, sealed = [], broken = [] } = verdict;
-  const harmless = [...witnesses, ...sealed, ...broken];
+  const harmless = [survivor, ...witnesses, ...sealed, ...broken];
   return areMajority(
     sets.flat().filter((id) => isUp(id) && !harmless.includes(id)),
     sets,

@@ -51,6 +51,8 @@ export interface TimelineVerdict {
   readonly rescue?: 'Preparing' | 'Running' | undefined;
   /** Set while `rescue` would begin one. */
   readonly isRescuable?: boolean | undefined;
+  /** The member whose WAL that rescue would keep. It may be hollow. */
+  readonly survivor?: number | undefined;
   /** The members that a rescue has given up. */
   readonly gone?: Ids | undefined;
   /** Whether the timeline's settings let the operator restart that one. */
