@@ -19,7 +19,7 @@ import { idOf, isWithheldFrom } from './pods/cluster-view.ts';
 import { findRestore } from './pods/layout.ts';
 import type { Pod } from './pods/pod.ts';
 import { hasStorageAccess } from './pods/storage-access.ts';
-import { rehearsalOf } from './proofs/rehearsals.ts';
+import { admittedImage, rehearsalOf } from './proofs/rehearsals.ts';
 import type { RepairOutlook } from './scanned-cluster.ts';
 import { planWebhook } from './webhook-entries.ts';
 import type { WebhookEntries } from './webhook/registration.ts';
@@ -129,8 +129,10 @@ function steady(blockers: readonly Blocker[]): Blocker[] {
 }
 
 function nextImageIn(observed: Observed): NextImage {
+  const { operator, rehearsals = [] } = observed;
+  const injected = operator?.image === undefined ? undefined : admittedImage(rehearsals, operator.image);
   return (pod) => {
     const rehearsal = rehearsalOf(observed, pod);
-    return rehearsal === undefined ? undefined : (findRestore(rehearsal.next)?.image ?? observed.operator?.image);
+    return rehearsal === undefined ? undefined : (findRestore(rehearsal.next)?.image ?? injected);
   };
 }

@@ -136,6 +136,17 @@ function planned(
   } as unknown as Observed);
 }
 
+test('a failure of restore holds for a successor that gets the same image from a mirror', () => {
+  const failure = { reason: 'PostgresVersionUnknown', message: 'Postgres 19', count: 1, timelines: [] };
+  const ended = { terminated: { exitCode: 0, message: JSON.stringify({ restored: 0, bytes: 0, failure }) } };
+  const expectedWith = (image: string) => {
+    const rehearsed = { admission: { kind: 'Admitted', pod: pod(1, restoring({}, image)) } };
+    return planned(threePods(restoring(ended, 'mirror/operator:2')), { rehearsed }).outlooks.get(1)?.failure;
+  };
+  expect(expectedWith('mirror/operator:2')).toEqual(failure);
+  expect(expectedWith('mirror/operator:3')).toBeUndefined();
+});
+
 describe('the restore container is withheld', () => {
   const given = { rehearsed: { missingPullSecret: 'registry' }, seenIn: threePods() };
 
