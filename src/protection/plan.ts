@@ -1,4 +1,4 @@
-import { isUnderWay, type ProtectionStatus } from '../api/protection.ts';
+import type { ProtectionStatus } from '../api/protection.ts';
 import { planAdoption } from './disruptions/adoption-plan.ts';
 import { type BudgetPlan, planBudget } from './disruptions/budget-plan.ts';
 import { exceptFutile, failureOf, type NextImage } from './disruptions/futile-repairs.ts';
@@ -87,7 +87,8 @@ function planRestart(observed: Observed, { repair }: Repairs): Restart | undefin
     return repair === status.protection?.repair
       ? { kind: 'Delete', cause: repair?.cause ?? CRASHING, purpose: 'Repair', pod }
       : undefined;
-  if (isUnderWay(repair) && repair !== status.protection?.repair) return undefined;
+  // A pod may be spared only for its repair, which is not planned until the end of the last one is recorded.
+  if (repair !== status.protection?.repair) return undefined;
   const restarts = [planRollout(observed), planTakingBack(observed) ?? planAdoption(observed)].flatMap(
     (each) => each ?? [],
   );
