@@ -65,12 +65,17 @@ export function judge(observed: Observed, acted: Acted): Judged {
     ...verdictOf(observed, planned, outcome, conditions),
     ...tellBranches(observed, rescuing?.entry),
     rescue: rescuing?.stage,
-    isRescuable: (isDecidable(rescuing?.entry) && paused === undefined) || undefined,
+    ...offeredRescue(observed, acted),
     seed: rescuing?.seed,
     gone: rescuing?.stage && observed.rescue?.absent,
   };
   record.judge(verdict, observed.readAtMs);
   return { ...acted, outcome, verdict, previous, isGone: hasGone, waitedMs };
+}
+
+function offeredRescue({ paused }: Observed, { rescuing }: Acted) {
+  const isRescuable = isDecidable(rescuing?.entry) && paused === undefined;
+  return isRescuable ? { isRescuable, survivor: rescuing?.entry?.survivor } : {};
 }
 
 /** A quorum shows rest if it has no compute, or one that has written nothing for a while. Any later commit ends that. */
