@@ -108,7 +108,7 @@ function fromCompute(
 
 /** The last complete set of members stays valid when the cluster grows, unless another safekeeper has the timeline. */
 function fromMemory(
-  { lastWhole = [], unlisted = [], cluster }: MemberSources,
+  { lastWhole = [], unlisted = [], cluster, replacements }: MemberSources,
   holders: readonly SafekeeperId[],
 ): MemberResolution | undefined {
   if (lastWhole.length === 0 || holders.some((id) => !lastWhole.includes(id))) return undefined;
@@ -120,7 +120,8 @@ function fromMemory(
     const message = `The timeline was only seen on ${formatIds(lastWhole)}, and safekeeper ${added} may have lost it before. Set ${NAME_MEMBERS}`;
     return { kind: 'MembersUnknown', message };
   }
-  const unreachable = unlisted.filter((id) => !lastWhole.includes(id));
+  // One that is gone for good never lists its timelines.
+  const unreachable = unlisted.filter((id) => !lastWhole.includes(id) && replacements?.has(id) !== true);
   if (cluster !== undefined && unreachable.length === 0) return { kind: 'Members', members };
   const who =
     unreachable.length === 0 ? 'a pod that has not reported its id' : `safekeeper ${unreachable.join(' and ')}`;
