@@ -2,6 +2,7 @@ import { compareLogs, lastTermOf } from '../neon/log.ts';
 import { isMajority } from '../neon/membership.ts';
 import type { Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
+import { parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
 import type { Finding, Premises } from './findings.ts';
 import { type Knowledge, SCAN_S } from './knowledge.ts';
@@ -102,8 +103,10 @@ export class Reports {
       // Two rescues may each need the restart of the other's survivor. Neither timeline has a quorum to lose.
       const isRescued =
         isUnderWay(rescueOf(world, timeline)) &&
-        (!hasEnoughWitnesses(world, timeline) || contradictsByTerms(world, timeline, id));
-      if (timeline.isGivenUp || (isRepair && (isRescued || cannotElect(world, timeline)))) continue;
+        (!hasEnoughWitnesses(world, timeline) ||
+          contradictsByTerms(world, timeline, id) ||
+          endsBeforeSeeds(world, timeline, id));
+      if (timeline.isGivenUp || (isRepair && (isRescued || cannotElect(world, timeline, id)))) continue;
       const members = this.membersInUse(timeline);
       const lacking = members.filter((other) => other !== id && this.isOverdue(timeline, other));
       const serves = process !== undefined && members.includes(id) && world.isIntact(timeline, id);
@@ -255,10 +258,20 @@ function contradictsByTerms(world: World, timeline: Timeline, id: number): boole
   return own.log.history.some(({ term, start }) => term > lastTermOf(kept.log) && start < kept.commit);
 }
 
-/** Only a minority has replicas, and no compute creates one. So there are no commits to pause. */
-function cannotElect({ neon, setup }: World, timeline: Timeline): boolean {
+/** No seed has the WAL that it lacks, so it makes no quorum with them, and has to become one. */
+function endsBeforeSeeds(world: World, timeline: Timeline, id: number): boolean {
+  const [rescue, own] = [rescueOf(world, timeline), world.neon.safekeeper(id).replica(timeline)];
   return (
-    setup.generations === 'Everywhere' && !isMajority(timeline.members, (id) => neon.safekeeper(id).disk.has(timeline))
+    rescue?.phase === 'Seeding' && own !== undefined && timeline.heldIn(own.log) < Math.floor(parsePosition(rescue.lsn))
+  );
+}
+
+/** Only a minority has replicas, so there are no commits to pause. Nor can a compute create a majority while `away` restarts. */
+function cannotElect({ neon, setup }: World, timeline: Timeline, away: number): boolean {
+  const isOpen = (id: number) => id !== away && !neon.safekeeper(id).seals.has(timeline);
+  return (
+    (setup.generations === 'Everywhere' || !isMajority(timeline.members, isOpen)) &&
+    !isMajority(timeline.members, (id) => neon.safekeeper(id).disk.has(timeline))
   );
 }
 
