@@ -108,8 +108,10 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       const third = world.inService.find(({ id }) => !timeline!.members.includes(id))!;
       timeline!.membership = { generation: 0, members: [...timeline!.members, third.id] };
       world.resources.editObject(timeline!, { members: timeline!.members });
-      await world.within(300, () => third.disk.has(timeline!));
-      updateComputeLists(world);
+      const hasCopy = () => third.replica(timeline!) !== undefined;
+      // The copy may take further advice.
+      if (await world.within(300, hasCopy)) updateComputeLists(world);
+      else void world.within(3_600, hasCopy).then(() => updateComputeLists(world));
     },
   },
   'gives the computes their new list': {
