@@ -117,11 +117,17 @@ export async function foundBefore(
   // The status of an unusable spec lists no safekeepers.
   const places = protection?.outages === undefined ? [] : internal?.places;
   const found = new Map(places?.map(({ safekeeper }) => [toSafekeeperId(safekeeper), undefined]));
-  for (const [id, name] of valuesInStatus(object, ({ pod }) => pod)) {
+  for (const [id, name] of placed.size > 0 ? valuesInStatus(object, ({ pod }) => pod) : podsOfIdentities(object)) {
     const pod = await findPod(client, namespace, name, signal);
     if (pod === undefined || matchesSelector(selector, pod.metadata.labels ?? {})) found.set(id, undefined);
   }
   return found;
+}
+
+function podsOfIdentities({ status }: SafekeeperCluster): Array<[SafekeeperId, string]> {
+  return (status?.protection?.identities ?? []).flatMap(({ id, slot }) =>
+    slot?.startsWith('pod/') === true ? [[toSafekeeperId(id), slot.slice('pod/'.length)]] : [],
+  );
 }
 
 /** The search that follows reports a missing permission. */
