@@ -164,6 +164,7 @@ function judgeFaults(
       reconciling: counts.recovering > 0 ? 'Pulling' : 'WaitingForWitnesses',
       stalled: undefined,
       message: `${lead}: ${unreachable}.${areAway ? ' No recovery is started until they are back.' : ''} ${figures}.`,
+      advice: adviseStop(replacedInRestore(cluster)),
     };
   }
   if (counts.degraded > 0) return judgeDegraded(troubles, counts, figures);
@@ -244,18 +245,28 @@ function allDisksEmpty(count: number): ClusterVerdict {
   });
 }
 
+/** Their pods wait for good, and they are no longer expected. */
+function replacedInRestore({ spec, podSearch }: ClusterRuntime): SafekeeperId[] {
+  return [...spec.replace.keys()].filter(
+    (id) => podSearch?.pods?.some(({ waitingId }) => waitingId === Number(id)) === true,
+  );
+}
+
+function adviseStop([id]: readonly SafekeeperId[]): Steps | undefined {
+  return id === undefined
+    ? undefined
+    : { text: `Safekeeper ${id} was replaced. Stop it, and keep it from starting again` };
+}
+
 /** Names the safekeepers that do not respond, and the first problem; undefined when all respond. */
 function describeAbsent(
   cluster: ClusterRuntime,
   views: readonly SafekeeperView[],
   outages: readonly Outage[],
 ): string | undefined {
-  // That of a replaced safekeeper waits for good, and is no longer expected.
-  const replacedIn = ({ waitingId }: { readonly waitingId?: number | undefined }) =>
-    [...cluster.spec.replace.keys()].filter((id) => Number(id) === waitingId);
   const ids = sortedIds([
     ...views.flatMap(({ id }) => (cluster.isWaiting(id) ? [id] : [])),
-    ...(cluster.podSearch?.pods?.flatMap(replacedIn) ?? []),
+    ...replacedInRestore(cluster),
   ]);
   const pods = cluster.podSearch?.pods?.filter(({ waitingId }) => ids.some((id) => Number(id) === waitingId)) ?? [];
   const others = views.filter(({ id }) => !ids.includes(id));
