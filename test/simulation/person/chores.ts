@@ -84,13 +84,20 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restartWithoutRestore(each)),
     ),
   },
+  'moves the directory away in its pod': {
+    words: /keep the pod and move the directory while only its container is stopped/,
+    applies: ({ setup }, { timeline }) => setup.volume === 'EmptyDir' && timeline !== undefined,
+    ...forEach(
+      (world, each, timeline) => (each.lose(timeline), each.seals.delete(timeline), world.restartContainer(each)),
+    ),
+  },
   'deletes what is left': {
     words: /DELETE \/v1\/tenant\/\w+\/timeline\/\w+/,
     applies: (_world, { timeline }) => timeline?.isDeleted === true,
     perform: ({ neon }, { timeline }) => neon.deleteTimeline(timeline!, neon.holdersOf(timeline!)),
   },
   'declares the members': {
-    words: /[Ss]et spec.members to/,
+    words: /[Ss]et spec.members to|Name the safekeepers that the compute uses/,
     applies: hasTimeline,
     perform: ({ resources }, { timeline }) => resources.editObject(timeline!, { members: timeline!.computeList }),
   },
@@ -140,6 +147,11 @@ export const CHORES: Readonly<Record<string, Chore>> = {
       await world.pass(3);
       timeline!.compute = undefined;
     },
+  },
+  'starts a compute': {
+    words: /no compute is connected. Start one/,
+    applies: (_world, { timeline }) => timeline !== undefined && timeline.compute === undefined,
+    perform: ({ neon }, { timeline }) => neon.startCompute(timeline!),
   },
   'stops the compute': {
     words: /save its rows with pg_dump, and stop it/,
@@ -211,6 +223,17 @@ export const CHORES: Readonly<Record<string, Chore>> = {
     async perform(world) {
       world.neon.options = { ...world.neon.options, oldSafekeepers: false };
       await restartAll(world);
+    },
+  },
+  'upgrades Neon in its pods': {
+    words: /keep the pod and upgrade only its container/,
+    applies: ({ setup }) => setup.volume === 'EmptyDir',
+    async perform(world) {
+      world.neon.options = { ...world.neon.options, oldSafekeepers: false };
+      for (const safekeeper of world.inService.filter(({ process }) => process !== undefined)) {
+        world.restartContainer(safekeeper);
+        await world.pass(10);
+      }
     },
   },
   'finds the pageserver': {
