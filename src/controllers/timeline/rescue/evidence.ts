@@ -191,7 +191,7 @@ async function askForMembership(
     members.membership.members.find((member) => member.id === id) ??
     (await controller?.member(id, signal).catch(() => undefined)) ?? {
       id,
-      host: new URL(cluster.safekeepers.get(id)?.peerUrl ?? `http://safekeeper-${id}`).hostname,
+      host: URL.parse(cluster.safekeepers.get(id)?.peerUrl ?? '')?.hostname ?? `safekeeper-${id}`,
       pgPort: USUAL_PG_PORT,
     };
   return { generation: placed.generation, members: await Promise.all(placed.members.map(memberOf)), newMembers: null };
