@@ -43,6 +43,8 @@ export async function findLastingTombstones(
     if (handle === undefined) return false;
     const known = tombstones.get(handle.client);
     if (known !== undefined && clock.monotonicMs() - known.atMs < TOMBSTONES_KNOWN_MS) return known.isLasting;
+    // A `restore` that responds in its place refuses every pull.
+    if (cluster.isWaiting(id)) return false;
     const request = { timeline: nowhere, hosts: [handle.peerUrl], membership: borrowedBy((id + 1n) as SafekeeperId) };
     const isLasting = handle.client.pullTimeline(request, limits.probeTimeoutMs, signal).then(
       ({ kind }) => kind !== 'NotMember',
