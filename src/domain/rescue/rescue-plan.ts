@@ -26,6 +26,8 @@ export interface RescueInput extends Evidence, Pick<PlanInput, 'observation' | '
   readonly timeline: TenantTimelineId;
   readonly wallTimeMs: number;
   readonly members: Members;
+  /** Safekeepers that a person has declared gone for good. */
+  readonly replaced?: readonly SafekeeperId[] | undefined;
   /** As the stored plan has it. */
   readonly lastCommit?: LastCommit | undefined;
   /** End of the whole segments in remote storage behind every replica; 0 without any. Undefined when no replica could look. */

@@ -42,8 +42,15 @@ const FINAL: ReadonlySet<RescueRefusal | undefined> = new Set(['WalBehindGap', '
 
 /** A pure function. Undefined when the rescue has ended, and nothing is left to do. */
 export function nextRescueStep(input: RescueInput, rescue: Rescue): RescueStep | undefined {
-  const step = resetGeneration(input, rescue) ?? interrupt(input, rescue) ?? PHASES[rescue.phase](input, rescue);
+  const step = resetGeneration(input, rescue) ?? interrupt(input, rescue) ?? stepOfPhase(input, rescue);
   return resetSetting(rescue, step) ?? reopenBeforeEnd(input, rescue, step) ?? retire(input, rescue, step) ?? step;
+}
+
+/** A member that was replaced since the decision never responds again. It takes a new decision to give that up. */
+function stepOfPhase(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+  const step = PHASES[rescue.phase](input, rescue);
+  const isInVain = step?.kind === 'Wait' && step.on === 'Member' && input.replaced?.some((id) => id === step.id);
+  return isInVain === true ? enter(input, rescue, 'Abandoned') : step;
 }
 
 /** Most of many timelines have nothing to upload, and need not store that they would. */

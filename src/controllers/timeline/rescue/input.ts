@@ -61,6 +61,7 @@ export async function gatherInput(
     ...input,
     timeline,
     members,
+    replaced: [...cluster.spec.replace.keys()],
     replicas: planned.replicas,
     baseline: historyFor(observed, planned, pageserver),
     pageserver,
