@@ -255,7 +255,8 @@ function chooseSource(input: RescueInput, foreignTerm: Term | undefined, committ
   const tailBytes = minLsn(committedLsn, best.flushLsn) - minLsn(committedLsn, endLsn);
   const copy = { ...none, survivor: best.id, lsn: best.flushLsn, tailBytes };
   if (pageserver.kind !== 'Position') return copy;
-  if (remoteLsn !== undefined && remoteLsn > endLsn) return none;
+  const isForeign = hasFilledSegment(input.replicas, foreignTerm, lowestLsn);
+  if (remoteLsn !== undefined && remoteLsn > endLsn && !isForeign) return none;
   // Only seeds show whether the compute that brings a branch point back is the old one.
   const isFed =
     endLsn < best.flushLsn || branchesBeyond(pageserver, endLsn).length > 0 || mayHideMore(input, best, committedLsn);
