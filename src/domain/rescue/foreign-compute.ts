@@ -37,7 +37,9 @@ export function foreignTermOf(input: Evidence): Term | undefined {
   const hasReturned =
     reaching.length > 0 &&
     reaching.every((log) => baseline?.replacedBytes !== undefined && beginsEarlier(log, baseline));
-  if (hasReturned) return latestOf(followed)?.lastLogTerm ?? baseline?.term;
+  // A new compute on such disks passes the pageserver's position too, but cannot move it.
+  const unheeded = latestOf(reaching.filter((log) => isUnheeded(input, log)));
+  if (hasReturned) return (unheeded ?? latestOf(followed))?.lastLogTerm ?? baseline?.term;
   const contradicts = (log: ReplicaStatus) =>
     baseline !== undefined &&
     relate(baseline, log).kind === 'Other' &&
@@ -62,6 +64,11 @@ function isRejected({ recorded, ingested, baseline, positionUnmovedMs }: Evidenc
   if (isRead !== true || ingested === undefined || positionUnmovedMs < REJECTION_MS) return false;
   const isNew = termHistory.some(({ term, lsn }) => term > (baseline?.term ?? 0n) && lsn < ingested.lowestLsn);
   return isNew && awaitsPageserver(replica, recorded, ingested);
+}
+
+function isUnheeded({ ingested, positionUnmovedMs }: Evidence, log: ReplicaStatus): boolean {
+  if (log.isRead !== true || ingested === undefined || positionUnmovedMs < REJECTION_MS) return false;
+  return log.compute === 'Streaming' && log.commitLsn > ingested.highestLsn;
 }
 
 function endsBeforePageserver(
