@@ -1,6 +1,6 @@
 import { acceptLog, type Baseline, withAllMembers } from './baseline.ts';
 import { withOwedLsn } from './forgotten-commits.ts';
-import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX } from './history.ts';
+import { hasWal, latestOf, type Log, PAGE_HEADER_BYTES_MAX, relate } from './history.ts';
 import { deletersOf } from '../members/deletion.ts';
 import { type SafekeeperId, sortedIds } from '../ids.ts';
 import { INVALID_LSN, type Lsn, maxLsn, minLsn } from '../lsn.ts';
@@ -136,7 +136,8 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
     if (isGone(state)) return { commitLsn: isGivenUp ? minLsn(known.commitLsn, kept.commitLsn) : known.commitLsn };
     // Otherwise a replica that went back would look healthy at its next read.
     if (status === undefined || (state === 'Hollow' && 'term' in known)) return known;
-    const { membership, term, lastLogTerm, flushLsn, commitLsn } = status;
+    const { membership, term, lastLogTerm, flushLsn } = status;
+    const commitLsn = keptCommit(baseline, status);
     const owedLsn = state === 'Hollow' && isOwed(known, baseline) ? known.commitLsn : INVALID_LSN;
     return { generation: membership.generation, term, lastLogTerm, flushLsn, commitLsn: maxLsn(commitLsn, owedLsn) };
   };
@@ -147,6 +148,13 @@ export function learnPositions(before: Positions, planned: Planned, wallTimeMs: 
     baseline: isDeleted ? undefined : isWhole ? withAllMembers(baseline, witnesses) : baseline,
     replicas: new Map(replicas.map((replica) => [replica.id, withOwed(positionOf(replica), replica, planned)])),
   };
+}
+
+/** A replica that waits for its repair still has the commits that a decision gave up. Its successor does not owe them. */
+function keptCommit(baseline: Baseline | undefined, log: Log): Lsn {
+  if (baseline?.decidedLsn === undefined) return log.commitLsn;
+  const { kind, sharedLsn } = relate(baseline, log);
+  return kind === 'Other' && sharedLsn < baseline.decidedLsn ? minLsn(log.commitLsn, sharedLsn) : log.commitLsn;
 }
 
 /** A hollow replica that has all of the record owes the pageserver's position, until a person gives that up. */
