@@ -123,8 +123,12 @@ export function judgeByPageserver(ingested: Ingested | undefined, replicas: read
 }
 
 /** A compute begins a timeline at the pageserver's position while no replica has one. But WAL since the last upload has come from replicas. */
-function mayBeNew({ lowestLsn, uploadedLsn = INVALID_LSN }: Ingested, replicas: readonly Replica[]): boolean {
-  const hasIngested = uploadedLsn !== INVALID_LSN && lowestLsn > uploadedLsn + PAGE_HEADER_BYTES_MAX;
+function mayBeNew({ lowestLsn, uploadedLsn, shortfall }: Ingested, replicas: readonly Replica[]): boolean {
+  // Until a restarted operator has read the pageserver, the stored plan says that.
+  const hasIngested =
+    uploadedLsn === undefined
+      ? shortfall !== undefined
+      : uploadedLsn !== INVALID_LSN && lowestLsn > uploadedLsn + PAGE_HEADER_BYTES_MAX;
   return !hasIngested && replicas.every(({ status }) => (status?.flushLsn ?? INVALID_LSN) === INVALID_LSN);
 }
 
