@@ -1,7 +1,7 @@
 import { podMarks } from '../../api/protection.ts';
 import { idOf, isNewCluster } from '../pods/cluster-view.ts';
 import { declaredId, restoreState } from '../pods/layout.ts';
-import { isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
+import { isPinned, isReady, type Pod, readinessChangedAtMs } from '../pods/pod.ts';
 import type { Evidence } from './evidence.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Advice } from '../../domain/advice.ts';
@@ -20,7 +20,9 @@ export function checkUnidentified(evidence: Evidence): Finding[] {
     !(isInRestore(pod) && idOf(evidence, pod) !== undefined) &&
     nowMs - (readinessChangedAtMs(pod) || Date.parse(pod.metadata.creationTimestamp ?? '')) >= DOWN_MS_MIN;
   const down = pods.filter((each) => isDown(each) && identities.every(({ id }) => id !== idOf(evidence, each)));
-  if (down.length === 0 || status.conditions === undefined || isNewCluster(evidence)) return [];
+  if (down.length === 0 || status.conditions === undefined) return [];
+  // A volume that is bound already may have timelines of which nobody has heard.
+  if (isNewCluster(evidence) && !down.some(isPinned)) return [];
   const shown = down.slice(0, PODS_SHOWN);
   const message = shown.map(({ metadata }) => `Pod ${metadata.name} is down, and has never told the operator its id.`);
   return [finding('PodUnidentified', message.join(' '), shown.map(askForId))];

@@ -5,9 +5,10 @@ import { absentIds, mayHaveAllTimelines } from '../disruptions/may-go.ts';
 import { whyOutOfOrder } from '../disruptions/stranding.ts';
 import { doubtAboutSuccessor } from '../disruptions/successor-rules.ts';
 import type { Evidence } from '../findings/evidence.ts';
-import { restoreState } from '../pods/layout.ts';
+import { entryOf } from '../pods/cluster-view.ts';
+import { restoreReport, restoreState } from '../pods/layout.ts';
 import { nodeOfVolume } from '../pods/nodes.ts';
-import { isReady, readinessChangedAtMs } from '../pods/pod.ts';
+import { isPinned, isReady, readinessChangedAtMs } from '../pods/pod.ts';
 import { awaitedBefore } from '../pods/workloads.ts';
 import { claimNameOf, type DiskFacts, earlierDisk, podsOf, startableSinceMs, type Surroundings } from './facts.ts';
 import { planNewDisk, whyIndispensable } from './new-disk-plan.ts';
@@ -106,7 +107,10 @@ function isDeadlocked(view: Evidence, all: readonly OutageFacts[]): boolean {
   const isRejoining = view.pods.some(
     (pod) => isReady(pod) && Math.abs(view.nowMs - readinessChangedAtMs(pod)) < SETTLING_MS,
   );
-  return (absent.length > 1 || isLost || isRepairOutOfOrder(view)) && !isRejoining && absent.every(isStuck);
+  const isSealHeld = absent.length > 0 && hasSeals(view);
+  return (
+    (absent.length > 1 || isLost || isSealHeld || isRepairOutOfOrder(view)) && !isRejoining && absent.every(isStuck)
+  );
 }
 
 /** A new volume waits for the repair of all other safekeepers, and that for the earlier pods of an `OrderedReady` StatefulSet. */
@@ -114,6 +118,13 @@ function isRepairOutOfOrder(view: Evidence): boolean {
   return view.identities
     .flatMap(({ id, badReplicas }) => (badReplicas === undefined ? [] : podsOf(view, id)))
     .some((pod) => isReady(pod) && whyOutOfOrder(view, pod) !== undefined);
+}
+
+/** A new volume waits until they are lifted, by a restart that waits for all other safekeepers. */
+function hasSeals(view: Evidence): boolean {
+  return view.pods.some(
+    (pod) => isReady(pod) && restoreReport(pod)?.sealed !== undefined && (entryOf(view, pod)?.lost ?? 0) > 0,
+  );
 }
 
 /** Whether the safekeeper is silent, and not about to start. */
@@ -145,11 +156,7 @@ function hasEmptyClaim(view: Evidence, { outage: { safekeeper, since }, disk }: 
 
 /** Without the permission to read Nodes, only the scheduler tells a dead node from a restart. */
 function isMereRestart(view: Evidence, { safekeeper, state, backSince }: Outage): boolean {
-  const conditions = podsOf(view, safekeeper).flatMap(({ status }) => status?.conditions ?? []);
-  const isPinned = conditions.some(
-    ({ type, message = '' }) => type === 'PodScheduled' && /volume.* node affinity/i.test(message),
-  );
-  return state === 'Unknown' && backSince === undefined && !isPinned;
+  return state === 'Unknown' && backSince === undefined && !podsOf(view, safekeeper).some(isPinned);
 }
 
 /** A network volume stays attached to a node that is only NotReady. */

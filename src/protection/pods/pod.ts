@@ -40,6 +40,13 @@ export function hasTemplate(pod: Pod): boolean {
   return ['StatefulSet', 'Deployment'].includes(workloadOf(pod)?.kind ?? '');
 }
 
+/** Whether it waits for the node that has its volume. */
+export function isPinned({ status }: Pod): boolean {
+  return (status?.conditions ?? []).some(
+    ({ type, message = '' }) => type === 'PodScheduled' && /volume.* node affinity/i.test(message),
+  );
+}
+
 /** What a pod has in common with its successor. */
 export function slotOf(pod: Pod): string {
   const workload = workloadOf(pod);
