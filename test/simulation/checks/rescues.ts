@@ -225,6 +225,7 @@ export class RescueChecks {
     const acks = kept.end < timeline.acknowledged.end ? leader?.acks : undefined;
     for (const [id, end] of acks ?? []) acks!.set(id, Math.min(end, kept.end));
     neon.acceptLoss(timeline, kept);
+    timeline.seededAt = replica ? 0 : kept.end;
     for (const promise of timeline.promises.values()) promise.term = 0;
   }
 }

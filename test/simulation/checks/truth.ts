@@ -37,7 +37,11 @@ export function hasEnoughWitnesses(world: World, timeline: Timeline): boolean {
 /** No compute streams to both such a replica and a seed, though neither lacks a commit: their term histories begin differently. */
 export function hasDiskFromBeforeSeeds({ neon }: World, timeline: Timeline): boolean {
   const starts = timeline.members.flatMap((id) => neon.safekeeper(id).replica(timeline)?.log.history[0]?.start ?? []);
-  return timeline.hasAcceptedLoss && new Set(starts).size > 1;
+  // Nobody knows what was committed on seeds that are all gone.
+  const areAllOld = timeline.members
+    .map((id) => neon.safekeeper(id).replica(timeline))
+    .every((replica) => replica !== undefined && (replica.start ?? 0) < timeline.seededAt);
+  return timeline.hasAcceptedLoss && (new Set(starts).size > 1 || areAllOld);
 }
 
 /** No member lacks anything, though some may be unreachable. */

@@ -46,6 +46,8 @@ export class Timeline {
   /** It stays set when a person accepts the loss. */
   hasEverForked = false;
   hasAcceptedLoss = false;
+  /** Where the last rescue with seeds has let it go on, unless a survivor was copied since. */
+  seededAt = 0;
   /** No pageserver can serve it, and its status says so. */
   isGivenUp = false;
 
