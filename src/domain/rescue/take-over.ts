@@ -41,7 +41,7 @@ export function resume(input: RescueInput, rescue: Rescue): RescueStep {
   const present = presentOf(input, rescue);
   const elected = present.filter(({ status }) => status !== undefined && hasGoneOn(status, rescue));
   if (elected.length > 0) return awaitWal(input, rescue, elected);
-  if (rescue.compute === 'Found') return nameOnAll(input, rescue, present);
+  if (rescue.compute === 'Found') return awaitNewCompute(input, rescue) ?? nameOnAll(input, rescue, present);
   const waitedMs = msInPhase(input, rescue);
   if (rescue.compute === undefined && mayBeElecting(input, rescue) && waitedMs < RESUME_MS_MAX)
     return { kind: 'Wait', on: 'Compute' };
@@ -51,6 +51,12 @@ export function resume(input: RescueInput, rescue: Rescue): RescueStep {
   const highest = highestTerm(input.replicas);
   if (highest < fenceTerm(rescue.term, 0)) return fenceSeeds(input, rescue, present, highest);
   return waitedMs < RESUME_MS_MAX ? { kind: 'Wait', on: 'Compute' } : endWith(input, rescue, 'Stuck');
+}
+
+/** A new compute is elected without a fence. Behind one it would pass for the old compute, which alone brings branch points back. */
+function awaitNewCompute(input: RescueInput, rescue: Rescue): RescueStep | undefined {
+  const isEarly = rescue.lostBranches.length > 0 && msInPhase(input, rescue) < COMPUTE_RECONNECT_MS;
+  return isEarly ? { kind: 'Wait', on: 'Compute' } : undefined;
 }
 
 /** Seeds can be lost again before their fence. */
