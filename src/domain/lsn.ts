@@ -23,7 +23,7 @@ export function lsn(value: bigint): Lsn {
  */
 export function parseLsn(text: string): Lsn | undefined {
   const match = FORM.exec(text);
-  return match === null ? undefined : (((BigInt(`0x${match[1]}`) << 32n) | BigInt(`0x${match[2]}`)) as Lsn);
+  return match === null ? undefined : (BigInt(`0x${match[1]}${match[2]?.padStart(8, '0')}`) as Lsn);
 }
 
 /** The text form of Postgres: upper-case hex without leading zeros. */

@@ -19,11 +19,11 @@ function readQuickAck(socket: Socket): number | undefined {
 }
 
 test.runIf(process.platform === 'linux').each(['http', 'https'])(
-  'a reused %s connection does not delay its acknowledgements',
+  'a reused %s connection acknowledges the parts of a response at once',
   async (scheme) => {
     const pair = { cert: pem('safekeeper.crt'), key: pem('safekeeper.key') };
     await using server = scheme === 'http' ? createServer() : createTlsServer(pair);
-    server.on('request', (_request, response) => response.end('ok'));
+    server.on('request', (_request, response) => response.write('o', () => response.end('k')));
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const url = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}/`;
     const sockets: Socket[] = [];

@@ -5,7 +5,7 @@ import { isGoneForGood } from './replacements.ts';
 import type { TimelineTable } from './table.ts';
 
 /**
- * Each derivation walks all losses. In a mass loss it therefore waits for one change in this many losses, or for the
+ * A derivation may walk all losses. In a mass loss it therefore waits for one change in this many losses, or for the
  * next scan.
  */
 const LOSSES_PER_CHANGE = 100;
@@ -44,7 +44,7 @@ export class Brake {
 function derive(table: TimelineTable, spec: ClusterSpec): Derived {
   const { inventory, revision, size } = table;
   const expected = [...inventory.views.values()].filter((view) => !isGoneForGood(spec, view));
-  const lost = [...table.lostReplicas()];
+  const lost = table.mayLossesBeSpread ? [...table.lostReplicas()] : [];
   const reason = stormBrake({
     safekeeperCount: expected.length,
     unreachableCount: expected.filter(({ state }) => state.kind === 'Unreachable').length,

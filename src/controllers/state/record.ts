@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { LRUCache } from 'lru-cache';
 import { type SafekeeperId, sortedIds } from '../../domain/ids.ts';
 import { areMajority } from '../../domain/membership.ts';
 import type { JudgedTimeline, TimelineVerdict } from '../../domain/maintenance/timeline-verdict.ts';
@@ -44,6 +45,8 @@ export interface RecordObserver {
 }
 
 const NOTHING_PACKED = packPositions(NO_POSITIONS);
+/** Each step of a reconcile asks for them. */
+const recentPositions = new LRUCache<string, Positions>({ max: 16, memoMethod: unpackPositions });
 
 /** All that is known of one timeline, whether it has an object or not. */
 export class TimelineRecord implements JudgedTimeline, LedgerEntry {
@@ -77,7 +80,7 @@ export class TimelineRecord implements JudgedTimeline, LedgerEntry {
   }
 
   get positions(): Positions {
-    return unpackPositions(this.currentPacked);
+    return recentPositions.memo(this.currentPacked);
   }
 
   get packed(): string {

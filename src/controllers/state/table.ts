@@ -41,6 +41,8 @@ export class TimelineTable {
   private readonly clock: Clock;
   private readonly records = new Map<string, TimelineRecord>();
   private readonly withLosses = new Set<TimelineRecord>();
+  /** Safekeepers that have lost a replica since the last moment without a loss. */
+  private readonly losers = new Set<SafekeeperId>();
   private readonly branchFactsByTenant = new Map<TenantId, Set<TimelineRecord>>();
   /** Timelines that have changed since the ledger last asked. */
   private unsaved = new Set<string>();
@@ -80,6 +82,11 @@ export class TimelineTable {
   /** Timelines that lack a replica. */
   get lossCount(): number {
     return this.withLosses.size;
+  }
+
+  /** False if all losses are known to be on one safekeeper. */
+  get mayLossesBeSpread(): boolean {
+    return this.losers.size > 1;
   }
 
   get hasUnsaved(): boolean {
@@ -146,6 +153,8 @@ export class TimelineTable {
     this.changeCount++;
     if (record.losses.size > 0 && this.records.get(record.name.key) === record) this.withLosses.add(record);
     else this.withLosses.delete(record);
+    for (const id of record.losses.keys()) this.losers.add(id);
+    if (this.withLosses.size === 0) this.losers.clear();
   };
 
   private readonly observer: RecordObserver = {
@@ -256,11 +265,11 @@ export class TimelineTable {
     const { changed, restarted } = compareScans(before, now);
     const unread: TimelineRecord[] = [];
     const stillContradicted: TimelineRecord[] = [];
+    // Every listed timeline has a record by now, so the other lists need no lookup.
+    const incomplete = reachable.filter(({ timelines }) => timelines?.size !== this.records.size);
     for (const record of this.records.values()) {
-      const isUnlisted = (id: SafekeeperId) => {
-        const view = now.views.get(id);
-        return view?.state.kind === 'Reachable' && view.timelines?.has(record.name.key) === false;
-      };
+      const isUnlisted = (id: SafekeeperId) =>
+        incomplete.some((view) => view.id === id && view.timelines?.has(record.name.key) === false);
       const { verdict, memberFacts } = record;
       const seemsLost = () =>
         memberFacts.members.some(isUnlisted) ||

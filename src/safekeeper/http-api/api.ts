@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
@@ -125,8 +126,16 @@ const timelineStatus = record<TimelineStatus>((field) => ({
 }));
 
 export function parseTimelineStatus(body: string): TimelineStatus {
-  return decodeResponse(timelineStatus, 'timeline status', body);
+  return recentStatuses.memo(body);
 }
+
+/** By their text. A recovery reads an idle timeline ten times, and most of those responses are equal. */
+const recentStatuses = new LRUCache<string, TimelineStatus>({
+  max: 128,
+  maxEntrySize: 8 * 1024,
+  sizeCalculation: (_status, body) => body.length,
+  memoMethod: (body) => decodeResponse(timelineStatus, 'timeline status', body),
+});
 
 /** `GET /v1/status`. */
 export interface NodeStatus {

@@ -225,6 +225,7 @@ export class Admission {
   }
 
   private announce(): void {
+    if (this.waiting.size === 0) return;
     for (const { key } of this.next()) {
       if (this.notified.has(key)) continue;
       this.notified.add(key);
