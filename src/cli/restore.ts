@@ -32,7 +32,7 @@ import { isInPod, PodReport } from '../restore/pod/pod-report.ts';
 import { prepareVolume } from '../restore/pod/pod-volume.ts';
 import { startCommand } from '../restore/pod/start-command.ts';
 import { createRestoreView, type RestoreView } from './restore/view.ts';
-import { keepHeapSmall, optimizeLater } from './process/v8-tuning.ts';
+import { keepHeapSmall } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';
 
 /** The safekeeper is running, or the directory belongs to another one. */
@@ -79,7 +79,6 @@ async function run(flags: RestoreFlags, isDebug: boolean): Promise<number> {
   }
   const dataDirectory = await resolveDataDirectory(flags.dataDir);
   keepHeapSmall();
-  optimizeLater();
   const { storageController: controllerUrl, timelinesFile } = flags;
   const common = { transfers, clock: systemClock, log };
   const view = createRestoreView({ output: process.stdout, environment: process.env, dataDirectory, ...common });

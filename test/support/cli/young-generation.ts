@@ -1,9 +1,8 @@
 import { mock } from 'node:test';
-import { getHeapSnapshot, getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSnapshot, getHeapSpaceStatistics } from 'node:v8';
 import { keepHeapSmall } from '../../../src/cli/process/v8-tuning.ts';
 
 // Prints how large V8's space for new objects becomes after `keepHeapSmall`, for a test that needs a separate process.
-// V8's lines about its collections are on standard output.
 
 const MIB = 1024 * 1024;
 /** Longer than V8's interval for shrinking it. */
@@ -42,5 +41,4 @@ function steadyMiB(): number {
 
 mock.timers.enable({ apis: ['setInterval'] });
 keepHeapSmall();
-for (const flag of ['--trace-gc', '--trace-parallel-scavenge']) setFlagsFromString(flag);
 process.send?.([steadyMiB(), steadyMiB()]);
