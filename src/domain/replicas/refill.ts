@@ -7,7 +7,7 @@ import { blocked, type Plan, type PlanInput, type Refill } from '../recovery/pla
 import { chooseFence, hasWitnessBound, highestTerm, witnessesOf } from '../recovery/recovery-intent.ts';
 import { sameAnswerForMs, unmovedForMs } from '../recovery/recovery-memory.ts';
 import { gracePeriodOf, toMiB } from '../recovery/recovery-rules.ts';
-import { forkBetween } from './history.ts';
+import { beginsEarlier, forkBetween, historyOf } from './history.ts';
 import { isWitness, type Replica, type Witness } from './replica-state.ts';
 
 // A compute that uses no generations creates a lost replica again. In a timeline without them it also refills it, and until
@@ -101,7 +101,11 @@ export function findOutvoted(members: Members | undefined, replicas: readonly Re
 /** A safekeeper never truncates committed WAL, so no compute refills a replica that has committed another history. */
 function mayBeRefilled({ status }: Replica, witnesses: readonly Witness[]): boolean {
   if (status === undefined || !witnesses.some(isConnected)) return false;
-  return witnesses.every((witness) => forkBetween(witness.status, status) === undefined);
+  return witnesses.every((witness) => {
+    const history = historyOf(witness.status);
+    const hasPassedStart = beginsEarlier(status, history) && historyOf(status).endLsn > history.startLsn;
+    return !hasPassedStart && forkBetween(witness.status, status) === undefined;
+  });
 }
 
 /** Whether all other members are witnesses, and can elect a leader by themselves, in a configuration that is not being changed. */

@@ -3,6 +3,7 @@ import type { Fence } from '../../../src/domain/recovery/fence.ts';
 import { NO_MEMBERSHIP } from '../../../src/domain/membership.ts';
 import type { ProcessStart } from '../../../src/domain/observation.ts';
 import type { Plan } from '../../../src/domain/recovery/plan.ts';
+import { historyOf } from '../../../src/domain/replicas/history.ts';
 import {
   configuration,
   GRACE_MS,
@@ -38,6 +39,28 @@ describe('a replica that a compute created again without generations', () => {
 
   test('is an alarm without a task for a person while its WAL grows', () => {
     expect(plan(hollow, { sinceMs: NOW_MS - GRACE_MS + 1 })).toMatchObject(REFILLING);
+  });
+
+  test('is not said to be refilled when it has committed past the start of a rescued timeline', () => {
+    const log = (term: bigint, start: bigint, end: number) => ({
+      kind: 'Status',
+      status: {
+        ...statusOf({ term, lastLogTerm: term, flushLsn: end, commitLsn: end, compute: 'Streaming' }),
+        timelineStartLsn: start,
+        termHistory: [{ term, lsn: start }],
+      },
+    });
+    const rescued = log(5n, 2_000n, 3_000);
+    const baseline = {
+      ...historyOf(rescued.status),
+      commitLsn: 3_000n,
+      generation: 0,
+      readAtMs: WALL_MS,
+      rescue: 'a'.repeat(12),
+    };
+    const answers = { 1: rescued, 2: rescued, 3: log(2n, 100n, 9_000) };
+    const found = plan(answers, { baseline, sinceMs: NOW_MS - GRACE_MS + 1 });
+    expect(found).toMatchObject({ ...HOLLOW, message: expect.not.stringContaining('which refills it') });
   });
 
   test('gets one fence for each start of its process when it is not refilled', () => {
