@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { isDeepStrictEqual } from 'node:util';
 import { median } from './pairs.ts';
 import { PROGRAM } from './program.ts';
+import { readRounds } from './scale.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
 
@@ -20,14 +21,14 @@ export interface Round {
 
 /** Runs the benchmark. With `AGAINST=<commit>` it measures that commit's build and ours in turns, `ROUNDS` times each. */
 export async function runBenchmark(main: () => Promise<void>): Promise<void> {
-  const { AGAINST: against = '', ROUNDS: count = '3' } = process.env;
+  const { AGAINST: against = '' } = process.env;
   if (against === '') return await main();
-  if (!/^\d*[13579]$/.test(count)) throw new Error(`ROUNDS is ${JSON.stringify(count)}: it must be an odd number`);
+  const count = readRounds();
   const directory = await mkdtemp(join(tmpdir(), 'bench-against-'));
   try {
     const other = await buildCommit(against, directory);
     const rounds: Round[] = [];
-    while (rounds.length < Number(count)) {
+    while (rounds.length < count) {
       const first = rounds.length % 2 === 0 ? await measure(against, other) : undefined;
       const ours = await measure('this build', PROGRAM);
       rounds.push({ ours, theirs: first ?? (await measure(against, other)) });

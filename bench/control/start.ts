@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { TenantTimelineId } from '../../src/domain/ids.ts';
 import { compareInPairs, median, type Run } from '../pairs.ts';
 import { type ServerProcess, startAgentProcess } from '../processes.ts';
+import { readRounds } from '../scale.ts';
 import { layUninitialized } from '../timelines.ts';
 import { type BenchCluster, createObjects, deleteTimelines, type SafekeeperAddress } from './cluster.ts';
 import { buildMinimalController, type ControllerCosts, runMinimalController } from './minimal-controller.ts';
@@ -11,7 +12,6 @@ import { OperatorProcess } from './operator.ts';
 const START_TIMEOUT_MS = 600_000;
 const SETTLE_MS = 20_000;
 const STEADY_MS = 60_000;
-const PAIRS = 3;
 
 /**
  * Three agents have all timelines, and their objects exist. Measures the operator from its start until every status is
@@ -23,30 +23,37 @@ export async function benchStart(cluster: BenchCluster, root: string, ids: reado
   await using three = await startFullAgent(root, 3, ids);
   const safekeepers = [one, two, three].map(({ url }, at) => ({ id: at + 1, url }));
   const runs = { seconds: [] as number[], cpuSeconds: [] as number[], peakMib: [] as number[] };
+  let operator: OperatorProcess | undefined;
+  let steady: Record<string, number> | undefined;
+  await using _last = { [Symbol.asyncDispose]: async () => await operator?.[Symbol.asyncDispose]() };
   const ours = inFreshNamespace(cluster, safekeepers, ids, async (namespace) => {
     const startMs = performance.now();
-    await using operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
+    operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
     await operator.untilTimelines('AllReplicasPresent', ids.length, START_TIMEOUT_MS);
     console.log(`start: ${((await operator.writes()) / ids.length).toFixed(2)} writes a timeline`);
     runs.seconds.push((performance.now() - startMs) / 1_000);
     runs.cpuSeconds.push(await operator.cpuSeconds());
-    runs.peakMib.push(await operator.peakMib());
   });
+  const cleanUp = async () => {
+    if (operator === undefined) return;
+    steady ??= await atRest(operator);
+    runs.peakMib.push(await operator.peakMib());
+    await operator[Symbol.asyncDispose]();
+    await ours.cleanUp?.();
+  };
   const program = await buildMinimalController();
   const costs: ControllerCosts[] = [];
   const minimal = inFreshNamespace(cluster, safekeepers, ids, async (namespace) => {
     costs.push(await runMinimalController(program, cluster.kubeconfigPath, namespace, ids.length));
   });
-  const ratio = await compareInPairs('start', ours, minimal, PAIRS);
-  const steady = await atRest(cluster, safekeepers, ids);
+  const ratio = await compareInPairs('start', { ...ours, cleanUp }, minimal, readRounds());
   return {
     start_10k_vs_go: ratio,
     cpu_10k_vs_go: median(runs.cpuSeconds) / median(costs.map(({ cpuSeconds }) => cpuSeconds)),
     start_10k_s: median(runs.seconds),
     cpu_s_10k: median(runs.cpuSeconds),
-    rss_mib_10k: Math.max(...runs.peakMib, steady.peakMib),
-    steady_writes: steady.writes,
-    steady_core_fraction: steady.coreFraction,
+    rss_mib_10k: Math.max(...runs.peakMib),
+    ...steady,
   };
 }
 
@@ -57,25 +64,14 @@ async function startFullAgent(root: string, id: number, ids: readonly TenantTime
   return await startAgentProcess(dataDirectory, id);
 }
 
-async function atRest(
-  cluster: BenchCluster,
-  safekeepers: readonly SafekeeperAddress[],
-  ids: readonly TenantTimelineId[],
-): Promise<{ writes: number; coreFraction: number; peakMib: number }> {
-  const namespace = 'steady';
-  await createObjects(cluster.client, namespace, safekeepers, {}, ids);
-  await using operator = await OperatorProcess.start(cluster.kubeconfigPath, namespace);
-  await operator.untilTimelines('AllReplicasPresent', ids.length, START_TIMEOUT_MS);
+async function atRest(operator: OperatorProcess): Promise<Record<string, number>> {
   await pause(SETTLE_MS);
   const before = { writes: await operator.writes(), cpu: await operator.cpuSeconds() };
   await pause(STEADY_MS);
-  const result = {
-    writes: (await operator.writes()) - before.writes,
-    coreFraction: ((await operator.cpuSeconds()) - before.cpu) / (STEADY_MS / 1_000),
-    peakMib: await operator.peakMib(),
+  return {
+    steady_writes: (await operator.writes()) - before.writes,
+    steady_core_fraction: ((await operator.cpuSeconds()) - before.cpu) / (STEADY_MS / 1_000),
   };
-  await deleteTimelines(cluster.client, namespace);
-  return result;
 }
 
 /** Only `work` is timed. */

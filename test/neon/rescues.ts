@@ -303,6 +303,12 @@ const RESCUES: Readonly<Record<string, History>> = {
       await until('200 timelines', areWhole);
       await strike(site, IDS);
       await untilLost(site, 200);
+      await site.safekeeper(1).stop();
+      await site.safekeeper(1).replaceDisk();
+      const startedS = seconds();
+      await site.safekeeper(1).start();
+      site.measure('seconds for a start with 200 new seals', seconds() - startedS);
+      await untilLost(site, 200);
       await rescue(site);
       site.check(await within(60, areWhole), 'not all are whole');
     },
