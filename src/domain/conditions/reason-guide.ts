@@ -173,7 +173,7 @@ export const REASON_GUIDES: Readonly<Record<Reason, ReasonGuide>> = {
   },
   DefinitionsOutdated: {
     todo: prose`Apply the CRDs (${code('crds/')}) of the version that the operator has.`,
-    more: 'Timelines are healed without them, but statuses have fewer fields.',
+    more: 'Timelines are healed without them, but statuses have fewer fields, and a rescue can stall.',
   },
   BeingDeleted: {
     todo: 'Let the program that set the object’s finalizer finish, or remove the finalizer.',
