@@ -32,7 +32,6 @@ interface Compute {
   history: History | undefined;
   greeted: Record<number, number>;
   votes: Record<number, { history: History; end: number }>;
-  hasBorrowedGeneration: boolean;
 }
 
 interface State {
@@ -79,7 +78,7 @@ const lastTermOf = ({ history, end }: Pick<Replica, 'history' | 'end'>) =>
 class Violation extends Error {}
 
 export function exploreRescue(situation: Situation): Exploration {
-  const compute = { lastElected: 3, term: 3, history: HISTORY, greeted: {}, votes: {}, hasBorrowedGeneration: false };
+  const compute = { lastElected: 3, term: 3, history: HISTORY, greeted: {}, votes: {} };
   const first: State = {
     replicas: IDS.map(() => (situation.isProtected ? 'Sealed' : 'Absent')),
     compute: situation.compute === 'None' ? undefined : compute,
@@ -172,13 +171,9 @@ function knock(state: State, index: number): string | undefined {
       history: undefined,
       greeted: {},
       votes: {},
-      hasBorrowedGeneration: false,
     });
-  if (replica.term > (compute.term ?? Infinity)) return restart(), `${name}, and its walproposer restarts`;
-  if (replica.isBorrowed && !compute.hasBorrowedGeneration) {
-    if (compute.term !== undefined) return restart(), `${name}, and its walproposer restarts`;
-    compute.hasBorrowedGeneration = true;
-  }
+  if (replica.isBorrowed || replica.term > (compute.term ?? Infinity))
+    return restart(), `${name}, and its walproposer restarts`;
   if (compute.term !== undefined) return vote(state, [index]), name;
   compute.greeted[index] = replica.term;
   if (Object.keys(compute.greeted).length < 2) return name;
@@ -194,9 +189,7 @@ function vote(state: State, asked: readonly number[]): void {
   const connected = (indexes: readonly number[]) =>
     indexes.flatMap((index) => {
       const replica = state.replicas[index]!;
-      return typeof replica === 'object' && replica.isBorrowed === compute.hasBorrowedGeneration
-        ? { index, replica }
-        : [];
+      return typeof replica === 'object' && !replica.isBorrowed ? { index, replica } : [];
     });
   for (const { index, replica } of connected(asked)) {
     const history = replica.history.filter(([, start]) => start <= replica.end);
@@ -207,7 +200,7 @@ function vote(state: State, asked: readonly number[]): void {
   const voters = Object.keys(compute.votes).map(Number);
   if (compute.history === undefined) {
     const [best] = Object.values(compute.votes).sort((a, b) => lastTermOf(b) - lastTermOf(a) || b.end - a.end);
-    if (voters.length < 2 || compute.hasBorrowedGeneration) return;
+    if (voters.length < 2) return;
     if (lastTermOf(best!) !== compute.lastElected) throw new Violation('the compute panics');
     const history = [...best!.history, [compute.term, best!.end]];
     Object.assign(compute, { lastElected: compute.term, history, greeted: {}, votes: {} });

@@ -1,6 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseLsn } from '../../src/domain/lsn.ts';
+import { borrowedBy } from '../../src/domain/rescue/seed.ts';
+import { stringifyLosslessJson } from '../../src/http/json.ts';
+import { membershipToJson } from '../../src/safekeeper/control-file/control-file-json.ts';
 import type { Branch } from './branch.ts';
 import type { History } from './histories.ts';
 import { ask, say, seconds, sleep, until, within } from './machine.ts';
@@ -40,7 +43,8 @@ async function uploadedOnly(branch: Branch): Promise<void> {
   branch.isWriting = false;
   await sleep(1);
   await branch.sql(FILL);
-  const end = parseLsn((await branch.replica(1)).flush_lsn)!;
+  // Any one safekeeper may lag by a whole segment.
+  const end = parseLsn((await branch.sql('select pg_current_wal_flush_lsn()')).trim())!;
   await until('the uploads', async () => parseLsn((await branch.replica(1)).backup_lsn)! >= (end / SEGMENT) * SEGMENT);
   await branch.kill();
 }
@@ -152,6 +156,39 @@ const RESCUES: Readonly<Record<string, History>> = {
       },
     ]),
   ),
+
+  'the operator dies while a seed has its borrowed generation': {
+    mode: 'Operator',
+    needsOperator: true,
+    async play(site) {
+      const { main, neon } = site;
+      const kubernetes = site.kubernetes!;
+      await restart(main);
+      await neon.upload();
+      await main.commits();
+      await strike(site, IDS, () => crashPageserver(site));
+      await untilLost(site);
+      await until('a replica that the compute creates', () => main.replica(3));
+      const die = async () => {
+        while (await main.replica(3)) await sleep(0.01);
+        await kubernetes.killOperator();
+        // Its last request. No kill is quick enough to hit the moment after it.
+        const seed = {
+          tenant_id: neon.tenant,
+          timeline_id: main.timeline,
+          mconf: JSON.parse(stringifyLosslessJson(membershipToJson(borrowedBy(3n)))),
+          pg_version: 170_000,
+          start_lsn: (await kubernetes.timelineObject(main.timeline)).status.rescue.lsn,
+        };
+        await ask(`${urlOf(3)}/v1/tenant/timeline`, 'POST', seed);
+        site.check((await main.replica(3)).mconf.generation === 1, 'no generation is borrowed');
+        await sleep(10);
+        await kubernetes.restartOperator();
+      };
+      await Promise.all([rescue(site), die()]);
+      await expectSameCompute(site);
+    },
+  },
 
   'all disks are lost, without remote storage': {
     async play(site) {

@@ -71,7 +71,7 @@ export class Site {
       await Promise.all(IDS.map((id) => site.safekeeper(id).start()));
     };
     await Promise.all([startSafekeepers(), site.neon.start()]);
-    if (isHosted) await site.nameCredentials();
+    if (isHosted && mode !== 'Plain') await site.nameCredentials();
     site.branches.push(new Branch(site.neon, 'main', await site.neon.createTimeline('main')));
     await site.main.start();
     await site.main.commits();

@@ -97,14 +97,17 @@ export function objectionToSeed(
 
 const BORROWED_HOST = 'rescue.invalid';
 
-/** Only a generation above 0 gets past a tombstone. With the second member no compute that sees it can be elected. */
+/**
+ * Only a generation above 0 gets past a tombstone. A walproposer would adopt any members, and wait for them for ever. Without
+ * members it restarts instead. The new members are only our mark.
+ */
 export function borrowedBy(id: SafekeeperId): Membership {
-  const members = [id, (id + 1n) as SafekeeperId].map((each) => ({ id: each, host: BORROWED_HOST, pgPort: 0 }));
-  return { generation: generation(1), members, newMembers: null };
+  return { generation: generation(1), members: [], newMembers: [{ id, host: BORROWED_HOST, pgPort: 0 }] };
 }
 
-export function isBorrowed({ members }: Membership): boolean {
-  return members[0]?.host === BORROWED_HOST;
+/** Up to 0.2.0 the mark was in the members. */
+export function isBorrowed({ members, newMembers }: Membership): boolean {
+  return (newMembers ?? members)[0]?.host === BORROWED_HOST;
 }
 
 /** A response during a rescue, whose exclusions are no deletions, and whose borrowed generations no configurations. */

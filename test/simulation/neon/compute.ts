@@ -67,6 +67,7 @@ export class Compute {
       const safekeeper = this.neon.safekeeper(id);
       const isSame = safekeeper.process === process && safekeeper.replica(this.timeline) === replica;
       if (replica.membership.generation > this.membership.generation) {
+        if (replica.membership.members.length === 0) return this.restart();
         // An elected walproposer ends, and the next one learns a configuration only where it is still shown.
         if (this.leader === undefined || this.neon.options.generations !== 'None') this.membership = replica.membership;
         return this.restart();

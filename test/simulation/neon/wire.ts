@@ -17,7 +17,7 @@ type Host = Pick<Safekeeper, 'id' | 'process'>;
 export interface WireMembership {
   readonly generation: number;
   readonly members: ReadonlyArray<{ readonly id: number; readonly host?: string }>;
-  readonly new_members?: ReadonlyArray<{ readonly id: number }> | null;
+  readonly new_members?: WireMembership['members'] | null;
 }
 
 export function refusal(status: number, msg: string): Response {
@@ -46,7 +46,8 @@ export function idsOf({ id }: Timeline) {
 
 export function parseMembership({ generation, members, new_members }: WireMembership): Membership {
   const parsed = { generation, members: members.map(({ id }) => id), newMembers: new_members?.map(({ id }) => id) };
-  return members[0]?.host?.startsWith('rescue') ? { ...parsed, host: members[0].host } : parsed;
+  const host = (new_members ?? members)[0]?.host;
+  return host?.startsWith('rescue') ? { ...parsed, host } : parsed;
 }
 
 export function membershipJson({ generation, members, newMembers, host }: Membership): WireMembership {
