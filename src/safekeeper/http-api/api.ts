@@ -1,4 +1,3 @@
-import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
 import { Failure } from '../../base/failure.ts';
 import type { SafekeeperId, TenantTimelineId } from '../../domain/ids.ts';
@@ -125,17 +124,19 @@ const timelineStatus = record<TimelineStatus>((field) => ({
   walreceivers: field('walreceivers', optional(list(walReceiver), [])),
 }));
 
-export function parseTimelineStatus(body: string): TimelineStatus {
-  return recentStatuses.memo(body);
-}
-
 /** By their text. A recovery reads an idle timeline ten times, and most of those responses are equal. */
-const recentStatuses = new LRUCache<string, TimelineStatus>({
-  max: 128,
-  maxEntrySize: 8 * 1024,
-  sizeCalculation: (_status, body) => body.length,
-  memoMethod: (body) => decodeResponse(timelineStatus, 'timeline status', body),
-});
+const recentStatuses = new Map<string, TimelineStatus>();
+const RECENT_STATUSES_MAX = 256;
+const RECENT_STATUS_LENGTH_MAX = 8 * 1024;
+
+export function parseTimelineStatus(body: string): TimelineStatus {
+  const known = recentStatuses.get(body);
+  if (known !== undefined) return known;
+  const status = decodeResponse(timelineStatus, 'timeline status', body);
+  if (recentStatuses.size === RECENT_STATUSES_MAX) recentStatuses.clear();
+  if (body.length <= RECENT_STATUS_LENGTH_MAX) recentStatuses.set(body, status);
+  return status;
+}
 
 /** `GET /v1/status`. */
 export interface NodeStatus {
