@@ -1,6 +1,7 @@
 import { type ChildProcess, fork, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
+import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { CERTIFICATES } from './certificates.ts';
@@ -121,6 +122,11 @@ export function writtenBytes({ pid }: ServerProcess): Promise<number> {
 /** CPU time that the process has used so far, in seconds. */
 export function cpuSeconds({ pid }: Pick<ServerProcess, 'pid'>): Promise<number> {
   return readCpuSeconds(pid, 11);
+}
+
+/** Of the whole machine. Without idle cores, more pulls at once would only take longer each. */
+export function idleCoreMs(): number {
+  return cpus().reduce((total, { times }) => total + times.idle, 0);
 }
 
 /** CPU time of all children of this process that have ended, in seconds. */

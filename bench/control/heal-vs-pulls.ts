@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { mapBounded } from '../../src/base/concurrency.ts';
 import type { TenantTimelineId } from '../../src/domain/ids.ts';
 import { compareInPairs, median, type Run } from '../pairs.ts';
-import type { AgentProcessOptions } from '../processes.ts';
+import { type AgentProcessOptions, idleCoreMs } from '../processes.ts';
 import { pullFromAny } from '../pull.ts';
 import { donorKind, startDonor, startPeer } from '../safekeepers.ts';
 import { layTimeline } from '../timelines.ts';
@@ -61,6 +61,8 @@ export async function benchHealVsPulls(cluster: BenchCluster, root: string, ids:
     return {
       heal_vs_pulls: await compareInPairs(`heal, donors: ${kind}`, ours, pulls(1), PAIRS),
       heal_50_overhead_fraction: median(ours.idleFractions),
+      heal_50_idle_cores: median(ours.cores.map(({ idle }) => idle)),
+      heal_50_operator_cores: median(ours.cores.map(({ operator }) => operator)),
       four_pulls_vs_pulls: await compareInPairs('four pulls at once', pulls(PULLS_AT_ONCE), pulls(1), PAIRS),
     };
   } finally {
@@ -71,6 +73,7 @@ export async function benchHealVsPulls(cluster: BenchCluster, root: string, ids:
 /** The grace period is not timed. */
 function operatorRun(cluster: BenchCluster, namespace: string, count: number, loseDisk: LoseDisk) {
   const idleFractions: number[] = [];
+  const cores: Array<{ readonly idle: number; readonly operator: number }> = [];
   let meter = new PullMeter();
   let operator: OperatorProcess | undefined;
   const until = async (name: string, label: string, least: number) => {
@@ -80,8 +83,10 @@ function operatorRun(cluster: BenchCluster, namespace: string, count: number, lo
       await pause(POLL_MS);
     }
   };
+  const cpuMs = async () => 1_000 * ((await operator?.cpuSeconds()) ?? NaN);
   return {
     idleFractions,
+    cores,
     prepare: async () => {
       meter = new PullMeter();
       await loseDisk({ onLogLine: meter.readLine });
@@ -89,10 +94,13 @@ function operatorRun(cluster: BenchCluster, namespace: string, count: number, lo
       await until('safekeeper_operator_recoveries_running', '', 1);
     },
     run: async () => {
+      const before = { ms: performance.now(), idleMs: idleCoreMs(), cpuMs: await cpuMs() };
       // Requests to the operator would slow it down.
       for (const endMs = performance.now() + TIMEOUT_MS; meter.pulls.length < count && performance.now() < endMs; )
         await pause(POLL_MS);
       await until('safekeeper_operator_recoveries_total', 'result="Recovered"', count);
+      const ms = performance.now() - before.ms;
+      cores.push({ idle: (idleCoreMs() - before.idleMs) / ms, operator: ((await cpuMs()) - before.cpuMs) / ms });
     },
     cleanUp: async () => {
       const endMs = Date.now();

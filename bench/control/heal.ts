@@ -1,8 +1,7 @@
 import { mkdir, rm } from 'node:fs/promises';
-import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { TenantTimelineId } from '../../src/domain/ids.ts';
-import { type ServerProcess, startAgentProcess } from '../processes.ts';
+import { idleCoreMs, type ServerProcess, startAgentProcess } from '../processes.ts';
 import { layTimeline } from '../timelines.ts';
 import { type BenchCluster, createObjects } from './cluster.ts';
 import { OperatorProcess, sum } from './operator.ts';
@@ -73,9 +72,4 @@ export async function benchHeal(cluster: BenchCluster, root: string, ids: readon
     heal_overhead_fraction: meter.idleFraction(readyMs),
     heal_idle_cores: (idleCoreMs() - idleBeforeMs) / (readyMs - firstPullMs),
   };
-}
-
-/** Of the whole machine. Without idle cores, more pulls at once would only take longer each. */
-function idleCoreMs(): number {
-  return cpus().reduce((total, { times }) => total + times.idle, 0);
 }

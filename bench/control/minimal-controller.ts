@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { buildOnce, go } from '../../test/support/go-build.ts';
+import type { KubeApiserverAddress } from '../../test/support/kubernetes/kube-apiserver.ts';
 
 const SOURCE = join(import.meta.dirname, 'minimal-controller');
 const FILES = ['go.mod', 'go.sum', 'main.go'];
@@ -35,7 +36,21 @@ export async function runMinimalController(
   count: number,
 ): Promise<ControllerCosts> {
   const flags = ['--kubeconfig', kubeconfigPath, '--namespace', namespace, '--count', String(count)];
-  const child = spawn(program, flags, { stdio: ['ignore', 'pipe', 'inherit'] });
+  return await run(program, flags);
+}
+
+/** Likewise, for all timelines of the namespace. */
+export async function runMinimalNodeController(
+  { url, ca, token }: KubeApiserverAddress,
+  namespace: string,
+): Promise<ControllerCosts> {
+  const script = join(import.meta.dirname, 'minimal-node-controller.ts');
+  return await run(process.execPath, ['--import=tsx', script], JSON.stringify({ url, ca, token, namespace }));
+}
+
+async function run(program: string, flags: readonly string[], input = ''): Promise<ControllerCosts> {
+  const child = spawn(program, flags, { stdio: ['pipe', 'pipe', 'inherit'] });
+  child.stdin.end(input);
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit') as Promise<[number | null]>]);
   if (code !== 0) throw new Error(`the minimal controller ended with ${code}`);
   return JSON.parse(output) as ControllerCosts;

@@ -6,7 +6,12 @@ import { type ServerProcess, startAgentProcess } from '../processes.ts';
 import { readRounds } from '../scale.ts';
 import { layUninitialized } from '../timelines.ts';
 import { type BenchCluster, createObjects, deleteTimelines, type SafekeeperAddress } from './cluster.ts';
-import { buildMinimalController, type ControllerCosts, runMinimalController } from './minimal-controller.ts';
+import {
+  buildMinimalController,
+  type ControllerCosts,
+  runMinimalController,
+  runMinimalNodeController,
+} from './minimal-controller.ts';
 import { OperatorProcess } from './operator.ts';
 
 const START_TIMEOUT_MS = 600_000;
@@ -47,9 +52,14 @@ export async function benchStart(cluster: BenchCluster, root: string, ids: reado
     costs.push(await runMinimalController(program, cluster.kubeconfigPath, namespace, ids.length));
   });
   const ratio = await compareInPairs('start', { ...ours, cleanUp }, minimal, readRounds());
+  const goCpuSeconds = median(costs.map(({ cpuSeconds }) => cpuSeconds));
+  await createObjects(cluster.client, 'node', safekeepers, {}, ids);
+  const node = await runMinimalNodeController(cluster.address, 'node');
+  await deleteTimelines(cluster.client, 'node');
   return {
     start_10k_vs_go: ratio,
-    cpu_10k_vs_go: median(runs.cpuSeconds) / median(costs.map(({ cpuSeconds }) => cpuSeconds)),
+    cpu_10k_vs_go: median(runs.cpuSeconds) / goCpuSeconds,
+    minimal_node_cpu_vs_go: node.cpuSeconds / goCpuSeconds,
     start_10k_s: median(runs.seconds),
     cpu_s_10k: median(runs.cpuSeconds),
     rss_mib_10k: Math.max(...runs.peakMib),
