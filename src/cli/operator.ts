@@ -23,7 +23,7 @@ import { durationOption, type ListenAddress, listenOption } from './options/valu
 import { errorText } from './process/errors.ts';
 import { withExamples } from './process/help.ts';
 import { accessOf, addConnectionOptions, type NamespaceFlags } from './options/kube-options.ts';
-import { keepHeapSmall, OPERATOR_YOUNG_BYTES } from './process/v8-tuning.ts';
+import { keepHeapSmall, keepNewObjectsYoung, OPERATOR_YOUNG_BYTES } from './process/v8-tuning.ts';
 import { stopSignal } from './process/stop-signal.ts';
 import { statusPages } from '../status/page/serve.ts';
 
@@ -148,6 +148,7 @@ async function operate(flags: OperatorFlags): Promise<number> {
     await using server = await listen(health, flags.healthListen);
     log.info({ url: server.url }, 'Serving metrics and health');
     keepHeapSmall(OPERATOR_YOUNG_BYTES);
+    keepNewObjectsYoung();
     const leaseNamespace = flags.leaseNamespace ?? (await access.current()).namespace ?? 'default';
     await using webhook = await serveWebhook(flags, client, access, log);
     state.webhook = webhook;

@@ -8,10 +8,10 @@ const YOUNG_ENOUGH_BYTES = 8 * 1024 * 1024;
 /** The objects of concurrent reconciles live longer than those of a copy. */
 export const OPERATOR_YOUNG_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 250;
-/** V8 prints an error for an unknown flag, and there is no way to ask before. This is the last version known to have both. */
+/** V8 prints an error for an unknown flag, and there is no way to ask before. This is the last version known to have all of ours. */
 const FLAGS_UNTIL = 13;
 
-/** Without the flag the program works as well, but takes more memory. */
+/** Without the flag the program works as well, but takes more memory or time. */
 function setFlag(flag: string): void {
   if (Number.parseInt(process.versions.v8, 10) <= FLAGS_UNTIL) setFlagsFromString(flag);
 }
@@ -33,4 +33,12 @@ export function keepHeapSmall(youngBytes = YOUNG_ENOUGH_BYTES): void {
   };
   look();
   setInterval(look, LOOK_INTERVAL_MS).unref();
+}
+
+/**
+ * After a burst, V8 takes the objects of reconciles for long-lived, and from then on creates them in its old space. There
+ * they keep whole responses alive until the next full collection.
+ */
+export function keepNewObjectsYoung(): void {
+  setFlag('--no-allocation-site-pretenuring');
 }

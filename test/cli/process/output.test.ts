@@ -13,8 +13,10 @@ async function errorsOf(code: string): Promise<string> {
 }
 
 test('tuning V8 prints nothing, whatever flags this version has', async () => {
-  const calls = 'keepHeapSmall();';
-  expect(await errorsOf(`import { keepHeapSmall } from '${PROCESS}/v8-tuning.ts'; ${calls}`)).toBe('');
+  const calls = 'keepHeapSmall(); keepNewObjectsYoung();';
+  expect(await errorsOf(`import { keepHeapSmall, keepNewObjectsYoung } from '${PROCESS}/v8-tuning.ts'; ${calls}`)).toBe(
+    '',
+  );
 });
 
 test("Node's warnings look like log lines, and deprecations are hidden", async () => {
