@@ -8,19 +8,24 @@ export type TimelineId = Brand<string, 'TimelineId'>;
 export type SafekeeperId = Brand<bigint, 'SafekeeperId'>;
 
 export const ID_PATTERN = '^[0-9a-f]{32}$';
-const CANONICAL = new RegExp(ID_PATTERN);
+const IS_DIGIT = Uint8Array.from({ length: 128 }, (_, code) => Number(/[0-9a-f]/.test(String.fromCharCode(code))));
 const HEX_32 = /^[0-9a-fA-F]{32}$/;
 const DIGITS = /^[0-9]{1,20}$/;
 const U64_MAX = 2n ** 64n - 1n;
 
 /** Accepts either case, like safekeepers. Returns undefined unless `text` has 32 hex digits. */
 export function parseTenantId(text: string): TenantId | undefined {
-  return HEX_32.test(text) ? (text.toLowerCase() as TenantId) : undefined;
+  return parseId(text) as TenantId | undefined;
 }
 
 /** Accepts either case, like safekeepers. Returns undefined unless `text` has 32 hex digits. */
 export function parseTimelineId(text: string): TimelineId | undefined {
-  return HEX_32.test(text) ? (text.toLowerCase() as TimelineId) : undefined;
+  return parseId(text) as TimelineId | undefined;
+}
+
+function parseId(text: string): string | undefined {
+  if (isCanonicalId(text)) return text;
+  return HEX_32.test(text) ? text.toLowerCase() : undefined;
 }
 
 /** Unanchored: an id as people have it, also in the form of a UUID or of Postgres' `bytea`. */
@@ -41,7 +46,10 @@ export function parseTypedTimeline(tenant: unknown, timeline: unknown): TenantTi
 
 /** Whether it is an id in lower case, the form of directory names. */
 export function isCanonicalId(text: string): boolean {
-  return CANONICAL.test(text);
+  if (text.length !== 32) return false;
+  // A regular expression takes three times as long, and each scan checks all ids.
+  for (let at = 0; at < text.length; at++) if (IS_DIGIT[text.charCodeAt(at)] !== 1) return false;
+  return true;
 }
 
 /** Accepts decimal digits or a non-negative integer below 2^64; returns undefined for anything else. */
@@ -65,5 +73,7 @@ export function formatTenantTimelineId({ tenantId, timelineId }: TenantTimelineI
 
 /** In ascending order, each once. */
 export function sortedIds(ids: Iterable<SafekeeperId>): SafekeeperId[] {
-  return [...new Set(ids)].sort((a, b) => (a < b ? -1 : 1));
+  const list = [...ids];
+  const isSorted = list.every((id, at) => at === 0 || (list[at - 1] ?? id) < id);
+  return isSorted ? list : [...new Set(list)].sort((a, b) => (a < b ? -1 : 1));
 }

@@ -164,7 +164,8 @@ export const NO_EVIDENCE: Evidence = {
 
 /** All statuses, sorted by safekeeper. */
 export function answersOf(observation: Observation) {
-  return [...observation.values()]
-    .flatMap(({ id, answer }) => (answer.kind === 'Status' ? [{ id, status: answer.status }] : []))
-    .sort((a, b) => (a.id < b.id ? -1 : 1));
+  const answers: { id: SafekeeperId; status: ReplicaStatus }[] = [];
+  for (const { id, answer } of observation.values())
+    if (answer.kind === 'Status') answers.push({ id, status: answer.status });
+  return answers.sort((a, b) => (a.id < b.id ? -1 : 1));
 }

@@ -1,7 +1,8 @@
 import { describeError, Failure } from '../base/failure.ts';
 import { parseJson } from '../base/json.ts';
+import { StringSkipper } from './json-strings.ts';
 
-const [QUOTE, BACKSLASH, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\,[]{}');
+const [QUOTE, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('",[]{}');
 
 /** White space of JSON. */
 const BLANK = /^[ \t\n\r]*$/;
@@ -48,8 +49,7 @@ export async function* readJsonArray(
 /** Tracks the nesting byte by byte. In UTF-8 no part of another character equals one of these bytes. */
 class ArrayScanner {
   private depth = 0;
-  private inString = false;
-  private isEscaped = false;
+  private readonly strings = new StringSkipper();
   private hasEnded = false;
 
   /** Whether the array has been closed. */
@@ -60,15 +60,11 @@ class ArrayScanner {
   /** Position of the last comma between two items, if there is one. Throws when the text is not an array. */
   scan(chunk: Buffer): number | undefined {
     let cut: number | undefined;
-    for (let at = 0; at < chunk.length; at++) {
+    for (let at = this.strings.resume(chunk); at < chunk.length; at++) {
       const byte = chunk[at];
-      if (this.inString) {
-        if (this.isEscaped) this.isEscaped = false;
-        else if (byte === BACKSLASH) this.isEscaped = true;
-        else if (byte === QUOTE) this.inString = false;
-      } else if (byte === QUOTE) {
+      if (byte === QUOTE) {
         this.enterText();
-        this.inString = true;
+        at = this.strings.skip(chunk, at + 1);
       } else if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
         if (this.depth === 0 && (byte === OPEN_OBJECT || this.hasEnded)) throw invalid('it is not a list');
         this.depth++;

@@ -1,6 +1,7 @@
 import { Failure } from '../base/failure.ts';
+import { StringSkipper } from './json-strings.ts';
 
-const [QUOTE, BACKSLASH, COLON, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('"\\:,[]{}');
+const [QUOTE, COLON, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] = Buffer.from('":,[]{}');
 
 /**
  * Yields the text of one member of an arriving JSON object, so that a list in it can be read piece by piece. Other
@@ -21,8 +22,7 @@ class MemberScanner {
   /** The wanted name as it is written, with its quotes. */
   private readonly name: Buffer;
   private depth = 0;
-  private inString = false;
-  private isEscaped = false;
+  private readonly strings = new StringSkipper();
   private place: 'Before' | 'Inside' | 'Behind' = 'Before';
   /** Bytes of the last text directly in the object that equal the name, or -1 when one differs. */
   private matched = 0;
@@ -42,17 +42,15 @@ class MemberScanner {
   scan(chunk: Buffer): Buffer | undefined {
     let start = this.place === 'Inside' ? 0 : undefined;
     let end = chunk.length;
-    for (let at = 0; at < chunk.length; at++) {
+    const first = this.strings.resume(chunk);
+    this.match(chunk, 0, first);
+    for (let at = first; at < chunk.length; at++) {
       const byte = chunk[at];
-      if (this.inString) {
-        if (this.depth === 1) this.match(byte);
-        if (this.isEscaped) this.isEscaped = false;
-        else if (byte === BACKSLASH) this.isEscaped = true;
-        else if (byte === QUOTE) this.inString = false;
-      } else if (byte === QUOTE) {
-        this.inString = true;
+      if (byte === QUOTE) {
+        const opening = at;
+        at = this.strings.skip(chunk, at + 1);
         this.matched = 0;
-        this.match(byte);
+        this.match(chunk, opening, at + 1);
       } else if (byte === OPEN_OBJECT || byte === OPEN_ARRAY) {
         if (this.depth === 0 && (byte === OPEN_ARRAY || this.hasEnded)) throw invalid('it is not an object');
         this.depth++;
@@ -70,8 +68,10 @@ class MemberScanner {
     return start === undefined ? undefined : chunk.subarray(start, end);
   }
 
-  private match(byte: number | undefined): void {
-    if (this.matched >= 0) this.matched = this.name[this.matched] === byte ? this.matched + 1 : -1;
+  private match(chunk: Buffer, from: number, to: number): void {
+    if (this.depth !== 1) return;
+    for (const byte of chunk.subarray(from, to))
+      if (this.matched >= 0) this.matched = this.name[this.matched] === byte ? this.matched + 1 : -1;
   }
 
   private close(): void {

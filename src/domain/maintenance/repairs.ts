@@ -28,6 +28,7 @@ export function findRepairs(
     if (verdict?.repair === undefined || (verdict.allowsRestart !== true && !isByPerson)) return false;
     return verdict.rescue === undefined ? !isBraked || isSealRepair(verdict) : !isGathering;
   });
+  if (allowed.length === 0 && crashing.length === 0) return new Map();
   const gone = goneIds(records);
   const isForRescue = (id: SafekeeperId) =>
     allowed.some(({ verdict }) => verdict?.repair === id && verdict.rescue !== undefined);
@@ -66,7 +67,9 @@ export function findRepairs(
 
 /** Safekeepers that a person has given up for a rescue that is under way. */
 export function goneIds(records: Iterable<JudgedTimeline>): SafekeeperId[] {
-  return sortedIds([...records].flatMap(({ verdict }) => verdict?.gone ?? []));
+  const ids: SafekeeperId[] = [];
+  for (const { verdict } of records) if (verdict?.gone !== undefined) ids.push(...verdict.gone);
+  return sortedIds(ids);
 }
 
 /** Of two members each is needed for commits, so no better moment for the repair will come. */

@@ -48,7 +48,8 @@ function fromGeneration(
       message: `Generation ${generation} of the timeline's configuration names no members.`,
     };
   }
-  if (newest.some((replica) => setKey(setsOf(replica.membership)) !== setKey(sets))) {
+  const key = setKey(sets);
+  if (newest.slice(1).some((replica) => setKey(setsOf(replica.membership)) !== key)) {
     return { kind: 'GenerationConflict', message: `Replicas of generation ${generation} disagree on the members.` };
   }
   if (sources.declared !== undefined && setKey([sources.declared]) !== setKey([members.all])) {
