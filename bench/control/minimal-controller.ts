@@ -9,6 +9,7 @@ import type { KubeApiserverAddress } from '../../test/support/kubernetes/kube-ap
 
 const SOURCE = join(import.meta.dirname, 'minimal-controller');
 const FILES = ['go.mod', 'go.sum', 'main.go'];
+const TIMEOUT_MS = 600_000;
 
 /** What a run of the controller has used. */
 export interface ControllerCosts {
@@ -49,7 +50,7 @@ export async function runMinimalNodeController(
 }
 
 async function run(program: string, flags: readonly string[], input = ''): Promise<ControllerCosts> {
-  const child = spawn(program, flags, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const child = spawn(program, flags, { stdio: ['pipe', 'pipe', 'inherit'], timeout: TIMEOUT_MS });
   child.stdin.end(input);
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit') as Promise<[number | null]>]);
   if (code !== 0) throw new Error(`the minimal controller ended with ${code}`);

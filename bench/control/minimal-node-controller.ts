@@ -3,13 +3,32 @@ import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { Agent, Pool, request } from 'undici';
 import { mapBounded } from '../../src/base/concurrency.ts';
+import type { SafekeeperTimeline } from '../../src/api/resources.ts';
+import type { SafekeeperAddress } from './cluster.ts';
+
+interface Listed<Item> {
+  readonly metadata: { readonly resourceVersion: string };
+  readonly items: readonly [Item, ...Item[]];
+}
+
+interface ReplicaJson {
+  readonly mconf: { readonly generation: number };
+  readonly acceptor_state: { readonly term: number; readonly epoch: number };
+  readonly flush_lsn: string;
+  readonly commit_lsn: string;
+}
+
+type Timeline = SafekeeperTimeline & { readonly spec: Record<'tenantId' | 'timelineId', string> };
 
 const WORKERS = 16;
 const API_VERSION = 'safekeeper.dev/v1alpha1';
 const MESSAGE = 'Safe: every member has its replica.';
 const CONDITIONS = ['Ready', 'Reconciling', 'Stalled', 'Paused', 'QuorumIntact'];
 
-const { url, ca, token, namespace } = await json(process.stdin);
+const { url, ca, token, namespace } = (await json(process.stdin)) as Record<
+  'url' | 'ca' | 'token' | 'namespace',
+  string
+>;
 const apiServer = new Pool(url, { connect: { ca } });
 const dispatcher = new Agent();
 
@@ -24,9 +43,9 @@ async function call(path: string, applied?: object) {
   return body;
 }
 
-async function readReplica({ id, url }, { tenantId, timelineId }) {
+async function readReplica({ id, url }: SafekeeperAddress, { tenantId, timelineId }: Timeline['spec']) {
   const { body } = await request(`${url}/v1/tenant/${tenantId}/timeline/${timelineId}`, { dispatcher });
-  const status = await body.json();
+  const status = (await body.json()) as ReplicaJson;
   return {
     safekeeperId: id,
     state: 'Present',
@@ -39,12 +58,15 @@ async function readReplica({ id, url }, { tenantId, timelineId }) {
   };
 }
 
-const { safekeepers } = (await (await call('safekeeperclusters')).json()).items[0].spec;
-const list = await (await call('safekeepertimelines')).json();
-const cache = new Map();
+const clusters = (await (await call('safekeeperclusters')).json()) as Listed<{
+  spec: { safekeepers: SafekeeperAddress[] };
+}>;
+const { safekeepers } = clusters.items[0].spec;
+const list = (await (await call('safekeepertimelines')).json()) as Listed<Timeline>;
+const cache = new Map<string, Timeline>();
 const events = await call(`safekeepertimelines?watch=1&resourceVersion=${list.metadata.resourceVersion}`);
 createInterface(events).on('line', (line) => {
-  const { object } = JSON.parse(line);
+  const { object } = JSON.parse(line) as { object: Timeline };
   cache.set(object.metadata.name, object);
 });
 
