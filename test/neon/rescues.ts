@@ -345,6 +345,7 @@ const RESCUES: Readonly<Record<string, History>> = {
       const startedS = seconds();
       await site.safekeeper(1).start();
       site.measure('seconds for a start with 200 new seals', seconds() - startedS);
+      site.measure('seconds of them for restore', site.safekeeper(1).lastRestoreS);
       await untilLost(site, 200);
       await rescue(site);
       site.check(await within(60, areWhole), 'not all are whole');

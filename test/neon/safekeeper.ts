@@ -44,6 +44,7 @@ export class Safekeeper {
   readonly disk: string;
   /** Pods so far. */
   starts = 0;
+  lastRestoreS = 0;
   /** From its next pod on. */
   hasRemoteStorage = true;
   /** Further flags, from its next pod on. */
@@ -205,7 +206,10 @@ export class Safekeeper {
     };
     const mount = ['unshare', '-Urm', 'sh', '-ec', 'mount --bind "$0" /dev/termination-log; exec "$@"', message];
     writeFileSync(message, '');
-    return start(`restore-${this.id}`, [...mount, process.execPath, PROGRAM, ...own], env);
+    const startedMs = performance.now();
+    return start(`restore-${this.id}`, [...mount, process.execPath, PROGRAM, ...own], env).once('exit', () => {
+      this.lastRestoreS = (performance.now() - startedMs) / 1_000;
+    });
   }
 
   private command(): string[] {
