@@ -23,7 +23,9 @@ export function parseTimelineId(text: string): TimelineId | undefined {
   return parseId(text) as TimelineId | undefined;
 }
 
-function parseId(text: string): string | undefined {
+/** Programs in JavaScript may pass anything to the library. */
+function parseId(text: unknown): string | undefined {
+  if (typeof text !== 'string') return undefined;
   if (isCanonicalId(text)) return text;
   return HEX_32.test(text) ? text.toLowerCase() : undefined;
 }
