@@ -53,6 +53,7 @@ async function run(program: string, flags: readonly string[], input = ''): Promi
   const child = spawn(program, flags, { stdio: ['pipe', 'pipe', 'inherit'], timeout: TIMEOUT_MS });
   child.stdin.end(input);
   const [output, [code]] = await Promise.all([text(child.stdout), once(child, 'exit') as Promise<[number | null]>]);
+  if (child.killed) throw new Error(`the minimal controller took over ${TIMEOUT_MS / 1_000} s: lower BENCH_SCALE`);
   if (code !== 0) throw new Error(`the minimal controller ended with ${code}`);
   return JSON.parse(output) as ControllerCosts;
 }
