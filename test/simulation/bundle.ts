@@ -11,8 +11,24 @@ export type Edit = readonly [file: string, from: string, to: string];
 
 const SOURCE = join(import.meta.dirname, '../../src');
 
-/** The simulator and the product as one module, which is faster than many. Only that has the edits. */
+/** That library only reads kubeconfigs, and the simulation has none. */
+const WITHOUT_KUBERNETES_LIBRARY: Plugin = {
+  name: 'without-kubernetes-library',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^@kubernetes\/client-node$/ }, ({ path }) => ({ path, namespace: 'empty' }));
+    bundler.onLoad({ filter: /./, namespace: 'empty' }, () => ({ contents: 'module.exports = {}' }));
+  },
+};
+
 export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof Campaign> {
+  const module = { exports: {} };
+  const load = compileFunction(await bundleSimulator(edits), ['module', 'require'], { filename: 'simulator.js' });
+  load(module, createRequire(import.meta.url));
+  return module.exports as typeof Campaign;
+}
+
+/** The simulator and the product as one CommonJS module, which is faster than many. Only that has the edits. */
+export async function bundleSimulator(edits: readonly Edit[] = []): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(import.meta.dirname, 'campaign.ts')],
     bundle: true,
@@ -20,16 +36,11 @@ export async function loadSimulator(edits: readonly Edit[] = []): Promise<typeof
     platform: 'node',
     target: 'node20',
     // Machine code, and SDKs that would be most of the bundle.
-    external: ['koffi', '@node-rs/crc32', '@kubernetes/client-node', '@aws-sdk/*', '@azure/*'],
-    plugins: [await substituting([...edits, ...TINY_LIMITS.map(makeAdjustable)])],
+    external: ['koffi', '@node-rs/crc32', '@aws-sdk/*', '@azure/*'],
+    plugins: [WITHOUT_KUBERNETES_LIBRARY, await substituting([...edits, ...TINY_LIMITS.map(makeAdjustable)])],
     logLevel: 'error',
   });
-  const module = { exports: {} };
-  const load = compileFunction(outputFiles[0]!.text, ['module', 'require'], { filename: 'simulator.js' });
-  const require = createRequire(import.meta.url);
-  // That library only reads kubeconfigs, and the simulation has none.
-  load(module, (name: string) => (name === '@kubernetes/client-node' ? {} : require(name)));
-  return module.exports as typeof Campaign;
+  return outputFiles[0]!.text;
 }
 
 function makeAdjustable([file, name, tiny]: (typeof TINY_LIMITS)[number]): Edit {

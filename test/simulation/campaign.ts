@@ -1,41 +1,23 @@
+import { deal } from './deal.ts';
+import { type Entry, entryOf } from './entries.ts';
 import { type History, historyOf } from './history.ts';
 import type { Mutant } from './mutants.ts';
 import { type Outcome, play } from './play.ts';
+import { isRecommended } from './recommended.ts';
 import { PLAIN_SETUP } from './setup.ts';
 import { shrink } from './shrink.ts';
+import type { Verdict } from './summary.ts';
 
 export { playYear } from './year.ts';
 
 type Print = (line: string) => void;
 
-const PROGRESS_INTERVAL = 1_000;
 const HUNTED_MAX = 200;
-const SEEDS_SHOWN = 12;
 
-/** Plays the seeds, and prints the first `shrunkMax` failures of each kind. Returns the failing seeds by kind. */
+/** Plays the seeds in this thread, and prints the first `shrunkMax` failures of each kind. Returns the failing seeds by kind. */
 export async function runCampaign(seeds: readonly number[], shrunkMax: number, print: Print) {
-  const failing = new Map<string, number[]>();
-  const excused = new Map<string, number>();
-  const total = { histories: 0, failed: 0, seconds: 0, requests: 0, fences: 0, copies: 0 };
-  for (const seed of seeds) {
-    const { failures, excuses, counts } = await attempt(historyOf(seed));
-    for (const name of ['seconds', 'requests', 'fences', 'copies'] as const) total[name] += counts[name];
-    for (const name of excuses) excused.set(name, (excused.get(name) ?? 0) + 1);
-    // Later failures mostly follow from the first.
-    const [kind] = failures.keys();
-    if (kind !== undefined) {
-      total.failed++;
-      failing.set(kind, [...(failing.get(kind) ?? []), seed]);
-      if (failing.get(kind)!.length <= shrunkMax) print(await explain(seed, kind));
-    }
-    if (++total.histories % PROGRESS_INTERVAL === 0) print(`${total.histories} histories, ${total.failed} failed`);
-  }
-  for (const [name, count] of excused) print(`Outside the assumption "${name}": ${count} histories`);
-  for (const [kind, all] of failing)
-    print(`FAILED ${all.length} times, ${kind}: SEEDS=${all.slice(0, SEEDS_SHOWN).join()}`);
-  const work = `${(total.seconds / 3_600).toFixed(1)} hours, ${total.requests} requests, ${total.fences} raised terms, ${total.copies} copies`;
-  print(`${total.failed} of ${total.histories} histories failed (${work})`);
-  return failing;
+  const failing = await deal(seeds.map(entryOf), [{ judge, explain }], shrunkMax, print);
+  return new Map([...failing].map(([kind, entries]) => [kind, entries.map(({ seed }) => seed!)]));
 }
 
 /** Empty unless one of the seeds fails. */
@@ -76,13 +58,22 @@ export async function hunt({
   return undefined;
 }
 
-async function explain(seed: number, kind: string): Promise<string> {
-  const history = await shrink(historyOf(seed), async (simpler) => (await attempt(simpler)).failures.has(kind));
+export async function judge(entry: Entry): Promise<Verdict> {
+  const history = parseHistory(entry.history);
+  const { failures, excuses, counts } = await attempt(history);
+  const [failure] = [...failures].map(([kind, detail]) => ({ kind, detail }));
+  return { failure, excuses, counts, isRecommended: isRecommended(history.setup) };
+}
+
+export async function explain(entry: Entry, kind: string): Promise<string> {
+  const history = await shrink(parseHistory(entry.history), async (simpler) =>
+    (await attempt(simpler)).failures.has(kind),
+  );
   const { story, failures } = await attempt(history);
   const plain = new Map(Object.entries(PLAIN_SETUP));
   const setup = Object.fromEntries(Object.entries(history.setup).filter(([name, value]) => value !== plain.get(name)));
   const command = `make simulate REPLAY='${JSON.stringify({ ...history, setup })}'`;
-  return [`Seed ${seed}: ${kind}`, ...story, `  ${failures.get(kind)}`, `  ${command}`, ''].join('\n');
+  return [`${entry.title}: ${kind}`, ...story, `  ${failures.get(kind)}`, `  ${command}`, ''].join('\n');
 }
 
 /** A history that cannot be played to its end is a failure like any other. */

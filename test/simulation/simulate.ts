@@ -1,26 +1,46 @@
 import { randomInt } from 'node:crypto';
-import { loadSimulator } from './bundle.ts';
+import { readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { bundleSimulator, loadSimulator } from './bundle.ts';
+import { deal } from './deal.ts';
+import { type Entry, entryOf, parseEntries } from './entries.ts';
 import { MUTANTS } from './mutants.ts';
+import { Thread } from './thread.ts';
 
 // `make simulate`; docs/internals/simulation.md has its settings.
-const { COUNT = '500', SEEDS, SHRINK = '1', REPLAY, WITHOUT, YEAR } = process.env;
+const { COUNT = '500', SEEDS, HISTORIES, SHRINK, JOBS, REPLAY, WITHOUT, YEAR } = process.env;
 
 process.exitCode = (await main()) ? 0 : 1;
 
 async function main(): Promise<boolean> {
-  const simulator = await loadSimulator();
-  if (REPLAY) return await simulator.replay(REPLAY, console.log);
-  if (WITHOUT)
-    return await findMutants(WITHOUT === 'each' ? Object.keys(MUTANTS) : WITHOUT.split(','), simulator.failuresOf);
+  if (REPLAY) return await (await loadSimulator()).replay(REPLAY, console.log);
+  if (WITHOUT) {
+    const { failuresOf } = await loadSimulator();
+    return await findMutants(WITHOUT === 'each' ? Object.keys(MUTANTS) : WITHOUT.split(','), failuresOf);
+  }
   const first = randomInt(1e6, 2e9);
-  if (YEAR)
-    return await simulator.playYear(SEEDS ? parseCount('SEEDS', SEEDS) : first, parseCount('YEAR', YEAR), console.log);
+  if (YEAR) {
+    const { playYear } = await loadSimulator();
+    return await playYear(SEEDS ? parseCount('SEEDS', SEEDS) : first, parseCount('YEAR', YEAR), console.log);
+  }
+  if (HISTORIES) return await playOnAllCores(readEntries(HISTORIES), parseCount('SHRINK', SHRINK ?? '0'));
   const range = SEEDS || `${first}-${first + parseCount('COUNT', COUNT) - 1}`;
   console.log(`SEEDS=${range}`);
-  const failing = await simulator.runCampaign(parseSeeds(range), parseCount('SHRINK', SHRINK), console.log);
-  const { user, system } = process.cpuUsage();
-  console.log(`${((user + system) / 1e6).toFixed(0)} s of CPU time`);
-  return failing.size === 0;
+  return await playOnAllCores(parseSeeds(range).map(entryOf), parseCount('SHRINK', SHRINK ?? '1'));
+}
+
+async function playOnAllCores(entries: readonly Entry[], shrunkMax: number): Promise<boolean> {
+  const jobsMax = JOBS ? parseCount('JOBS', JOBS) || refuse('JOBS must be at least 1') : Infinity;
+  const code = await bundleSimulator();
+  const length = Math.min(jobsMax, availableParallelism(), entries.length);
+  const threads = Array.from({ length }, () => new Thread(code));
+  try {
+    return (await deal(entries, threads, shrunkMax, console.log)).size === 0;
+  } finally {
+    await Promise.all(threads.map((thread) => thread.close()));
+    const { user, system } = process.cpuUsage();
+    console.log(`${((user + system) / 1e6).toFixed(0)} s of CPU time`);
+  }
 }
 
 /** A rule is found by a history that fails without it, and passes with it. */
@@ -37,6 +57,14 @@ async function findMutants(
     if (isFound) foundCount++;
   }
   return foundCount === rules.length;
+}
+
+function readEntries(path: string): Entry[] {
+  try {
+    return parseEntries(readFileSync(path, 'utf8'));
+  } catch (error) {
+    return refuse(`HISTORIES=${path}: ${(error as Error).message}`);
+  }
 }
 
 function parseCount(name: string, text: string): number {
