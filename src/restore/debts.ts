@@ -21,6 +21,7 @@ export class Debts {
   private readonly open = new Map<string, Entry>();
   /** Sealed, but they turned out not to belong here. */
   private readonly released: TenantTimelineId[] = [];
+  private readonly restored = new Set<string>();
 
   get size(): number {
     return this.open.size;
@@ -51,7 +52,20 @@ export class Debts {
       return;
     }
     this.open.delete(key);
+    if (outcome.kind === 'Restored') this.restored.add(key);
     if (outcome.kind === 'NotOurs' && debt.own === 'Sealed') this.released.push(debt.id);
+  }
+
+  /** Whether the replica that was on the disk is still in its place when the safekeeper starts. */
+  stays(id: TenantTimelineId, circumstances: Circumstances): boolean {
+    const key = formatTenantTimelineId(id);
+    const debt = this.open.get(key);
+    return !this.restored.has(key) && (debt === undefined || !mustSeal(debt, circumstances));
+  }
+
+  /** Has the replica sealed, whatever was known of it before. */
+  condemn(id: TenantTimelineId, why: string): void {
+    this.open.set(formatTenantTimelineId(id), { ...NOT_TRIED, id, own: 'Unfit', hasGeneration: undefined, why });
   }
 
   /** How many would vote without their history if the safekeeper started now. */
@@ -76,7 +90,7 @@ export class Debts {
     return { ...cause, wasSealed, count: affected.length, timelines: affected.map(({ id }) => id.timelineId) };
   }
 
-  /** The last step before every start. Returns the timelines that are sealed now. */
+  /** Returns the timelines that are sealed now. */
   async seal(own: StoppedSafekeeper, circumstances: Circumstances, log: Logger): Promise<TenantTimelineId[]> {
     for (const id of this.released.splice(0)) await own.unseal(id);
     const sealed = await mapBounded([...this.open.values()], SEAL_CONCURRENCY, async (debt) => {

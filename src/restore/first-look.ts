@@ -43,6 +43,9 @@ type Identified = Options & { readonly ownId: SafekeeperId };
 export interface FirstLook {
   /** Replicas that were set aside, because their timelines have moved to other safekeepers. */
   readonly departedCount: number;
+  /** The timelines that had a directory, and the peers that have reported theirs. */
+  readonly onDisk: readonly TenantTimelineId[];
+  readonly heardUrls: readonly string[];
   /** Of the timelines on the disk, by `tenant/timeline`. */
   readonly positions: ReadonlyMap<string, PeerPositions>;
   /** Timelines that may belong on the disk, and have no directory. */
@@ -56,7 +59,7 @@ interface Report extends PeerPositions {
   readonly isInUse: boolean;
 }
 
-const NOTHING: FirstLook = { departedCount: 0, positions: new Map(), missing: [] };
+const NOTHING: FirstLook = { departedCount: 0, onDisk: [], heardUrls: [], positions: new Map(), missing: [] };
 
 interface Departure {
   readonly id: TenantTimelineId;
@@ -75,7 +78,7 @@ export async function takeFirstLook(given: Options, signal: AbortSignal): Promis
   const ids = ownId === undefined ? [] : await own.timelineIds();
   if (ownId === undefined || ids.length === 0) return NOTHING;
   const options = { ...given, ownId };
-  const reports = await readPeers(options, ids, signal);
+  const { reports, heardUrls } = await readPeers(options, ids, signal);
   const departures = await findDepartures(options, ids, reports, signal);
   for (const { id, placement } of departures) {
     const to = await own.setAside(id);
@@ -83,7 +86,8 @@ export async function takeFirstLook(given: Options, signal: AbortSignal): Promis
     const members = [...placement.members, ...(placement.newMembers ?? [])].join(', ');
     log.warn({ tenant, timeline, members, to }, 'the timeline has moved to other safekeepers: old replica set aside');
   }
-  return { departedCount: departures.length, positions: reports, missing: await findMissing(options, ids, reports) };
+  const missing = await findMissing(options, ids, reports);
+  return { departedCount: departures.length, onDisk: ids, heardUrls, positions: reports, missing };
 }
 
 // oxlint-disable-next-line complexity
@@ -148,11 +152,12 @@ async function readPeers(
   options: Identified,
   ids: readonly TenantTimelineId[],
   signal: AbortSignal,
-): Promise<ReadonlyMap<string, Report>> {
+): Promise<Pick<Heard, 'reports'> & Pick<FirstLook, 'heardUrls'>> {
   const { peerUrls, http, ownId, clock, log } = options;
   const reports = new Map<string, Report>();
   const silent = new Map<string, string>(peerUrls.map((url) => [url, 'it did not respond']));
   const answered = new Set<string>();
+  const heardUrls: string[] = [];
   using timeout = startDeadline(TIMEOUT_MS, 'the response of a peer', signal);
   const ask = async (url: string) => {
     const client = new RestoringPeerClient({ http, url });
@@ -169,6 +174,7 @@ async function readPeers(
       }
     }
     silent.delete(url);
+    if (id !== ownId) heardUrls.push(url);
   };
   const askUntilAnswered = async (url: string) => {
     while (silent.has(url) && !timeout.signal.aborted) {
@@ -186,7 +192,7 @@ async function readPeers(
   signal.throwIfAborted();
   if (unheard.length > 0)
     log.info({ unheard }, 'not all peers say whether the timelines on this disk still belong here');
-  return reports;
+  return { reports, heardUrls };
 }
 
 /** What the peers have said so far. */

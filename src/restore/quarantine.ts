@@ -15,6 +15,11 @@ import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 /** A person may have moved a timeline there, or a whole tenant. */
 const LEVELS_MAX = 2;
 
+/** Marks the copy of a replica's tail, which is no whole replica. */
+export const TAIL_SUFFIX = '.tail';
+/** The same, while nothing shows that the replica will lose that WAL. The next start decides, so no person is told. */
+export const SPARE_SUFFIX = '.spare';
+
 /** Marks a replica whose successor may not be in its place yet. */
 const REPLACING_SUFFIX = '.replacing';
 const REPLACING = /^([0-9a-f]{32})_([0-9a-f]{32})_[0-9]+\.replacing$/;
@@ -123,10 +128,12 @@ export async function measureQuarantine(
   dataDirectory: string,
 ): Promise<{ readonly entries: number; readonly bytes: number } | undefined> {
   const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
-  const entries = (await files.status(parent)) === undefined ? 0 : (await files.list(parent)).length;
+  const all = (await files.status(parent)) === undefined ? [] : await files.list(parent);
+  const entries = all.filter(({ name }) => !name.endsWith(SPARE_SUFFIX)).length;
   if (entries === 0) return undefined;
   let bytes = 0;
-  for (const path of await findFiles(files, parent, LEVELS_MAX)) bytes += (await files.status(path))?.sizeBytes ?? 0;
+  for (const path of await findFiles(files, parent, LEVELS_MAX))
+    if (!dirname(path).endsWith(SPARE_SUFFIX)) bytes += (await files.status(path))?.sizeBytes ?? 0;
   return { entries, bytes };
 }
 

@@ -1,11 +1,12 @@
 import { describeError, Failure } from '../base/failure.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
 import type { PeerPositions } from '../domain/start/peer-hints.ts';
-import { startsIncomplete } from '../domain/start/start-rule.ts';
+import { type Circumstances, startsIncomplete } from '../domain/start/start-rule.ts';
 import { type Contents, EVERYTHING, scopeOf } from './contents.ts';
 import { Debts } from './debts.ts';
 import type { Faults } from './disk-check.ts';
 import { type FirstLook, takeFirstLook } from './first-look.ts';
+import { keepTails } from './keep-tails.ts';
 import { addOutdated } from './outdated.ts';
 import { isComplete, type RestoreSummary } from './outcome.ts';
 import { createListener } from './peer-server.ts';
@@ -55,7 +56,7 @@ export async function restore(
   const contents = await own.contents();
   if (mode === 'OnlyIfEmpty' && contents.kind === 'Foreign') throw notEmpty(dataDirectory, contents.names);
   if (mode === 'Missing' || contents.kind !== 'Timelines')
-    return { kind: 'Done', summary: { ...(await refill(start, contents, signal)), ...departed } };
+    return { kind: 'Done', summary: { ...(await refill(start, look, contents, signal)), ...departed } };
   const summary = await completeUsedDisk(start, look, signal);
   if (summary === undefined) return { kind: 'NotNeeded', timelines: contents.count, ...departed };
   return { kind: 'Done', summary: { ...summary, ...departed } };
@@ -74,17 +75,28 @@ async function completeUsedDisk(
   const wanted = list === undefined ? undefined : new Set(list.map(formatTenantTimelineId));
   for (const { id, hasGeneration } of look.missing)
     if (wanted?.has(formatTenantTimelineId(id)) !== false) debts.add(id, 'Missing', hasGeneration);
-  if (debts.size === 0) return undefined;
-  const summary = await settleDebts(start, faults, signal).catch((error: unknown) => {
+  const giveUp = (error: unknown) => {
     signal.throwIfAborted();
     log.error({ problem: describeError(error) }, 'bad and missing replicas cannot be restored');
     return undefined;
-  });
-  if (signal.aborted) return summary;
-  const sealed = await debts.seal(own, { isManaged: start.isManaged === true, isOrdered: false }, log);
+  };
+  const hasDebts = debts.size > 0;
+  const summary = hasDebts ? await settleDebts(start, faults, signal).catch(giveUp) : undefined;
+  if (hasDebts && signal.aborted) return summary;
+  const sealed = await prepareStart(start, look, { isManaged: start.isManaged === true, isOrdered: false }, signal);
+  if (!hasDebts && sealed.length === 0) return undefined;
   onSealed?.(await reportSeals(own, sealed, signal));
   if (summary === undefined || isComplete(summary)) return summary;
   return { ...summary, keepingFromStart: 0, sealed: sealed.length, starts: 'Unrepaired' };
+}
+
+/** The last step before every start. Returns the timelines that are sealed now. */
+async function prepareStart(start: Start, look: FirstLook, circumstances: Circumstances, signal: AbortSignal) {
+  const { own, debts, log } = start;
+  const staying = look.onDisk.filter((id) => debts.stays(id, circumstances));
+  for (const id of staying.length === 0 ? [] : await keepTails(start, staying, look.heardUrls, signal))
+    debts.condemn(id, 'A compute would truncate its WAL, of which no copy could be made.');
+  return await debts.seal(own, circumstances, log);
 }
 
 async function settleDebts(start: Start, faults: Faults, signal: AbortSignal): Promise<RestoreSummary> {
@@ -134,8 +146,8 @@ async function findFaults(
 }
 
 /** Restores everything that belongs on the disk. `--on-partial` says what follows when some of it is left. */
-async function refill(start: Start, contents: Contents, signal: AbortSignal): Promise<RestoreSummary> {
-  const { own, debts, ownAddress, onPartial, isManaged = false, clock, tally, log } = start;
+async function refill(start: Start, look: FirstLook, contents: Contents, signal: AbortSignal): Promise<RestoreSummary> {
+  const { own, debts, ownAddress, onPartial, isManaged = false, clock, tally } = start;
   const sinceMs = clock.monotonicMs();
   const list = await start.readList?.(signal);
   const safekeeperId = await own.readId(start.safekeeperId);
@@ -159,7 +171,7 @@ async function refill(start: Start, contents: Contents, signal: AbortSignal): Pr
   const summary = await runUntilStart(run, order.signal);
   const seal = async (): Promise<RestoreSummary> => {
     if (debts.countUnsealed({ isManaged, isOrdered: order.isGiven }) > 0) await own.claim(safekeeperId);
-    const sealed = await debts.seal(own, { isManaged, isOrdered: order.isGiven }, log);
+    const sealed = await prepareStart(start, look, { isManaged, isOrdered: order.isGiven }, signal);
     start.onSealed?.(await reportSeals(own, sealed, signal));
     return { ...summary, keepingFromStart: 0, ...(sealed.length === 0 ? {} : { sealed: sealed.length }) };
   };

@@ -14,7 +14,7 @@ import { findWalEndOnDisk } from '../transfer/timelines/timeline.ts';
 import type { TimelineMap } from '../transfer/timelines/timeline-map.ts';
 import { isIntact } from './disk-check.ts';
 import { ownStatus } from './own-replica.ts';
-import { replaceReplica } from './quarantine.ts';
+import { replaceReplica, SPARE_SUFFIX, TAIL_SUFFIX } from './quarantine.ts';
 
 // Reads a replica from its files, also one in quarantine, and puts that one back.
 
@@ -55,8 +55,13 @@ export async function listSetAside({
   files,
   dataDirectory,
 }: Pick<TimelineMap, 'files' | 'dataDirectory'>): Promise<Set<string>> {
-  const entries = await files.list(join(dataDirectory, QUARANTINE_DIRECTORY_NAME)).catch(() => []);
-  return new Set(entries.map(({ name }) => name.split('_', 2).join('/')));
+  const names = await listReplicas(files, join(dataDirectory, QUARANTINE_DIRECTORY_NAME));
+  return new Set(names.map((name) => name.split('_', 2).join('/')));
+}
+
+async function listReplicas(files: FileSystem, quarantine: string): Promise<string[]> {
+  const entries = await files.list(quarantine).catch(() => []);
+  return entries.map(({ name }) => name).filter((name) => !name.endsWith(TAIL_SUFFIX) && !name.endsWith(SPARE_SUFFIX));
 }
 
 /** The replica of the timeline that went into quarantine last. */
@@ -66,8 +71,9 @@ export async function findSetAside(
   signal: AbortSignal,
 ): Promise<SetAside | undefined> {
   const parent = join(dataDirectory, QUARANTINE_DIRECTORY_NAME);
-  const entries = await files.list(parent).catch(() => []);
-  const names = entries.map(({ name }) => name).filter((name) => name.startsWith(`${id.tenantId}_${id.timelineId}_`));
+  const names = (await listReplicas(files, parent)).filter((name) =>
+    name.startsWith(`${id.tenantId}_${id.timelineId}_`),
+  );
   const last = names.sort().at(-1);
   const path = join(parent, last ?? '');
   const replica = last === undefined ? undefined : await readReplica(files, path, undefined, signal);

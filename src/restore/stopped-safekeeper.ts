@@ -38,6 +38,7 @@ import {
   settleReplacements,
 } from './quarantine.ts';
 import type { RestoreOptions } from './restore-options.ts';
+import { type Tails, tailsOn } from './tail-files.ts';
 
 export interface LoadedDisk {
   readonly map: TimelineMap;
@@ -73,6 +74,7 @@ export interface StoppedSafekeeper {
   findSetAside(id: TenantTimelineId, signal: AbortSignal): Promise<SetAside | undefined>;
   /** The timelines with a replica in quarantine, as `tenant/timeline`. */
   listSetAside(): Promise<ReadonlySet<string>>;
+  readonly tails: Tails;
   /** Moves a replica to quarantine, and returns its new path. */
   setAside(id: TenantTimelineId): Promise<string>;
   /** What is there goes to quarantine. */
@@ -121,6 +123,7 @@ export function stoppedSafekeeper(options: Options): StoppedSafekeeper {
     },
     findSetAside: (id, signal) => findSetAside(options, id, signal),
     listSetAside: () => listSetAside(options),
+    tails: tailsOn(options),
     findFaults: async (peers, signal) => await checkDisk(options, await timelineIds(), peers, signal),
     load: async (safekeeperId, signal) => ({
       map: await TimelineMap.open({ files, dataDirectory, safekeeperId, clock, random, log }, signal),

@@ -11,6 +11,9 @@ import type { Advice } from '../advice.ts';
 
 // Texts for people who decide about a timeline whose quorum is lost.
 
+const COPY_FIRST =
+  " The running compute may truncate that WAL. The restore container keeps a copy; in a pod without it, copy the timeline's directory before the safekeeper starts.";
+
 /** What not to do, and the one command. */
 export function adviseRescue(note?: string): Advice {
   const text = 'Keep computes and pageservers running. Bring a lost disk back, or go on from what is left';
@@ -78,9 +81,10 @@ export function planWithoutDonor(
   }
   const unreachable = replicas.filter(({ state }) => state === 'Unreachable' || state === 'Unknown');
   if (unreachable.length > 0 && usable.length === 0) {
+    const hasCompute = replicas.some(({ status }) => (status?.computes ?? 0) > 0);
     return blocked(
       'QuorumLost',
-      `Too few intact replicas are left (${summary(replicas)}). Bring ${nameHolders(unreachable)} back first, because the complete timeline may be there.`,
+      `Too few intact replicas are left (${summary(replicas)}). Bring ${nameHolders(unreachable)} back first, because the complete timeline may be there.${hasCompute ? COPY_FIRST : ''}`,
       'BringBack',
     );
   }

@@ -46,7 +46,7 @@ export async function notesOnVolumes(client: KubeClient, view: ClusterView, sign
     ),
     ...(view.status.protection?.quarantines ?? []).map(
       ({ pod, entries }) =>
-        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each once its timeline is "Safe".`,
+        `Pod ${pod} started with ${countOf(entries, 'replica')} in quarantine/ of its data directory. Delete each once its timeline is "Safe". One that ends in .tail has WAL that a compute has replaced, perhaps with lost commits: see docs/guides/restore.md#tails.`,
     ),
   ];
 }

@@ -41,7 +41,7 @@ export async function identify(
 
 /** Reads its replica of a timeline. `onStatus` gets the whole response. Throws only the signal's reason. */
 export async function askReplica(
-  { client }: SafekeeperAccess,
+  { client }: { readonly client: Pick<WalClient, 'timelineStatus'> },
   timeline: TenantTimelineId,
   signal: AbortSignal,
   onStatus?: (status: TimelineStatus) => void,

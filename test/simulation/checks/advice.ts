@@ -1,6 +1,6 @@
 import type { Step } from '../history.ts';
 import { prefixOf } from '../neon/log.ts';
-import { marksOf, type Safekeeper } from '../neon/safekeeper.ts';
+import { setAsideOf, type Safekeeper } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import type { Piece } from '../person/reading.ts';
 import type { World } from '../world.ts';
@@ -121,7 +121,7 @@ export class AdviceChecks {
   private isOnSomeDisk(timeline: Timeline): boolean {
     return this.world.neon.safekeepers
       .filter(({ id, process }) => process || !this.world.retired.has(id))
-      .flatMap(({ disk }) => [disk.get(timeline), marksOf(disk).quarantine.get(timeline)])
+      .flatMap(({ disk }) => [disk.get(timeline), setAsideOf(disk, timeline)])
       .some(
         (replica) =>
           replica && !replica.damage && !replica.isCorrupt && timeline.heldIn(replica.log) >= timeline.acknowledged.end,

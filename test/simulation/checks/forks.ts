@@ -1,6 +1,6 @@
 import { commonLength, commonLengthByTerms, EMPTY_LOG, type Log } from '../neon/log.ts';
 import type { Copy } from '../neon/neon.ts';
-import { committedOf, marksOf } from '../neon/safekeeper.ts';
+import { committedOf, setAsideOf } from '../neon/safekeeper.ts';
 import type { World } from '../world.ts';
 import type { Finding } from './findings.ts';
 import type { Knowledge } from './knowledge.ts';
@@ -33,7 +33,7 @@ export function* checkCopyOverFork(
   world: World,
   { by, timeline, donor, recipient, replica }: Copy,
 ): Generator<Finding> {
-  const sealed = recipient.seals.has(timeline) ? marksOf(recipient.disk).quarantine.get(timeline) : undefined;
+  const sealed = recipient.seals.has(timeline) ? setAsideOf(recipient.disk, timeline) : undefined;
   const old = recipient.replica(timeline) ?? sealed;
   if (old === undefined || old.isCorrupt || timeline.replaced.length === 0) return;
   const [own, other] = [committedOf(old), committedOf(replica)];

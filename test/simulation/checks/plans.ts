@@ -2,7 +2,7 @@ import type { RescueEntry } from '../../../src/api/rescue.ts';
 import { storyOf } from '../../../src/status/model/rescue-story.ts';
 import { commonLength, prefixOf } from '../neon/log.ts';
 import { Postgres } from '../neon/postgres.ts';
-import { committedOf, marksOf } from '../neon/safekeeper.ts';
+import { committedOf, setAsideOf } from '../neon/safekeeper.ts';
 import type { Timeline } from '../neon/timeline.ts';
 import { bytesAt, parsePosition } from '../neon/wire.ts';
 import type { World } from '../world.ts';
@@ -50,7 +50,7 @@ export function storedEnd({ neon, pageserver }: World, timeline: Timeline, { abs
   const replicas = timeline.members
     .filter((id) => !absent.includes(id))
     .map((id) => neon.safekeeper(id))
-    .flatMap(({ disk, seals }) => (seals.has(timeline) ? marksOf(disk).quarantine : disk).get(timeline) ?? [])
+    .flatMap(({ disk, seals }) => (seals.has(timeline) ? setAsideOf(disk, timeline) : disk.get(timeline)) ?? [])
     .filter((each) => !each.damage && !each.isCorrupt && !each.isUnmet);
   const logs = [prefixOf(log, uploaded), prefixOf(remote, Math.floor(remote.end)), ...replicas.map(committedOf)];
   return Math.max(

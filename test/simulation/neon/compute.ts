@@ -150,6 +150,7 @@ export class Compute {
       replica.term = term;
       const from = this.streamFrom(replica, log);
       if (from === undefined) continue;
+      if (from < replica.log.end) this.neon.emit('truncation', this.timeline, this.neon.safekeeper(id), leader.log);
       replica.log = prefixOf(log, Math.min(leader.log.end, from + BATCH_MAX));
       sendHorizon(leader, replica);
       connection.status = 'Streaming';

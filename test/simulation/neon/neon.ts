@@ -47,6 +47,9 @@ interface Events {
   /** It starts without `restore`, or a person tells that to give up. */
   unguardedStart: [Safekeeper];
   ordered: [Safekeeper];
+  wipeUnderPod: [];
+  /** A compute is about to put its own log in place of the end of a replica's. */
+  truncation: [Timeline, Safekeeper, next: Log];
   commitsLost: [Timeline, voters: readonly number[]];
   lossAccepted: [Timeline];
   /** A step of a history has done harm. */
@@ -85,7 +88,12 @@ export class Neon extends EventEmitter<Events> {
   }
 
   safekeeperAt(origin: string): Safekeeper | undefined {
-    return this.safekeepers.find(({ url, podUrl }) => origin === url || origin === podUrl) ?? this.aliases.get(origin);
+    // DNS knows only pods that are ready.
+    const isAt = ({ id, url, podUrl, process }: Safekeeper) =>
+      origin === url ||
+      origin === podUrl ||
+      (process !== undefined && origin.startsWith(`http://safekeeper-${id}.safekeeper.`));
+    return this.safekeepers.find(isAt) ?? this.aliases.get(origin);
   }
 
   timeline(id: string | null | undefined): Timeline | undefined {
@@ -209,6 +217,7 @@ export class Neon extends EventEmitter<Events> {
   }
 
   private tick(): void {
+    for (const safekeeper of this.safekeepers) safekeeper.saveControlFiles(this.time.nowMs);
     for (const timeline of this.timelines) {
       this.deliverRemovals(timeline);
       timeline.compute?.reconnect();

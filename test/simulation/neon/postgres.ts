@@ -45,7 +45,7 @@ export class Postgres extends Compute {
     return log;
   }
 
-  /** By the terms' numbers, as the walproposer compares them. A safekeeper never cuts committed WAL. */
+  /** By the terms' numbers, as the walproposer compares them. A safekeeper never cuts WAL that it knows to be committed. */
   protected override streamFrom(replica: Replica, log: Log): number | undefined {
     this.end = Math.max(this.end, this.leader!.log.end);
     const own = replica.log.history.filter(({ start }) => start <= replica.log.end);
@@ -62,6 +62,8 @@ export class Postgres extends Compute {
       (other) => other.status === 'Streaming' && (other.replica.start ?? 0) <= from,
     );
     if (from >= this.startedAt! || hasPeer) return from;
+    const [id] = [...this.connections].find(([, each]) => each.replica === replica)!;
+    if (from < replica.log.end) this.neon.emit('truncation', this.timeline, this.neon.safekeeper(id), log);
     replica.log = prefixOf(log, from);
     return undefined;
   }

@@ -103,6 +103,7 @@ export class SafekeeperApi {
       case 'control_file':
         return this.patch(replica, JSON.parse(body).updates);
       case 'checkpoint':
+        replica.saved = undefined;
         return json(null);
       default:
         return NO_ROUTE;
@@ -128,6 +129,7 @@ export class SafekeeperApi {
     delete replica.savedHorizon;
     if (commit) replica.commit = parsePosition(commit);
     if (horizon) replica.horizon = parsePosition(horizon);
+    replica.saved = undefined;
     if (mconf) replica.membership = parseMembership(mconf);
     const history = votes?.term_history.map(({ term, lsn }) => ({ term, start: parsePosition(lsn) }));
     if (votes) Object.assign(replica, { term: votes.term, log: { ...replica.log, history } });

@@ -12,6 +12,8 @@ export interface Replica {
   horizon: number;
   /** That of its control file, if a compute has raised it in memory since. */
   savedHorizon?: number;
+  /** What its control file has, which is all that outlasts the process. Absent while that is the same. */
+  saved?: Pick<Replica, 'commit' | 'horizon' | 'term' | 'membership'> & { readonly atMs: number };
   membership: Membership;
   /** Where its timeline begins, if a compute has created that again. */
   start?: number;
@@ -25,6 +27,8 @@ export interface Replica {
   isRead?: boolean;
   /** Its control file cannot be loaded. */
   isCorrupt?: boolean;
+  /** In quarantine: it is only the copy of a replica's tail. */
+  tail?: 'Spare' | 'Kept';
 }
 
 export type Disk = Map<Timeline, Replica>;
@@ -32,8 +36,9 @@ export type Disk = Map<Timeline, Replica>;
 /** What `restore` keeps on a disk beside the replicas. */
 interface Marks {
   readonly seals: Set<Timeline>;
-  /** The replica that went there last. */
+  /** What went there last, and all that is there, oldest first. */
   readonly quarantine: Disk;
+  readonly copies: Map<Timeline, readonly Replica[]>;
   isUnfinished: boolean;
   isOrdered: boolean;
 }
@@ -42,8 +47,47 @@ const marks = new WeakMap<Disk, Marks>();
 
 export function marksOf(disk: Disk): Marks {
   if (!marks.has(disk))
-    marks.set(disk, { seals: new Set(), quarantine: new Map(), isUnfinished: false, isOrdered: false });
+    marks.set(disk, {
+      seals: new Set(),
+      quarantine: new Map(),
+      copies: new Map(),
+      isUnfinished: false,
+      isOrdered: false,
+    });
   return marks.get(disk)!;
+}
+
+export function copiesOf(disk: Disk, timeline: Timeline): readonly Replica[] {
+  return marksOf(disk).copies.get(timeline) ?? [];
+}
+
+export function setCopies(disk: Disk, timeline: Timeline, copies: readonly Replica[]): void {
+  marksOf(disk).copies.set(timeline, copies);
+  if (copies.length > 0) marksOf(disk).quarantine.set(timeline, copies.at(-1)!);
+  else marksOf(disk).quarantine.delete(timeline);
+}
+
+/** The whole replica that went to quarantine last. */
+export function setAsideOf(disk: Disk, timeline: Timeline): Replica | undefined {
+  return copiesOf(disk, timeline).findLast(({ tail }) => tail === undefined);
+}
+
+/** Neon's `control_file_save_interval`, and the records of a segment, after which it saves sooner. */
+const [SAVE_INTERVAL_MS, SAVE_RECORDS] = [300_000, 256];
+
+/** A vote and a new configuration are saved at once, and the positions with them. */
+function isSaved({ saved, term, membership }: Replica): boolean {
+  return saved === undefined || saved.term !== term || saved.membership !== membership;
+}
+
+/** As it is on the disk. */
+function withoutMemory(replica: Replica): Replica {
+  const { saved, commit, horizon } = replica;
+  if (!isSaved(replica))
+    Object.assign(replica, { commit: Math.min(commit, saved!.commit), horizon: Math.min(horizon, saved!.horizon) });
+  replica.saved = undefined;
+  delete replica.savedHorizon;
+  return replica;
 }
 
 export function emptyReplica(): Replica {
@@ -68,11 +112,12 @@ export function committedOf({ log, commit }: Replica): Log {
 }
 
 export function snapshotOf(disk: Disk): Disk {
-  const copy = new Map([...disk].map(([timeline, replica]) => [timeline, { ...replica }]));
+  const copy = new Map([...disk].map(([timeline, replica]) => [timeline, withoutMemory({ ...replica })]));
   marks.set(copy, {
     ...marksOf(disk),
     seals: new Set(marksOf(disk).seals),
     quarantine: new Map(marksOf(disk).quarantine),
+    copies: new Map(marksOf(disk).copies),
   });
   return copy;
 }
@@ -133,6 +178,17 @@ export class Safekeeper {
     this.initContainer?.kill();
     this.initContainer = undefined;
     this.process = undefined;
+    this.disk.forEach(withoutMemory);
+  }
+
+  /** Once a second. */
+  saveControlFiles(nowMs: number): void {
+    if (this.process === undefined) return;
+    for (const replica of this.disk.values()) {
+      const { saved, commit, horizon, term, membership } = replica;
+      if (isSaved(replica) || nowMs - saved!.atMs > SAVE_INTERVAL_MS || commit - saved!.commit >= SAVE_RECORDS)
+        replica.saved = { commit, horizon, term, membership, atMs: nowMs };
+    }
   }
 
   /** The replica, if the safekeeper can load it. */
@@ -156,6 +212,7 @@ export class Safekeeper {
     this.process?.tombstones.delete(timeline);
     this.furthest.delete(timeline);
     this.seals.delete(timeline);
+    replica.saved = undefined;
     this.disk.set(timeline, replica);
   }
 

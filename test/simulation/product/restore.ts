@@ -22,7 +22,16 @@ import { TransferRegistry } from '../../../src/transfer/transfer-progress.ts';
 import { NAMESPACE } from '../machine/kubernetes.ts';
 import type { Server } from '../machine/network.ts';
 import type { Neon } from '../neon/neon.ts';
-import { adopt, marksOf, type Safekeeper, seedReplica } from '../neon/safekeeper.ts';
+import {
+  adopt,
+  copiesOf,
+  marksOf,
+  type Replica,
+  type Safekeeper,
+  seedReplica,
+  setAsideOf,
+  setCopies,
+} from '../neon/safekeeper.ts';
 import { TENANT_ID, type Timeline } from '../neon/timeline.ts';
 import { positionAt, statusJson } from '../neon/wire.ts';
 import { type Host, loggerOf } from './host.ts';
@@ -207,7 +216,46 @@ export class Restore {
     const timelineOf = ({ timelineId }: TenantTimelineId) => neon.timeline(timelineId)!;
     const directories = () => [...disk.keys(), ...marks.seals];
     const change = async (does: () => unknown) => (process.signal.throwIfAborted(), void does());
+    const putIn = (timeline: Timeline, copy: Replica) => setCopies(disk, timeline, [...copiesOf(disk, timeline), copy]);
+    const takeOut = (timeline: Timeline, copy: Replica) =>
+      setCopies(
+        disk,
+        timeline,
+        copiesOf(disk, timeline).filter((each) => each !== copy),
+      );
+    const tailOf = (timeline: Timeline, replica: Replica) => ({
+      id: idOf(timeline),
+      status: toReplicaStatus(statusOf(timeline, safekeeper, replica)),
+    });
     return {
+      tails: {
+        find: async (ids) =>
+          ids.map(timelineOf).flatMap((timeline) => {
+            const replica = safekeeper.replica(timeline);
+            return replica && replica.log.end > replica.commit ? tailOf(timeline, replica) : [];
+          }),
+        copy: async ({ id }, isSpare) => {
+          const [timeline, replica] = [timelineOf(id), disk.get(timelineOf(id))!];
+          const tail = isSpare ? 'Spare' : 'Kept';
+          const isThere = (each: Replica) =>
+            (each.tail === 'Kept' || each.tail === tail) && each.log === replica.log && each.commit === replica.commit;
+          if (!copiesOf(disk, timeline).some(isThere)) await change(() => putIn(timeline, { ...replica, tail }));
+          return 'quarantine';
+        },
+        listSpares: async () =>
+          neon.timelines.flatMap((timeline) =>
+            copiesOf(disk, timeline)
+              .filter(({ tail }) => tail === 'Spare')
+              .map((copy) => ({
+                ...tailOf(timeline, copy),
+                remove: () => change(() => takeOut(timeline, copy)),
+                keep: async () => {
+                  await change(() => (takeOut(timeline, copy), putIn(timeline, { ...copy, tail: 'Kept' })));
+                  return 'quarantine';
+                },
+              })),
+          ),
+      },
       lock: async () => NOTHING,
       contents: async () => {
         if (marks.isUnfinished) return { kind: 'Unfinished', scope: '' };
@@ -224,13 +272,14 @@ export class Restore {
       membershipOf: async (id) => safekeeper.replica(timelineOf(id)) && statusOf(timelineOf(id), safekeeper).membership,
       statusOf: async (id) =>
         safekeeper.replica(timelineOf(id)) && toReplicaStatus(statusOf(timelineOf(id), safekeeper)),
-      listSetAside: async () => new Set([...marks.quarantine.keys()].map(({ id }) => `${TENANT_ID}/${id}`)),
+      listSetAside: async () =>
+        new Set(neon.timelines.filter((each) => setAsideOf(disk, each)).map(({ id }) => `${TENANT_ID}/${id}`)),
       findSetAside: async (id) => {
-        const [timeline, replica] = [timelineOf(id), marks.quarantine.get(timelineOf(id))];
+        const [timeline, replica] = [timelineOf(id), setAsideOf(disk, timelineOf(id))];
         if (replica === undefined || replica.isCorrupt) return undefined;
         const putBack = async () => {
           if (replica.damage !== undefined) return false;
-          await change(() => (marks.quarantine.delete(timeline), safekeeper.install(timeline, replica)));
+          await change(() => (takeOut(timeline, replica), safekeeper.install(timeline, replica)));
           return true;
         };
         return { status: toReplicaStatus(statusOf(timeline, safekeeper, replica)), putBack };
@@ -266,7 +315,7 @@ export class Restore {
       seal: (id) =>
         change(() => {
           const timeline = timelineOf(id);
-          if (disk.has(timeline)) marks.quarantine.set(timeline, disk.get(timeline)!);
+          if (disk.has(timeline)) putIn(timeline, disk.get(timeline)!);
           disk.delete(timeline);
           marks.seals.add(timeline);
         }),

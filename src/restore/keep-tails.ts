@@ -1,0 +1,88 @@
+import { mapBounded } from '../base/concurrency.ts';
+import { startDeadline } from '../base/deadline.ts';
+import { describeError } from '../base/failure.ts';
+import { formatTenantTimelineId, type TenantTimelineId } from '../domain/ids.ts';
+import { formatLsn } from '../domain/lsn.ts';
+import { contains, judgeTail, type TailState } from '../domain/start/tail.ts';
+import { askReplica } from '../recovery/access/safekeeper-access.ts';
+import { RestoringPeerClient } from './peer-server.ts';
+import type { RestoreOptions } from './restore-options.ts';
+import type { StoppedSafekeeper } from './stopped-safekeeper.ts';
+import type { Spare, Tail } from './tail-files.ts';
+
+type Options = Pick<RestoreOptions, 'http' | 'log'> & { readonly own: StoppedSafekeeper };
+
+const CONCURRENCY = 8;
+/** For all requests together. Without a response the tail is copied. */
+const PEERS_TIMEOUT_MS = 3_000;
+
+/**
+ * Copies WAL to quarantine that a compute may truncate and no peer knows to be committed ("The last copy stays" in
+ * docs/internals/safety.md). `ids` are the replicas that the safekeeper starts with. Returns those that must not start, because
+ * a peer contradicts them and the copy has failed. Throws only the signal's reason.
+ */
+export async function keepTails(
+  options: Options,
+  ids: readonly TenantTimelineId[],
+  peerUrls: readonly string[],
+  signal: AbortSignal,
+): Promise<TenantTimelineId[]> {
+  const { own, log } = options;
+  const spares = await own.tails.listSpares();
+  const judged = await judge(options, await own.tails.find(ids, signal), peerUrls, signal);
+  const endangered = judged.filter(({ state }) => state !== 'Committed');
+  const uncopied = await mapBounded(endangered, CONCURRENCY, async (tail) => {
+    signal.throwIfAborted();
+    try {
+      const to = await own.tails.copy(tail, tail.state === 'Unconfirmed');
+      if (tail.state === 'Contradicted') log.warn({ ...fieldsOf(tail), to }, CONTRADICTED);
+      return [];
+    } catch (error) {
+      log.warn({ ...fieldsOf(tail), problem: describeError(error) }, 'the end of the WAL has no copy');
+      return [tail];
+    }
+  }).then((all) => all.flat());
+  // An earlier spare is still needed if the tail is the same, or could not be copied now.
+  const needed = new Set(endangered.filter(({ state }) => state === 'Unconfirmed').map(keyOf));
+  const failed = new Set(uncopied.map(({ id }) => formatTenantTimelineId(id)));
+  for (const spare of spares)
+    if (!needed.has(keyOf(spare)) && !failed.has(formatTenantTimelineId(spare.id)))
+      await settle(options, spare, signal);
+  return uncopied.flatMap(({ id, state }) => (state === 'Contradicted' ? id : []));
+}
+
+const CONTRADICTED = 'a peer has other WAL in place of the end of this replica: that end is copied to quarantine';
+
+async function judge({ http }: Options, tails: readonly Tail[], peerUrls: readonly string[], signal: AbortSignal) {
+  if (tails.length === 0) return [];
+  const clients = peerUrls.map((url) => new RestoringPeerClient({ http, url }));
+  using deadline = startDeadline(PEERS_TIMEOUT_MS, 'the response of a peer', signal);
+  const judged = await mapBounded(tails, CONCURRENCY, async (tail): Promise<Tail & { state: TailState }> => {
+    const asked = clients.map((client) => askReplica({ client }, tail.id, deadline.signal).catch(() => undefined));
+    const peers = (await Promise.all(asked)).flatMap((answer) => (answer?.kind === 'Status' ? answer.status : []));
+    return { ...tail, state: judgeTail(tail.status, peers) };
+  });
+  signal.throwIfAborted();
+  return judged;
+}
+
+/** The spare of an earlier start goes if the replica still has that WAL. Otherwise it may be the last copy. */
+async function settle({ own, log }: Options, spare: Spare, signal: AbortSignal): Promise<void> {
+  const replica = await own.statusOf(spare.id, spare.status.flushLsn, signal);
+  try {
+    if (replica !== undefined && contains(replica, spare.status)) return await spare.remove();
+    const to = await spare.keep();
+    log.warn({ ...fieldsOf(spare), to }, 'the replica has lost WAL since an earlier start: its copy stays');
+  } catch (error) {
+    log.warn({ ...fieldsOf(spare), problem: describeError(error) }, 'cannot tidy up the quarantine');
+  }
+}
+
+function keyOf({ id, status }: Tail): string {
+  return [formatTenantTimelineId(id), status.lastLogTerm, status.commitLsn, status.flushLsn].join();
+}
+
+function fieldsOf({ id, status }: Tail) {
+  const wal = `${formatLsn(status.commitLsn)} to ${formatLsn(status.flushLsn)}`;
+  return { tenant: id.tenantId, timeline: id.timelineId, wal };
+}
