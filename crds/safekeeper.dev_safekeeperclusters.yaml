@@ -453,7 +453,8 @@ spec:
                       x-kubernetes-list-type: set
                     failurePolicy:
                       default: Ignore
-                      description: While the webhook is down, pods are created without the container (Ignore) or not at all (Fail).
+                      description: While the webhook is down, a new pod that lacks the container waits (Fail, recommended) or starts without
+                        it (Ignore).
                       enum:
                         - Ignore
                         - Fail
@@ -1624,6 +1625,10 @@ spec:
                           hadTimelines:
                             description: Whether it ever listed a timeline. Absent before its first list.
                             type: boolean
+                          host:
+                            description: A DNS name that also leads to its next pod, if one is known.
+                            maxLength: 253
+                            type: string
                           id:
                             description: Id of the safekeeper.
                             format: int64
@@ -1648,6 +1653,26 @@ spec:
                       x-kubernetes-list-map-keys:
                         - id
                       x-kubernetes-list-type: map
+                    injection:
+                      description: How new pods get the restore container. Absent without injectRestore.
+                      properties:
+                        by:
+                          description: "What gives new pods the container: their template, the admission policy, or only the webhook, which needs
+                            a running operator."
+                          enum:
+                            - Template
+                            - Policy
+                            - Webhook
+                          type: string
+                        webhook:
+                          description: Name of the operator's MutatingWebhookConfiguration.
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$
+                          type: string
+                      required:
+                        - by
+                        - webhook
+                      type: object
                     nextRestart:
                       description: The pod that the operator waits to replace. Absent without one.
                       properties:

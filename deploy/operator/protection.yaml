@@ -29,10 +29,16 @@ metadata:
   labels:
     app.kubernetes.io/name: safekeeper-operator
 rules:
+  # Some API servers let only those give an object an owner who may delete it.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [safekeeper-operator-webhook]
-    verbs: [get, watch, update]
+    verbs: [get, watch, update, delete]
+  # Adds the restore container while no operator runs. It can do no more than the webhook.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingadmissionpolicies, mutatingadmissionpolicybindings]
+    resourceNames: [safekeeper-operator-webhook]
+    verbs: [get, create, patch, delete]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicybindings]
     verbs: [list, watch]
@@ -64,7 +70,11 @@ rules:
     verbs: [get]
   - apiGroups: [apps]
     resources: [statefulsets, deployments, replicasets]
-    verbs: [get, watch]
+    verbs: [get, list, watch]
+  # An annotation makes a controller try again whose pod was refused while the webhook was away.
+  - apiGroups: [apps]
+    resources: [statefulsets/status, replicasets/status]
+    verbs: [patch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
@@ -89,7 +99,7 @@ rules:
     resourceNames: [ONLY-DRY-RUN]
     verbs: [update]
 ---
-# The webhook's certificate, and the operator's own pod, whose image it injects.
+# The webhook's certificate; the operator's own pod, whose image it injects; and its own namespace, with which the webhook is deleted.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -103,7 +113,7 @@ rules:
     resourceNames: [safekeeper-operator-webhook]
     verbs: [get, update]
   - apiGroups: [""]
-    resources: [pods]
+    resources: [pods, namespaces]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -21,13 +21,14 @@ spec:
         request.userInfo.username in ['system:serviceaccount:kube-system:statefulset-controller',
         'system:serviceaccount:kube-system:replicaset-controller', 'system:kube-controller-manager']
   validations:
-    # By the last line the policy ends with the operator's permission to evict.
+    # By the last two lines the policy ends with the operator's permission to evict, or with its namespace.
     - expression: >-
         has(oldObject.metadata.deletionTimestamp) ||
         namespaceObject.status.phase == 'Terminating' ||
         !has(oldObject.status.conditions) ||
         !oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') ||
-        !authorizer.serviceAccount('safekeeper-operator', 'safekeeper-operator').group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed()
+        !authorizer.serviceAccount('safekeeper-operator', 'safekeeper-operator').group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed() ||
+        !authorizer.serviceAccount('safekeeper-operator', 'safekeeper-operator').group('coordination.k8s.io').resource('leases').namespace('safekeeper-operator').check('update').allowed()
       message: safekeeper-operator replaces this pod when its timelines have a replica to spare
 ---
 apiVersion: admissionregistration.k8s.io/v1

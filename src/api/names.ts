@@ -50,6 +50,8 @@ export const annotations = {
   reconcileAt: 'safekeeper.dev/reconcile-at',
   /** On a cluster: what `repair --new-disk` has decided, for the webhook and for a second run. */
   newDisk: 'safekeeper.dev/new-disk',
+  /** On a StatefulSet or ReplicaSet: any new value makes its controller try at once to create missing pods. */
+  retry: 'safekeeper.dev/retry',
   /** On either kind: RFC 3339 time until which the operator changes nothing. */
   pausedUntil: 'safekeeper.dev/paused-until',
 } as const;

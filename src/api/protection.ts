@@ -57,6 +57,8 @@ export const podMarks = {
   id: 'safekeeper.dev/id',
   /** Annotation, by an advised command: the seals of the pod's report that it has lifted. */
   lifted: 'safekeeper.dev/lifted',
+  /** Annotation: the admission policy has added `restore` (`Policy`), and the webhook has then put its own in place (`Webhook`). */
+  injectedBy: 'safekeeper.dev/injected-by',
   /** Annotation, only in dry runs: what the webhook shall do. */
   dryRun: 'safekeeper.dev/dry-run',
 } as const;
@@ -82,6 +84,7 @@ export const BAD_REPLICAS_MAX = 50;
 /** Each is about 200 bytes in the status, and in the annotation of every pod. */
 export const NAMED_TIMELINES_MAX = 500;
 const PATH_LENGTH_MAX = 1024;
+export const HOST_LENGTH_MAX = 253;
 const PACKED_LENGTH_MAX = 2048;
 const PULL_SECRETS_MAX = 8;
 
@@ -110,7 +113,9 @@ export const protectionSchema = z
       )
       .optional(),
     failurePolicy: choice(['Ignore', 'Fail'])
-      .describe('While the webhook is down, pods are created without the container (Ignore) or not at all (Fail).')
+      .describe(
+        'While the webhook is down, a new pod that lacks the container waits (Fail, recommended) or starts without it (Ignore).',
+      )
       .prefault('Ignore'),
     guardRollouts: flag()
       .describe('Whether rollouts replace one pod at a time, and none while timelines have no replica to spare.')
@@ -155,6 +160,11 @@ const identitySchema = z.object({
   id: safekeeperId().describe('Id of the safekeeper.'),
   slot: z.string().max(PATH_LENGTH_MAX).describe('What outlives its pod: pod/NAME or deployment/NAME.').optional(),
   claim: patterned(OBJECT_NAME_FORM).describe('The PersistentVolumeClaim with its data.').optional(),
+  host: z
+    .string()
+    .max(HOST_LENGTH_MAX)
+    .describe('A DNS name that also leads to its next pod, if one is known.')
+    .optional(),
   dataDirectory: z.string().max(PATH_LENGTH_MAX).describe('Its data directory, as it reports it.').optional(),
   user: count().describe('The user id of its process, if the kubelet reports it.').optional(),
   badReplicas: atomicList(patterned(TIMELINE_FORM), BAD_REPLICAS_MAX)
@@ -256,6 +266,15 @@ export const protectionStatusSchema = z
         generation: count().describe('Of the spec at that time. Another spec or image is tried again.').optional(),
       })
       .describe('Set while new pods get no restore container, because it would keep them from starting.')
+      .optional(),
+    injection: z
+      .object({
+        by: choice(['Template', 'Policy', 'Webhook']).describe(
+          'What gives new pods the container: their template, the admission policy, or only the webhook, which needs a running operator.',
+        ),
+        webhook: patterned(OBJECT_NAME_FORM).describe("Name of the operator's MutatingWebhookConfiguration."),
+      })
+      .describe('How new pods get the restore container. Absent without injectRestore.')
       .optional(),
     nextRestart: z
       .object({

@@ -29,6 +29,8 @@ const peerSchema = z.object({
   url: z.url({ protocol: /^https?$/ }).optional(),
   /** The address behind the host name of `url`: DNS may know only ready pods. */
   ip: z.string().optional(),
+  /** By a DNS name that also leads to its next pod. */
+  stableUrl: z.url({ protocol: /^https?$/ }).optional(),
   /** No timeline is known to belong there, so nobody waits for it. */
   isSpare: z.boolean().optional(),
   /** Its pod is created only when this one is ready. */
@@ -111,6 +113,13 @@ const reportSchema = z.object({
   /** Why the container could not have refilled this disk. */
   problem: message().optional(),
 });
+
+/** The roster for a time when no operator says where the peers are. Nobody confirms a rescue's decisions then either. */
+export function withStableUrls({ podIp: _podIp, acceptedLosses: _acceptedLosses, ...roster }: Roster): Roster {
+  // The name of its own safekeeper leads to this very pod.
+  const others = roster.peers.filter(({ id }) => id === undefined || id !== roster.id);
+  return { ...roster, peers: others.map((peer) => ({ ...peer, url: peer.stableUrl, ip: undefined })) };
+}
 
 /** Undefined for any other text. */
 export function parseRoster(text: string): Roster | undefined {

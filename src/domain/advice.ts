@@ -51,6 +51,7 @@ type KubectlAction =
   | { readonly kind: 'AnnotatePod'; readonly pod: string; readonly key: string; readonly value: string }
   | { readonly kind: 'DeletePod'; readonly pod: string }
   | { readonly kind: 'Logs'; readonly pod: string; readonly container?: string | undefined }
+  | { readonly kind: 'RetryWorkloads'; readonly key: string; readonly value: string }
   | { readonly kind: 'CreateToken'; readonly secret: string };
 
 type OtherAction =
@@ -59,6 +60,7 @@ type OtherAction =
   | { readonly kind: 'InstallKinds'; readonly program: string }
   | { readonly kind: 'Uncordon' | 'TaintOutOfService'; readonly nodes: readonly string[] }
   | { readonly kind: 'DeleteVolume'; readonly volume: string }
+  | { readonly kind: 'DeleteWebhook'; readonly name: string }
   | { readonly kind: 'Exec'; readonly pod: string; readonly container: string; readonly words: readonly string[] }
   | { readonly kind: 'CopyPullSecret'; readonly secret: string; readonly from: string }
   | { readonly kind: 'PatchWorkload'; readonly type: string; readonly name: string; readonly patch: readonly object[] }
@@ -236,6 +238,10 @@ function compose(action: Action, address: Address): Invocation | Invocation[] | 
       return kubectl('get', 'pods', '-A', '-l', 'app.kubernetes.io/name=safekeeper-operator');
     case 'AnnotatePod':
       return kubectl('annotate', '--overwrite', 'pod', action.pod, ...inNamespace, `${action.key}=${action.value}`);
+    case 'RetryWorkloads':
+      return kubectl('annotate', '--overwrite', 'sts,rs', '--all', ...inNamespace, `${action.key}=${action.value}`);
+    case 'DeleteWebhook':
+      return kubectl('delete', 'mutatingwebhookconfiguration', action.name);
     case 'DeletePod':
       return kubectl('delete', 'pod', action.pod, ...inNamespace);
     case 'Logs':

@@ -130,6 +130,16 @@ export class KubeClient implements AsyncDisposable {
     return this.patch(type, at, undefined, 'application/merge-patch+json', patch, {}, signal);
   }
 
+  /** Built-in kinds also let this change their annotations. */
+  mergePatchStatus<T extends KubeObject>(
+    type: ResourceType<T>,
+    at: ObjectName,
+    patch: Readonly<Record<string, unknown>>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    return this.patch(type, at, 'status', 'application/merge-patch+json', patch, {}, signal);
+  }
+
   /** Adds the patch's containers to those of the pod. */
   patchEphemeralContainers<T extends KubeObject>(
     type: ResourceType<T>,

@@ -1,8 +1,9 @@
-import type { V1ObjectMeta } from '@kubernetes/client-node';
+import type { V1ObjectMeta, V1OwnerReference } from '@kubernetes/client-node';
 import type { Brand } from '../base/brand.ts';
 import type { AsJson, With } from '../base/json.ts';
 
 export type ObjectMeta = With<AsJson<V1ObjectMeta>, 'name'>;
+export type OwnerReference = AsJson<V1OwnerReference>;
 
 /** Any object of the Kubernetes API as plain JSON. A model class could drop unknown fields. */
 export interface KubeObject {

@@ -1,23 +1,19 @@
 import type { PodEvent } from '../api/protection.ts';
-import { describeError } from '../base/failure.ts';
 import { applyBudget, budgetName, refusalIn } from './disruptions/budget.ts';
 import { podEvent } from './disruptions/history.ts';
 import { mark, releasePods } from './disruptions/marks.ts';
-import type { Observed, Registrations } from './observe.ts';
+import type { Observed } from './observe.ts';
 import type { Plan } from './plan.ts';
 import { entryOf, isServing } from './pods/cluster-view.ts';
 import type { Pod } from './pods/pod.ts';
-import { FALLBACK_RECHECK_MS, Recent, SLOW_RECHECK_MS } from './recent.ts';
+import { FALLBACK_RECHECK_MS, Recent } from './recent.ts';
 import { type ReplaceOptions, replacePod } from './replace-pod.ts';
 import { attempt, type Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
-import type { WakeUps } from './wake-ups.ts';
 import type { Watches } from './watches.ts';
-import { CONFIGURATIONS, register, type WebhookEndpoint } from './webhook/registration.ts';
+import { Registrar, type RegistrarOptions, type Registrations } from './webhook/registrar.ts';
 
-export interface ApplierOptions extends ReplaceOptions, WakeUps {
-  readonly webhook: WebhookEndpoint | undefined;
-}
+export type ApplierOptions = ReplaceOptions & RegistrarOptions;
 
 export interface Applied {
   /** Name of the cluster's own budget, if it has one now. */
@@ -34,16 +30,14 @@ const READ_AGE_MS_MAX = 3_000;
 /** Carries out a plan. A step that fails becomes a finding, and the others still run. */
 export class Applier {
   private readonly options: ApplierOptions;
-  private readonly watches: Watches;
-  private readonly registration: Recent<void>;
+  private readonly registrar: Registrar;
   private readonly release: Recent<void>;
   /** Monotonic. Set while a restart waits for reads, so that it gets its turn however long they take. */
   private readsSinceMs: number | undefined;
 
   constructor(options: ApplierOptions, watches: Watches) {
     this.options = options;
-    this.watches = watches;
-    this.registration = new Recent(options);
+    this.registrar = new Registrar(options, watches);
     this.release = new Recent(options);
   }
 
@@ -54,14 +48,16 @@ export class Applier {
     // An open budget selects by a label. So it opens after pods have got that, and closes before one loses it.
     const opens = typeof plan.budget === 'object' && plan.budget.heldBy === undefined;
     const budget = opens && (await markPods()) !== true ? plan.unlabelledBudget : plan.budget;
-    const written = await attempt(round, 'manage the PodDisruptionBudget', () =>
-      applyBudget(client, round.object, own, budget, round.signal).catch((error: unknown) => ({
+    const written = await attempt(round, 'manage the PodDisruptionBudget', async () => {
+      const owner = typeof budget === 'object' ? await this.registrar.ownerFor(round, observed) : undefined;
+      return await applyBudget(client, round.object, own, budget, round.signal, owner).catch((error: unknown) => ({
         refusal: refusalIn(error),
-      })),
-    );
+      }));
+    });
     const budgetRefusal = typeof written === 'object' ? written.refusal : undefined;
     if (!opens) await markPods();
-    const registrations = await this.register(round, observed, plan);
+    const registrations =
+      plan.webhook === 'Keep' ? 'Kept' : await this.registrar.register(round, observed, plan.webhook, plan.standing);
     const { restart } = plan;
     const isLocked = budgetRefusal !== undefined ? observed.evictionWebhook?.kind === 'Answers' : written !== undefined;
     const isDue =
@@ -111,27 +107,5 @@ export class Applier {
       () => releasePods(client, observed, observed.pods, signal),
     );
     return true;
-  }
-
-  private async register(
-    { signal }: Round,
-    observed: Observed,
-    { webhook: wanted }: Plan,
-  ): Promise<Applied['registrations']> {
-    const { client, webhook } = this.options;
-    if (wanted === 'Keep') return 'Kept';
-    const { inject, evict = false } = wanted;
-    const write = async (endpoint: WebhookEndpoint) => {
-      const call = () => register(client, endpoint, observed, wanted, signal);
-      if (inject === undefined && !evict) return await this.registration.get(wanted, SLOW_RECHECK_MS, call);
-      const own = { type: CONFIGURATIONS, fieldSelector: `metadata.name=${endpoint.service.name}` };
-      await this.watches.read(this.registration, [own], [wanted, endpoint.caBundle()], call);
-    };
-    const problem =
-      webhook === undefined
-        ? 'the operator runs without --webhook'
-        : await write(webhook).then(() => undefined, describeError);
-    const registration = { isRegistered: problem === undefined, problem };
-    return { inject: inject === undefined ? undefined : registration, evict: evict ? registration : undefined };
   }
 }

@@ -6,16 +6,18 @@ import { semanticEqual } from '../base/semantic-equal.ts';
 import { type Applied, Applier, type ApplierOptions } from './apply.ts';
 import { type Hold, holdOf } from './disruptions/may-go.ts';
 import { DeadNodes, type DeadNodesOptions } from './nodes/dead-nodes.ts';
-import { isRestartInSight, NOTHING_YET, Observer, type ObserverOptions, type Registrations } from './observe.ts';
+import { isRestartInSight, NOTHING_YET, Observer, type ObserverOptions } from './observe.ts';
 import { plan } from './plan.ts';
 import { disksUnderWay } from './pods/steering.ts';
 import { digestOfProvenPod } from './proofs/reached-peers.ts';
+import { injectionOf } from './proofs/rehearsals.ts';
 import { RECHECK_MS } from './recent.ts';
 import { Reporter, type ReporterOptions } from './report.ts';
 import type { Round } from './round.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 import { STEP_MS } from './wake-ups.ts';
 import { Watches, type WatchesOptions } from './watches.ts';
+import type { Registrations } from './webhook/registrar.ts';
 import { storeFindings } from './findings/finding.ts';
 
 export type ClusterProtectionOptions = ObserverOptions &
@@ -101,6 +103,7 @@ export class ClusterProtection {
     );
     const protection = {
       ...this.reporter.report(round, observed, planned, { ...applied, restart: applied.restart ?? nodes.removal }),
+      injection: injectionOf(observed, this.options.webhook?.service.name),
       ...nodes.protection,
     };
     cluster?.expectRepairs(planned.outlooks);

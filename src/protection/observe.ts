@@ -37,7 +37,8 @@ import { attempt, type Round } from './round.ts';
 import type { ScannedCluster, WantedRepairs } from './scanned-cluster.ts';
 import type { WakeUps } from './wake-ups.ts';
 import type { Watches } from './watches.ts';
-import type { Route, WebhookEndpoint } from './webhook/registration.ts';
+import type { Registrations } from './webhook/registrar.ts';
+import type { WebhookEndpoint } from './webhook/registration.ts';
 
 export interface ObserverOptions extends WakeUps {
   readonly client: KubeClient;
@@ -54,9 +55,6 @@ export interface Observed extends Evidence {
   readonly wantedRepairs: WantedRepairs;
   readonly refusedDryRun?: RefusedDryRun | undefined;
 }
-
-/** What came of the last attempt to register each entry of the webhook that is wanted. */
-export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
 
 const ADVICE_RECHECK_MS = 30_000;
 const BUDGET_TRIAL_MS = 60_000;
@@ -169,11 +167,12 @@ export class Observer {
     const timelines = isTold
       ? (cluster.timelines(areAllUp ? protection.timelines?.groups : undefined) ?? protection.timelines)
       : undefined;
+    const host = spec.source.kind === 'pods' ? spec.source.pods.host : undefined;
     const known = withoutSpentDecisions(view.identities, cluster.isInForce);
     return {
       ...view,
       status: { ...view.status, protection: { ...protection, timelines } },
-      identities: learnIdentities(known, view.status, view.pods, directoryOf, cluster.nextRepairOf),
+      identities: learnIdentities(known, view.status, view.pods, directoryOf, cluster.nextRepairOf, host),
     };
   }
 

@@ -18,13 +18,15 @@ import {
   ownInternal,
   UNREAD,
 } from './cluster-protection.ts';
+import { clustersWithBudget, removeBudget } from './disruptions/budget.ts';
 import { releasePods } from './disruptions/marks.ts';
 import type { Hold } from './disruptions/may-go.ts';
 import { protectedCondition } from './findings/finding.ts';
 import { PODS } from './pods/pod.ts';
 import type { ScannedCluster } from './scanned-cluster.ts';
 import { RESYNC_MS, STEP_MS } from './wake-ups.ts';
-import { register, registeredClusters } from './webhook/registration.ts';
+import { unregister } from './webhook/registrar.ts';
+import { registeredClusters } from './webhook/registration.ts';
 
 export interface ProtectionOptions
   extends Omit<ClusterProtectionOptions, 'requestReconcile' | 'noteChange' | 'watchSlots'> {
@@ -106,8 +108,9 @@ export class ProtectionReconciler {
     const [object, entry] = [clusters.get(key), this.entries.get(key)];
     const spec = parseClusterSpec(object);
     const isDuplicate = findCondition(entry?.status.conditions, 'Ready')?.reason === 'Duplicate';
-    if (object === undefined || object.metadata.deletionTimestamp !== undefined || !spec.ok || isDuplicate)
-      return await this.release(key, signal);
+    if (object === undefined || object.metadata.deletionTimestamp !== undefined)
+      return await this.release(key, true, signal);
+    if (!spec.ok || isDuplicate) return await this.release(key, false, signal);
     // The cluster's first status enqueues it.
     if (entry === undefined || entry.uid !== object.metadata.uid) return { kind: 'Done' };
     const status = {
@@ -153,13 +156,13 @@ export class ProtectionReconciler {
     return entry;
   }
 
-  private async release(key: ObjectKey, signal: AbortSignal): Promise<ReconcileResult> {
+  private async release(key: ObjectKey, isGone: boolean, signal: AbortSignal): Promise<ReconcileResult> {
     const { client, webhook } = this.options;
     const { namespace = '', name } = nameOf(key);
     this.entries.get(key)?.closed.abort();
     this.entries.delete(key);
-    if (webhook !== undefined)
-      await register(client, webhook, { namespace, name }, {}, signal).catch(unlessNotInstalled);
+    if (webhook !== undefined) await unregister(client, webhook, { namespace, name }, signal).catch(unlessNotInstalled);
+    if (isGone) await removeBudget(client, { namespace, name }, signal).catch(unlessNotInstalled);
     await releasePods(client, { namespace, name }, [], signal).catch(unlessNotInstalled);
     return { kind: 'Done' };
   }
@@ -170,11 +173,12 @@ export class ProtectionReconciler {
     const guarded = await client.list(PODS, selection, undefined, signal).catch(unlessNotInstalled);
     const registered =
       webhook === undefined ? undefined : await registeredClusters(client, webhook, signal).catch(unlessNotInstalled);
+    const budgeted = await clustersWithBudget(client, namespace, signal).catch(unlessNotInstalled);
     const owners = guarded?.items.map(({ metadata }) => ({
       ...metadata,
       name: metadata.labels?.[podMarks.guarded] ?? '',
     }));
-    for (const cluster of [...(owners ?? []), ...(registered ?? [])])
+    for (const cluster of [...(owners ?? []), ...(registered ?? []), ...(budgeted ?? [])])
       if (namespace === undefined || cluster.namespace === namespace) enqueue.protection(objectKey(cluster));
     return { kind: 'Done' };
   }

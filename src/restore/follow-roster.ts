@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { parseRoster, type Roster, type RosterPeer } from '../api/roster.ts';
+import { parseRoster, type Roster, type RosterPeer, withStableUrls } from '../api/roster.ts';
 import { startDeadline } from '../base/deadline.ts';
 import { describeError, Failure } from '../base/failure.ts';
 import { formatTenantTimelineId, type SafekeeperId } from '../domain/ids.ts';
@@ -16,6 +16,7 @@ import {
   type PodStartPlan,
   type RosterAddress,
   type ProbedPeer,
+  ROSTER_TIMEOUT_MS,
 } from '../domain/start/pod-start.ts';
 import { BY_FLAGS, isAwaited, type Placement, placementOf } from './placement.ts';
 import { type LedgerFiles, MountedLedger, NO_LEDGER } from './pod/mounted-ledger.ts';
@@ -42,7 +43,11 @@ export interface FollowRosterOptions extends Pick<RestoreOptions, 'startCommand'
   readonly onProblem: (problem: string) => void;
 }
 
-type Options = FollowRosterOptions & { readonly ledger: MountedLedger };
+interface Options extends FollowRosterOptions {
+  readonly ledger: MountedLedger;
+  /** Monotonic. From then on DNS stands in for addresses that the operator has not confirmed. */
+  readonly usesNamesFromMs: number;
+}
 
 const POLL_MS = 250;
 const PROBE_TIMEOUT_MS = 2_000;
@@ -51,9 +56,14 @@ const DISK_REASONS: ReadonlySet<string | undefined> = new Set(['DiskFailed', 'Di
 
 /** Runs `restore` with the id and the peers that the operator names, and again when these change. */
 export async function followRoster(given: FollowRosterOptions, signal: AbortSignal): Promise<RestoreResult> {
-  const options = { ...given, ledger: new MountedLedger(given.readLedger, given.address.namespace) };
-  const { own, log } = options;
+  const { own, clock, log } = given;
   const contents = await own.contents();
+  const options = {
+    ...given,
+    ledger: new MountedLedger(given.readLedger, given.address.namespace),
+    // A disk in use needs no peer, and DNS may know none before it is ready.
+    usesNamesFromMs: contents.kind === 'Timelines' ? Infinity : clock.monotonicMs() + ROSTER_TIMEOUT_MS,
+  };
   if (contents.kind === 'Timelines') return await checkUsedDisk(options, contents.count, signal);
   for (;;) {
     const { plan, roster } = await awaitPlan(options, false, signal);
@@ -209,8 +219,12 @@ async function idOf({ own, id }: Options, roster: Roster | undefined): Promise<n
 }
 
 /** Flags know more than an operator that has not seen a timeline yet, or a roster with old addresses. */
-async function readRoster({ readAnnotation, hasPeerFlags, address }: Options): Promise<Roster | undefined> {
+async function readRoster(options: Options): Promise<Roster | undefined> {
+  const { readAnnotation, hasPeerFlags, address, clock, usesNamesFromMs } = options;
   const roster = parseRoster(await readAnnotation());
   if (roster === undefined || isForeign(roster, address)) return undefined;
-  return hasPeerFlags && (roster.isNew || isOutdated(roster, address.podIp)) ? undefined : roster;
+  if (!isOutdated(roster, address.podIp)) return hasPeerFlags && roster.isNew ? undefined : roster;
+  if (hasPeerFlags) return undefined;
+  const hasNames = !roster.isNew && roster.peers.every(({ stableUrl }) => stableUrl !== undefined);
+  return hasNames && clock.monotonicMs() >= usesNamesFromMs ? withStableUrls(roster) : roster;
 }

@@ -1,3 +1,4 @@
+import { lookup } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
 import { toSafekeeperId } from '../api/fields.ts';
 import type { Roster, RosterPeer } from '../api/roster.ts';
@@ -48,7 +49,10 @@ export function isAwaited(roster: Roster, { isSpare, startsLater }: RosterPeer):
 
 function lookupIn({ peers }: Roster): LookupFunction {
   return (hostname, options, callback) => {
-    const address = peers.find(({ url }) => url !== undefined && new URL(url).hostname === hostname)?.ip;
+    const peer = peers.find(({ url }) => url !== undefined && new URL(url).hostname === hostname);
+    const address = peer?.ip;
+    if (peer !== undefined && address === undefined && peer.url === peer.stableUrl)
+      return lookup(hostname, options, callback);
     process.nextTick(() => {
       if (address === undefined) callback(new Error('it has no running pod'), '');
       else if (options.all === true) callback(null, [{ address, family: isIP(address) }]);

@@ -8,7 +8,11 @@ rules:
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [{{ $name }}-webhook]
-    verbs: [get, watch, update]
+    verbs: [get, watch, update, delete]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingadmissionpolicies, mutatingadmissionpolicybindings]
+    resourceNames: [{{ $name }}-webhook]
+    verbs: [get, create, patch, delete]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicybindings]
     verbs: [list, watch]
@@ -36,7 +40,10 @@ rules:
     verbs: [get]
   - apiGroups: [apps]
     resources: [statefulsets, deployments, replicasets]
-    verbs: [get, watch]
+    verbs: [get, list, watch]
+  - apiGroups: [apps]
+    resources: [statefulsets/status, replicasets/status]
+    verbs: [patch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
@@ -90,7 +97,7 @@ rules:
     resourceNames: [{{ $name }}-webhook]
     verbs: [get, update]
   - apiGroups: [""]
-    resources: [pods]
+    resources: [pods, namespaces]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -169,7 +176,8 @@ spec:
         namespaceObject.status.phase == 'Terminating' ||
         !has(oldObject.status.conditions) ||
         !oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') ||
-        !authorizer.serviceAccount('{{ $.Release.Namespace }}', '{{ include "safekeeper-operator.accountName" $ }}').group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed()
+        !authorizer.serviceAccount('{{ $.Release.Namespace }}', '{{ include "safekeeper-operator.accountName" $ }}').group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed() ||
+        !authorizer.serviceAccount('{{ $.Release.Namespace }}', '{{ include "safekeeper-operator.accountName" $ }}').group('coordination.k8s.io').resource('leases').namespace('{{ $.Release.Namespace }}').check('update').allowed()
       message: safekeeper-operator replaces this pod when its timelines have a replica to spare
 ---
 apiVersion: admissionregistration.k8s.io/v1

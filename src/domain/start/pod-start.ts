@@ -36,8 +36,8 @@ export type PodStartPlan =
 
 /** Pods that start together on old disks, under a new SafekeeperCluster, need this long to respond. */
 const NEW_CLUSTER_GRACE_MS = 5_000;
-/** A disk in use waits no longer for the operator, which may be down. */
-const ROSTER_TIMEOUT_MS = 5_000;
+/** A pod waits no longer for the operator, which may be down, if its disk is in use or its peers have DNS names. */
+export const ROSTER_TIMEOUT_MS = 5_000;
 
 /** What a pod does first. An id is never guessed. */
 // oxlint-disable-next-line complexity

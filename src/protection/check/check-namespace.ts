@@ -15,6 +15,7 @@ import {
   storeFindings,
 } from '../findings/finding.ts';
 import type { ClusterView } from '../pods/cluster-view.ts';
+import { findRestore } from '../pods/layout.ts';
 import { namePods, type Pod } from '../pods/pod.ts';
 import { readView } from '../pods/read-view.ts';
 import { isApiError } from '../../kube/api-error.ts';
@@ -36,6 +37,7 @@ import { type Installation, permissionsFor } from './installation.ts';
 import { hasOtherVolumePolicy, notesOnVolumes, permissionsForVolumes } from './local-volumes.ts';
 import { describePassed } from './passed.ts';
 import { tailor } from './tailor.ts';
+import { CLOSE_GAP, GAP, mayMissRestore, WAIT_PRICE } from '../../api/failure-policy.ts';
 import { type Advice, describeAdvice } from '../../domain/advice.ts';
 
 /** The result for a SafekeeperCluster, or for safekeepers that have none. */
@@ -126,6 +128,7 @@ async function checkCluster(scope: CheckedNamespace, cluster: SafekeeperCluster)
       ...(view.spec.pageservers === undefined
         ? [describeUnnamed(view.name, namespace, proposePageservers(scope.pods))]
         : [describePinned(view) ?? []].flat()),
+      ...(mayMissRestore(view.spec.protection, cluster.status?.protection) ? [describeGap(view)] : []),
       ...(await notesOnVolumes(client, view, signal)),
       ...accepted.map(({ reason, message }) => `Accepted ${reason}: ${message}`),
       ...(nextRestart === undefined
@@ -243,6 +246,7 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
     findings: storeFindings([noCluster(apply), ...sortFindings(findings)], view),
     passed: describePassed(evidence, [noCluster(apply), ...found]),
     notes: [
+      ...(pods.every((pod) => findRestore(pod) !== undefined) ? [] : [describeWait(view)]),
       ...tailorings.flatMap(({ note }) => note ?? []),
       ...describeForeignBudget(evidence, installation),
       pageservers === undefined ? describeUnnamed(name, namespace, undefined) : AUTO_RESCUE_NOTE,
@@ -258,6 +262,14 @@ async function propose(scope: CheckedNamespace, name: string, pods: readonly Pod
       cluster,
     ],
   };
+}
+
+function describeGap({ name, namespace }: ClusterView): string {
+  return `${GAP} ${describeAdvice([CLOSE_GAP, WAIT_PRICE], { namespace, cluster: name })}`;
+}
+
+function describeWait({ namespace }: Pick<ClusterView, 'namespace'>): string {
+  return `With failurePolicy Fail no safekeeper starts without the restore container. ${describeAdvice(WAIT_PRICE, { namespace })}`;
 }
 
 function describeForeignBudget({ budgets }: Evidence, { lacksWebhook }: Installation): string[] {

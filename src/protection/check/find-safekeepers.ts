@@ -96,7 +96,7 @@ export function proposeSpec(pod: Pod, selector: PodSelector, guardRollouts: bool
     discovery: { pods: { selector, port, ...(scheme === 'https' ? secure : {}) } },
     auth: tokenSecretRef === undefined ? undefined : { tokenSecretRef },
     tls: caSecretRef === undefined ? undefined : { caSecretRef },
-    protection: { injectRestore: true, restartPods: true, guardRollouts },
+    protection: { injectRestore: true, restartPods: true, failurePolicy: 'Fail', guardRollouts },
   };
 }
 

@@ -5,7 +5,7 @@ import type { SafekeeperCluster } from '../../api/resources.ts';
 import { describeError } from '../../base/failure.ts';
 import { KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { BuiltIn, KubeObject, ResourceType } from '../../kube/object.ts';
+import type { BuiltIn, KubeObject, ObjectName, OwnerReference, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import { matchesSelector } from '../../api/pod-selection.ts';
 import { unlessMissing } from '../api-calls.ts';
@@ -32,10 +32,12 @@ export interface Budgets {
 
 /** On the budget: why it allows no eviction. `kubectl describe pdb` shows it. */
 const HELD_BY = 'safekeeper.dev/held-by';
+const NAME_SUFFIX = '-safekeepers';
+const OURS = `${labels.managedBy}=${MANAGED_BY}`;
 const FIELD_MANAGER = 'safekeeper-operator-budget';
 
 export function budgetName(cluster: string): string {
-  return `${cluster}-safekeepers`;
+  return cluster + NAME_SUFFIX;
 }
 
 /** Whether the cluster wants a budget that it cannot have, or cannot close. */
@@ -48,26 +50,29 @@ export function selects({ spec }: PodDisruptionBudget, { metadata }: Pod): boole
   return matchesSelector(spec?.selector, metadata.labels ?? {});
 }
 
+function isOurs({ metadata }: PodDisruptionBudget): boolean {
+  return metadata.labels?.[labels.managedBy] === MANAGED_BY;
+}
+
 export function sortBudgets(
   { metadata }: KubeObject,
   all: readonly PodDisruptionBudget[],
   pods: readonly Pod[],
 ): Budgets {
   const hasOurName = (budget: PodDisruptionBudget) => budget.metadata.name === budgetName(metadata.name);
-  const own = all.find(
-    (budget) => hasOurName(budget) && budget.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid) === true,
-  );
+  const own = all.find((budget) => hasOurName(budget) && isOurs(budget));
   const isInTheWay = (budget: PodDisruptionBudget) => hasOurName(budget) || pods.some((pod) => selects(budget, pod));
   return { own, foreign: all.filter((budget) => budget !== own && isInTheWay(budget)) };
 }
 
-/** Changes the budget in place. Returns whether it has written. */
+/** Changes the budget in place. It is deleted with `owner`, or else with the cluster. Returns whether it has written. */
 export async function applyBudget(
   client: Pick<KubeClient, 'apply' | 'delete'>,
   cluster: SafekeeperCluster,
   own: PodDisruptionBudget | undefined,
   plan: BudgetPlan | 'Keep' | 'Remove',
   signal: AbortSignal,
+  owner = clusterOwner(cluster),
 ): Promise<boolean> {
   if (plan === 'Remove' && own !== undefined) {
     await unlessMissing(client.delete(DISRUPTION_BUDGETS, own.metadata, {}, signal));
@@ -75,9 +80,37 @@ export async function applyBudget(
   }
   if (plan === 'Remove' || plan === 'Keep') return false;
   const { spec, heldBy } = plan;
-  if (semanticEqual(own?.spec, spec) && own?.metadata.annotations?.[HELD_BY] === heldBy) return false;
-  await write(client, cluster, plan, signal);
+  const isOwned = own?.metadata.ownerReferences?.some(({ uid }) => uid === owner.uid) === true;
+  if (isOwned && semanticEqual(own.spec, spec) && own.metadata.annotations?.[HELD_BY] === heldBy) return false;
+  await write(client, cluster, owner, plan, signal);
   return true;
+}
+
+/** The clusters that have a budget, in one namespace or in all. */
+export async function clustersWithBudget(
+  client: Pick<KubeClient, 'list'>,
+  namespace: string | undefined,
+  signal: AbortSignal,
+): Promise<Array<Required<ObjectName>>> {
+  const selection = { ...(namespace === undefined ? {} : { namespace }), labelSelector: OURS };
+  const { items } = await client.list(DISRUPTION_BUDGETS, selection, undefined, signal);
+  return items.flatMap(({ metadata: { name, namespace: at = '' } }) =>
+    name.endsWith(NAME_SUFFIX) ? { namespace: at, name: name.slice(0, -NAME_SUFFIX.length) } : [],
+  );
+}
+
+/** For a cluster that is gone. */
+export async function removeBudget(
+  client: Pick<KubeClient, 'list' | 'delete'>,
+  { namespace, name }: Required<ObjectName>,
+  signal: AbortSignal,
+): Promise<void> {
+  if ((await clustersWithBudget(client, namespace, signal)).some((each) => each.name === name))
+    await unlessMissing(client.delete(DISRUPTION_BUDGETS, { namespace, name: budgetName(name) }, {}, signal));
+}
+
+function clusterOwner({ apiVersion, kind, metadata: { name, uid = '' } }: SafekeeperCluster): OwnerReference {
+  return { apiVersion, kind, name, uid, controller: true };
 }
 
 /** What a policy would say against this budget, by a dry run. Platforms refuse one that lets no pod go, so that upgrades end. */
@@ -88,7 +121,7 @@ export async function tryBudget(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    const { spec } = await write(client, cluster, plan, signal, 'All');
+    const { spec } = await write(client, cluster, clusterOwner(cluster), plan, signal, 'All');
     return spec?.minAvailable === plan.spec.minAvailable ? undefined : 'a webhook changes its minAvailable';
   } catch (error) {
     return refusalIn(error);
@@ -104,17 +137,18 @@ export function refusalIn(error: unknown): string {
 
 async function write(
   client: Pick<KubeClient, 'apply'>,
-  { apiVersion, kind, metadata: { name: owner, namespace, uid = '' } }: SafekeeperCluster,
+  { metadata: { name, namespace } }: SafekeeperCluster,
+  owner: OwnerReference,
   { spec, heldBy }: BudgetPlan,
   signal: AbortSignal,
   dryRun?: 'All',
 ): Promise<PodDisruptionBudget> {
   const metadata = {
-    name: budgetName(owner),
+    name: budgetName(name),
     namespace,
     labels: { [labels.managedBy]: MANAGED_BY },
     ...(heldBy === undefined ? {} : { annotations: { [HELD_BY]: heldBy } }),
-    ownerReferences: [{ apiVersion, kind, name: owner, uid, controller: true }],
+    ownerReferences: [owner],
   };
   return await client.apply(
     DISRUPTION_BUDGETS,

@@ -34,16 +34,17 @@ export async function readGuardPolicy(
 
 /**
  * The policy that leaves the deletion of guarded pods to the operator. It holds only while the operator's service account
- * may evict them, so one that is left behind after uninstalling blocks nothing.
+ * may evict them, and has its role in its own namespace. So one that is left behind after uninstalling blocks nothing.
  */
 export function guardPolicy(name: string, account: Required<ObjectName>): Manifest[] {
+  const operator = `authorizer.serviceAccount('${account.namespace}', '${account.name}')`;
   const allowed = [
     'has(oldObject.metadata.deletionTimestamp)',
     "namespaceObject.status.phase == 'Terminating'",
     '!has(oldObject.status.conditions)',
     "!oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')",
-    `!authorizer.serviceAccount('${account.namespace}', '${account.name}').group('').resource('pods')` +
-      ".subresource('eviction').namespace(request.namespace).check('create').allowed()",
+    `!${operator}.group('').resource('pods').subresource('eviction').namespace(request.namespace).check('create').allowed()`,
+    `!${operator}.group('coordination.k8s.io').resource('leases').namespace('${account.namespace}').check('update').allowed()`,
   ];
   const spec = {
     matchConstraints: onPods('DELETE', { matchExpressions: [{ key: podMarks.guarded, operator: 'Exists' }] }),

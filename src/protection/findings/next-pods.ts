@@ -121,7 +121,7 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
     case 'Admitted':
       return undefined;
     case 'NotInjected':
-      return webhookNotCalled(evidence);
+      return webhookNotCalled(evidence, admission.byPolicy);
     case 'PodRefused':
       return finding(
         'PodRefused',
@@ -149,9 +149,11 @@ function judgeAdmission(evidence: Evidence, { of, next, admission }: Rehearsal):
   }
 }
 
-function webhookNotCalled({ certificateExpiresAtMs = Infinity, nowMs, spec, operator }: Evidence): Finding {
+function webhookNotCalled(evidence: Evidence, byPolicy = false): Finding {
+  const { certificateExpiresAtMs = Infinity, nowMs, spec, operator } = evidence;
+  const which = byPolicy ? ' after a change of the template' : '';
   const effect =
-    spec.protection?.failurePolicy === 'Fail' ? 'No new pod is created' : 'New pods get no restore container';
+    (spec.protection?.failurePolicy === 'Fail' ? 'No new pod is created' : 'New pods get no restore container') + which;
   return certificateExpiresAtMs < nowMs
     ? finding(
         'WebhookUnavailable',

@@ -1,9 +1,15 @@
 import { bounds } from '../../api/bounds.ts';
 import type { SafekeeperClusterStatus } from '../../api/cluster-status.ts';
 import { TIMELINE_FORM } from '../../api/fields.ts';
-import { BAD_REPLICAS_MAX, type Identity, NAMED_TIMELINES_MAX, podMarks } from '../../api/protection.ts';
+import {
+  BAD_REPLICAS_MAX,
+  HOST_LENGTH_MAX,
+  type Identity,
+  NAMED_TIMELINES_MAX,
+  podMarks,
+} from '../../api/protection.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
-import { declaredId, findSafekeeper, readLayout } from './layout.ts';
+import { declaredId, findSafekeeper, flagValue, readLayout } from './layout.ts';
 import { isTerminating, type Pod, slotOf, statedId } from './pod.ts';
 
 /** Adds what running safekeepers show. One is forgotten only when it has no pod, and no timeline lacks a replica. */
@@ -13,6 +19,7 @@ export function learnIdentities(
   pods: readonly Pod[],
   directoryOf: (id: number) => string | undefined,
   nextRepairOf: (id: number) => Pick<Identity, 'badReplicas' | 'acceptedLosses'> = () => ({}),
+  hostTemplate?: string,
 ): Identity[] {
   const running = new Set<Identity>();
   const strangers = pods.filter((pod) => identify(pod, before) === undefined);
@@ -30,6 +37,7 @@ export function learnIdentities(
     const learned = {
       ...identity,
       ...describe(pod, directoryOf(id) ?? known?.dataDirectory),
+      host: stableHostOf(pod, hostTemplate),
       badReplicas: withRequested(badReplicas, pod),
       acceptedLosses: acceptedLosses.length > 0 ? acceptedLosses.slice(0, NAMED_TIMELINES_MAX) : undefined,
     };
@@ -86,6 +94,24 @@ function describe(pod: Pod, dataDirectory: string | undefined): Omit<Identity, '
   const container = pod.status?.containerStatuses?.find(({ name }) => name === findSafekeeper(pod)?.name);
   const claim = layout.ok ? layout.value.volume?.persistentVolumeClaim?.claimName : undefined;
   return { slot: slotOf(pod), claim, dataDirectory, user: container?.user?.linux?.uid };
+}
+
+/** A name of another namespace would lead the pods of a restored backup to the original safekeepers. */
+function stableHostOf(pod: Pod, template: string | undefined): string | undefined {
+  const { name, namespace = '' } = pod.metadata;
+  const { hostname, subdomain } = pod.spec;
+  const [advertised] = flagValue(findSafekeeper(pod) ?? { name: '' }, '--advertise-pg')?.split(':') ?? [];
+  const isOwn = new RegExp(
+    `^(?!localhost)[a-z][a-z0-9-]*$|^([a-z0-9-]+\\.){1,2}${namespace}(\\.svc(\\.[a-z0-9.-]+)?)?$`,
+  );
+  const hosts = [
+    slotOf(pod) === `pod/${name}`
+      ? template?.replaceAll('{pod}', name).replaceAll('{namespace}', namespace)
+      : undefined,
+    hostname === undefined || subdomain === undefined ? undefined : `${hostname}.${subdomain}.${namespace}.svc`,
+    advertised,
+  ];
+  return hosts.find((host) => host !== undefined && host.length <= HOST_LENGTH_MAX && isOwn.test(host));
 }
 
 /** The id of a pod's safekeeper, by its command line, or by its claim and slot if these agree on one safekeeper. */

@@ -1,6 +1,6 @@
 import type { PodDiscovery } from '../../api/discovery.ts';
 import { podMarks } from '../../api/protection.ts';
-import type { Roster, RosterPeer } from '../../api/roster.ts';
+import { type Roster, type RosterPeer, withStableUrls } from '../../api/roster.ts';
 import { USUAL_MEMBER_COUNT } from '../../domain/membership.ts';
 import { urlOf } from '../../api/pod-selection.ts';
 import { type ClusterView, idOf, isNewCluster, isReplaced, memberSetsOf } from './cluster-view.ts';
@@ -26,7 +26,7 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
   const others = view.pods
     .filter(({ metadata }) => metadata.name !== pod.metadata.name)
     .toSorted((a, b) => Number(isTerminating(a)) - Number(isTerminating(b)));
-  const known = identities.flatMap(({ id, slot, hadTimelines }) => {
+  const known = identities.flatMap(({ id, slot, host, hadTimelines }) => {
     const other = others.find((each) => idOf(view, each) === id);
     // The previous pod of this safekeeper is listed, because it must have ended.
     if (id === ownId && other === undefined) return [];
@@ -34,6 +34,7 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
       {
         id,
         ...addressOf(other, namespace, discovery),
+        stableUrl: host === undefined ? undefined : `${discovery.scheme.toLowerCase()}://${host}:${discovery.port}`,
         isSpare: id === ownId || (hasAllHolders && hadTimelines === false),
         startsLater: (other === undefined && comesAfter(slot, pod, workload)) || undefined,
       },
@@ -66,6 +67,21 @@ export function rosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, 
     serverName: spec.tls?.serverName,
   };
   return fitInto(pod, roster);
+}
+
+/**
+ * For the pod that takes this one's place while no operator runs. It has only what stays true until then: its peers by name, and no
+ * timelines, which `restore` reads from the ledger.
+ */
+export function standingRosterFor(view: ClusterView, discovery: PodDiscovery, pod: Pod, workload?: Workload): Roster {
+  const {
+    pod: _pod,
+    repair: _repair,
+    namesAllTimelines: _names,
+    timelines: _timelines,
+    ...roster
+  } = rosterFor({ ...view, pods: [] }, discovery, pod, workload);
+  return withStableUrls({ ...roster, isNew: false, hasTimelines: true });
 }
 
 /**

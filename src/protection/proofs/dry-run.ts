@@ -4,15 +4,15 @@ import { isApiError, KubeApiError } from '../../kube/api-error.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { findRestore } from '../pods/layout.ts';
 import { type Pod, PODS } from '../pods/pod.ts';
-import { type DryRunOrder, ECHO } from '../webhook/admit.ts';
+import { BY_POLICY, type DryRunOrder, ECHO } from '../webhook/admit.ts';
 import { findFullQuota, fitsInPlaceOf } from './quota.ts';
 
 /** What the API server would make of a pod. */
 export type Admission =
   /** `pod` is undefined when only a quota refuses it, which the pod that it replaces uses up. */
   | { readonly kind: 'Admitted'; readonly pod: Pod | undefined }
-  /** The webhook was not called, or did not respond. */
-  | { readonly kind: 'NotInjected' }
+  /** The webhook was not called, or did not respond. `byPolicy`: the admission policy has added the container. */
+  | { readonly kind: 'NotInjected'; readonly byPolicy?: true }
   /** `RestoreRefused`: it is admitted without the container. `NotAllowed`: the refusal may depend on who asks. */
   | {
       readonly kind: 'RestoreRefused' | 'PodRefused' | 'NotAllowed';
@@ -25,6 +25,11 @@ type Client = Pick<KubeClient, 'create' | 'list'>;
 
 const NAME_LENGTH_MAX = 63;
 const SUFFIX = '-dry-run';
+
+/** The pod's own name is taken. */
+export function dryRunName(pod: string): string {
+  return pod.slice(0, NAME_LENGTH_MAX - SUFFIX.length) + SUFFIX;
+}
 
 /**
  * Sends the pod through all admission policies and webhooks, and stores nothing. It may take the place of any of `replaced`.
@@ -40,8 +45,7 @@ export async function dryRun(
   const { name, annotations } = pod.metadata;
   const metadata = {
     ...pod.metadata,
-    // Its own name is taken.
-    name: name.slice(0, NAME_LENGTH_MAX - SUFFIX.length) + SUFFIX,
+    name: dryRunName(name),
     annotations: { ...annotations, ...(order === undefined ? {} : { [podMarks.dryRun]: order }) },
   };
   try {
@@ -94,6 +98,8 @@ export async function dryRunInjection(
     if (result.kind === 'PodRefused') return { ...result, kind: 'RestoreRefused' };
   }
   if (result.kind !== 'Admitted') return result;
+  if (result.pod?.metadata.annotations?.[podMarks.injectedBy] === BY_POLICY)
+    return { kind: 'NotInjected', byPolicy: true };
   if (result.pod !== undefined) return findRestore(result.pod) === undefined ? { kind: 'NotInjected' } : result;
   // Quotas come last, and their refusal does not show what was injected.
   return (await isEchoed(client, pod, signal)) ? result : { kind: 'NotInjected' };

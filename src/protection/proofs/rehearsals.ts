@@ -1,4 +1,5 @@
 import { matchesSelector } from '../../api/pod-selection.ts';
+import { podMarks, type ProtectionStatus } from '../../api/protection.ts';
 import { describeError } from '../../base/failure.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
 import { type ClusterView, idOf, isReplaced, neededIds } from '../pods/cluster-view.ts';
@@ -69,6 +70,25 @@ export function admittedImage(rehearsals: readonly Rehearsal[], image: string): 
   return admitted.map(findRestore)[0]?.image ?? image;
 }
 
+/** Whether the admission policy has added `restore` in the last dry run. Undefined if that showed no pod. */
+export function hasPolicyMatched({ admission }: Rehearsal): boolean | undefined {
+  const pod = admission?.kind === 'Admitted' ? admission.pod : undefined;
+  return pod === undefined ? undefined : podMarks.injectedBy in (pod.metadata.annotations ?? {});
+}
+
+/** For the status. What was last proven stays while there is no pod to try. */
+export function injectionOf(
+  { spec, status, rehearsals = [] }: ClusterView & { readonly rehearsals?: readonly Rehearsal[] | undefined },
+  webhook: string | undefined,
+): ProtectionStatus['injection'] {
+  if (spec.protection?.injectRestore !== true || webhook === undefined) return undefined;
+  const injected = rehearsals.filter(({ restore }) => restore !== 'Template');
+  if (rehearsals.length === 0 || injected.some(({ admission }) => admission === undefined))
+    return status.protection?.injection ?? { by: 'Webhook', webhook };
+  const byPolicy = injected.every((each) => hasPolicyMatched(each) === true);
+  return { by: injected.length === 0 ? 'Template' : byPolicy ? 'Policy' : 'Webhook', webhook };
+}
+
 /** For each workload, without asking the API server. */
 export function planRehearsals(view: ClusterView, owners: Owners): Rehearsal[] {
   const { source, protection } = view.spec;
@@ -95,7 +115,7 @@ function hasAllPods(view: ClusterView): boolean {
 /** Without the parts of a pod in which the API server generates names and times. */
 function resultsOf(entries: readonly Entry[]): string {
   return JSON.stringify(
-    entries.map(({ rehearsal }) => rehearsal),
+    entries.map(({ rehearsal }) => [rehearsal, hasPolicyMatched(rehearsal)]),
     (key, value: unknown) => (['metadata', 'status', 'volumes', 'volumeMounts'].includes(key) ? undefined : value),
   );
 }

@@ -4,7 +4,7 @@ import { type ClusterView, idOf, isWithheldFrom } from '../pods/cluster-view.ts'
 import { withoutSpentDecisions } from '../pods/identities.ts';
 import { findRestore, readsRoster } from '../pods/layout.ts';
 import type { Pod } from '../pods/pod.ts';
-import { injectionFor, injectionPatch } from '../pods/restore-container.ts';
+import { injectionFor, injectionPatch, withoutInjection } from '../pods/restore-container.ts';
 import { objectKey } from '../../kube/object.ts';
 import { rosterFor } from '../pods/roster.ts';
 import type { ScannedClusters } from '../scanned-cluster.ts';
@@ -23,6 +23,9 @@ export type DryRunOrder = 'Inject' | 'Skip' | 'Echo';
 
 export const ECHO = 'safekeeper-operator has received this dry run';
 
+/** The value of `podMarks.injectedBy` on a pod that the webhook has not seen. */
+export const BY_POLICY = 'Policy';
+
 export const UNCHANGED: PodMutation = { patch: [] };
 
 /** A new pod may run its `restore` before the status, and then its roster, has been renewed for the loss of the old one. */
@@ -39,12 +42,31 @@ export function withNewestFacts(view: ClusterView, scanned: ScannedClusters | un
 }
 
 /** What happens to a pod that is being created. No pod is refused. */
-// oxlint-disable-next-line complexity
 export function admit(view: ClusterView, pod: Pod, image: string, isDryRun = false, nowMs = Date.now()): PodMutation {
+  const { [podMarks.roster]: _roster, ...given } = pod.metadata.annotations ?? {};
+  if (given[podMarks.injectedBy] !== BY_POLICY || !isSelected(view, pod))
+    return inject(view, pod, image, isDryRun, nowMs);
+  // The policy comes first, and knows less. So the webhook takes its additions out, and decides as if there were no policy.
+  const annotations = { ...given, [podMarks.injectedBy]: 'Webhook' };
+  const spec = withoutInjection(pod.spec);
+  const undoing = [
+    { op: 'add', path: '/metadata/annotations', value: annotations },
+    { op: 'add', path: '/spec/initContainers', value: spec.initContainers },
+    { op: 'add', path: '/spec/volumes', value: spec.volumes },
+  ];
+  const mutation = inject(view, { ...pod, metadata: { ...pod.metadata, annotations }, spec }, image, isDryRun, nowMs);
+  return { ...mutation, patch: [...undoing, ...mutation.patch] };
+}
+
+function isSelected({ spec: { source } }: ClusterView, { metadata }: Pod): boolean {
+  return source.kind === 'pods' && matchesSelector(source.pods.selector, metadata.labels ?? {});
+}
+
+// oxlint-disable-next-line complexity
+function inject(view: ClusterView, pod: Pod, image: string, isDryRun: boolean, nowMs: number): PodMutation {
   const { source, protection } = view.spec;
   const { labels = {}, annotations } = pod.metadata;
-  if (source.kind !== 'pods' || protection?.injectRestore !== true || !matchesSelector(source.pods.selector, labels))
-    return UNCHANGED;
+  if (source.kind !== 'pods' || protection?.injectRestore !== true || !isSelected(view, pod)) return UNCHANGED;
   const order = isDryRun ? annotations?.[podMarks.dryRun] : undefined;
   if (order === 'Skip') return UNCHANGED;
   if (order === 'Echo') return { patch: [], refusal: ECHO };

@@ -1,16 +1,19 @@
 import type { V1MutatingWebhookConfiguration } from '@kubernetes/client-node';
 import type { ProtectionSettings } from '../../api/protection.ts';
 import type { KubeClient } from '../../kube/kube-client.ts';
-import type { BuiltIn, ObjectName, ResourceType } from '../../kube/object.ts';
+import type { BuiltIn, ObjectName, OwnerReference, ResourceType } from '../../kube/object.ts';
 import { semanticEqual } from '../../base/semantic-equal.ts';
 import type { LabelSelector, PodSelector } from '../../api/pod-selection.ts';
 import type { ScannedClusters } from '../scanned-cluster.ts';
+import { HAS_RESTORE } from './cel.ts';
 
 /** How the API server reaches the webhook. The MutatingWebhookConfiguration has the name of the Service. */
 export interface WebhookEndpoint {
   /** The controllers set it while they run in this process. */
   scanned?: ScannedClusters | undefined;
   readonly service: { readonly namespace: string; readonly name: string; readonly port: number };
+  /** The operator's namespace; undefined while that is not known. */
+  readonly namespaceOwner?: OwnerReference | undefined;
   /** PEM. Throws why the webhook is not served. */
   caBundle(): string;
   /** Both are undefined while it is not served. */
@@ -69,7 +72,7 @@ export async function registeredClusters(client: Client, { service }: WebhookEnd
 
 /**
  * Gives a cluster entries of its own, or removes them, so that no other pod depends on the webhook. The installation owns
- * the configuration itself: uninstalling removes all entries.
+ * the configuration itself, and it goes with the operator's namespace: uninstalling removes all entries.
  */
 export async function register(
   client: Client,
@@ -78,11 +81,10 @@ export async function register(
   { inject, evict = false, heldPods = [] }: WebhookEntries,
   signal: AbortSignal,
 ): Promise<void> {
+  const held = heldPods.length === 0 ? [] : [`request.name in ${JSON.stringify(heldPods)}`];
   const entries = [
-    ...(inject === undefined
-      ? []
-      : failingFor(injectionEntry(endpoint, cluster, inject), inject.emptyClaims ?? [], usesClaimIn)),
-    ...(evict ? failingFor(evictionEntry(endpoint, cluster), heldPods, (list) => `request.name in ${list}`) : []),
+    ...(inject === undefined ? [] : failingFor(injectionEntry(endpoint, cluster, inject), waitingPods(inject))),
+    ...(evict ? failingFor(evictionEntry(endpoint, cluster), held) : []),
   ];
   const configuration = await client.get(CONFIGURATIONS, { name: endpoint.service.name }, signal);
   const { webhooks = [] } = configuration;
@@ -90,19 +92,33 @@ export async function register(
   const present = webhooks.filter(({ clientConfig }) => paths.includes(clientConfig.service?.path ?? ''));
   // Some providers add their own namespaces to the selector.
   const comparable = (each: object) => ({ ...each, namespaceSelector: undefined });
-  if (semanticEqual(present.map(comparable), entries.map(comparable))) return;
+  const metadata = withOwner(configuration.metadata, endpoint.namespaceOwner);
+  if (metadata === configuration.metadata && semanticEqual(present.map(comparable), entries.map(comparable))) return;
   const changed = [...webhooks.filter((each) => !present.includes(each)), ...entries];
-  await client.replace(CONFIGURATIONS, { ...configuration, webhooks: changed }, signal);
+  await client.replace(CONFIGURATIONS, { ...configuration, metadata, webhooks: changed }, signal);
 }
 
-/** Splits off an entry with `Fail` for the requests about `names`, so that the operator's absence blocks no others. */
+/** An object with two owners would outlive either, so one that another program has given an owner stays as it is. */
+function withOwner(metadata: Configuration['metadata'], owner: OwnerReference | undefined): Configuration['metadata'] {
+  const isFree = metadata.ownerReferences?.every(({ kind, uid }) => kind === owner?.kind && uid !== owner.uid) ?? true;
+  return owner !== undefined && isFree ? { ...metadata, ownerReferences: [owner] } : metadata;
+}
+
+/** Conditions for the pods that are not created without the webhook. One that has `restore` already needs it only for a new volume. */
+function waitingPods({ failurePolicy, emptyClaims = [] }: Injection): string[] {
+  return [
+    ...(failurePolicy === 'Fail' ? [`!${HAS_RESTORE}`] : []),
+    ...(emptyClaims.length === 0 ? [] : [usesClaimIn(JSON.stringify(emptyClaims))]),
+  ];
+}
+
+/** Splits off an entry with `Fail` for the requests that meet one of the conditions, so that the operator's absence blocks no others. */
 function failingFor<Entry extends { name: string; failurePolicy: string }>(
   entry: Entry,
-  names: readonly string[],
-  conditionFor: (list: string) => string,
+  conditions: readonly string[],
 ): Entry[] {
-  if (names.length === 0 || entry.failurePolicy === 'Fail') return [entry];
-  const expression = conditionFor(JSON.stringify(names));
+  if (conditions.length === 0) return [entry];
+  const expression = conditions.join(' || ');
   return [
     { ...entry, matchConditions: [{ name: 'others', expression: `!(${expression})` }] },
     {
@@ -147,7 +163,7 @@ function injectionEntry(endpoint: WebhookEndpoint, cluster: ClusterName, wanted:
         { key: 'app.kubernetes.io/component', operator: 'NotIn', values: ['safekeeper-operator'] },
       ],
     },
-    failurePolicy: wanted.failurePolicy,
+    failurePolicy: 'Ignore',
     sideEffects: 'None',
   };
 }

@@ -8,6 +8,7 @@ import type { KubeClient } from '../../kube/kube-client.ts';
 import { PODS } from '../pods/pod.ts';
 import { ensureCertificate, type WebhookCertificate } from './certificate.ts';
 import { admissionHandler } from './handler.ts';
+import { readNamespaceOwner } from './installation-owner.ts';
 import type { OperatorImage, WebhookEndpoint } from './registration.ts';
 
 export interface WebhookOptions {
@@ -32,6 +33,7 @@ const CONNECTIONS_MAX = 64;
 export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
   readonly service: WebhookEndpoint['service'];
   operator: OperatorImage | undefined;
+  namespaceOwner: WebhookEndpoint['namespaceOwner'];
   scanned: WebhookEndpoint['scanned'];
   private readonly options: WebhookOptions;
   private readonly stop = new AbortController();
@@ -86,6 +88,7 @@ export class WebhookServer implements WebhookEndpoint, AsyncDisposable {
     const { spec } = await client.get(PODS, { namespace: service.namespace, name: podName }, signal);
     const image = spec.containers.find(({ name }) => name === 'operator')?.image;
     if (image === undefined) throw new Failure('WebhookUnavailable', `pod ${podName} has no container named operator`);
+    this.namespaceOwner = await readNamespaceOwner(client, service.namespace, signal);
     const current = async () => this.certificate ?? certificate;
     const address = { host, port: service.port, connectionsMax: CONNECTIONS_MAX, tls: { current, refresh: current } };
     this.server = await listen(

@@ -17,9 +17,10 @@ import {
 import { unseenMessage } from './words.ts';
 import type { ViewContext } from './view-context.ts';
 import { totalOf } from './worst.ts';
-import { type Answer, answer, type ClusterFacts } from './answer.ts';
+import { type Answer, type ClusterFacts } from './answer.ts';
 import { answerCommits, answerMaintenance } from './availability.ts';
 import { sizeOf, type TimelineGroup } from './groups.ts';
+import { answersWithoutOperator } from './without-operator.ts';
 import { answerPageservers, answerProtection } from './safeguards.ts';
 import { answerTodo } from './todo.ts';
 import { answerWork } from './work.ts';
@@ -76,7 +77,8 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
     severity: severityOf(cluster),
     isStale,
     message,
-    answers: isStale || cluster.status === undefined ? WITHOUT_OPERATOR : answersOf(facts, context),
+    answers:
+      isStale || cluster.status === undefined ? answersWithoutOperator(cluster, context) : answersOf(facts, context),
     safekeepers: safekeepers.map((entry) => viewSafekeeper(entry, context.nowMs)),
     shares,
     counts: timelines === undefined ? undefined : describeShares(shares),
@@ -85,20 +87,11 @@ export function viewCluster(object: SafekeeperCluster, overview: Overview, conte
   };
 }
 
-const WITHOUT_OPERATOR: ClusterView['answers'] = {
-  commits: answer('dim', 'Unknown', 'Commits do not depend on the operator.'),
-  maintenance: answer('dim', 'Unknown'),
-  protection: answer('dim', 'Unknown'),
-  pageservers: answer('dim', 'Unknown'),
-  work: answer('dim', 'Nothing'),
-  todo: answer('yellow', 'Check the operator', 'Look at its pods and their log.'),
-};
-
 function answersOf(facts: ClusterFacts, context: ViewContext): ClusterView['answers'] {
   return {
     commits: answerCommits(facts),
     maintenance: answerMaintenance(facts),
-    protection: answerProtection(facts.cluster),
+    protection: answerProtection(facts.cluster, context),
     pageservers: answerPageservers(facts.cluster),
     work: answerWork(facts, context),
     todo: answerTodo(facts, context),

@@ -1,13 +1,24 @@
+import { CLOSE_GAP, GAP, mayMissRestore } from '../../api/failure-policy.ts';
 import { formatSelector } from '../../api/pod-selection.ts';
 import { PROTECTED } from '../../api/protection.ts';
 import type { SafekeeperCluster } from '../../api/resources.ts';
 import { findCondition } from '../../kube/reporting/conditions.ts';
+import { commandFor } from './advice.ts';
 import { type Answer, answer } from './answer.ts';
+import { severityOf } from './severity.ts';
+import type { ViewContext } from './view-context.ts';
 
 /** Would the next lost disk be healed? */
-export function answerProtection({ status }: SafekeeperCluster): Answer {
+export function answerProtection(cluster: SafekeeperCluster, context: ViewContext): Answer {
+  const { spec, status } = cluster;
   const condition = findCondition(status?.conditions, PROTECTED);
   if (condition === undefined) return answer('dim', 'Unknown', 'The operator has not checked that yet.');
+  if (condition.status === 'True' && mayMissRestore(spec.protection, status?.protection)) {
+    // In an incident a second command would distract.
+    const isCalm = severityOf(cluster) === 'Redundant';
+    const fix = { text: `${GAP} ${CLOSE_GAP.text}.`, command: commandFor(cluster, CLOSE_GAP.action, context) };
+    return { style: 'yellow', verdict: 'Yes', notes: [{ text: condition.message }, isCalm ? fix : { text: GAP }] };
+  }
   if (condition.status === 'True') return answer('green', 'Yes', condition.message);
   const first = status?.protection?.findings[0]?.message ?? condition.message;
   return condition.status === 'False' ? answer('yellow', 'No', first) : answer('dim', 'Unknown', first);

@@ -1,0 +1,25 @@
+import type { Advice } from '../domain/advice.ts';
+import type { ProtectionStatus } from './protection.ts';
+
+// What `status` and `check` say about pods that are created while no operator runs.
+
+export const GAP =
+  'A pod that is created while no operator runs, as when a whole cluster starts, can lack the restore container. An empty disk can then lose commits.';
+
+export const CLOSE_GAP = {
+  text: 'Let such pods wait for the operator',
+  action: { kind: 'SetCluster', spec: { protection: { failurePolicy: 'Fail' } } },
+} as const satisfies Advice;
+
+export const WAIT_PRICE: Advice = {
+  text: 'The price: while no operator runs, a deleted pod is not created again, and a second one stops commits. That is so unless the API server has MutatingAdmissionPolicy, or the container is in the pod template. To put it there, run what this prints',
+  action: { kind: 'PrintPatches' },
+};
+
+/** Whether such a pod can start without `restore`. The policy adds it only while the template is the one that the operator has seen. */
+export function mayMissRestore(
+  settings: { readonly injectRestore?: boolean | undefined; readonly failurePolicy?: string | undefined } | undefined,
+  status: ProtectionStatus | undefined,
+): boolean {
+  return settings?.injectRestore === true && settings.failurePolicy !== 'Fail' && status?.injection?.by !== 'Template';
+}

@@ -1,0 +1,118 @@
+import * as z from 'zod';
+import { labels, MANAGED_BY } from '../../api/names.ts';
+import { Failure } from '../../base/failure.ts';
+import { parseJson } from '../../base/json.ts';
+import { semanticEqual } from '../../base/semantic-equal.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { KubeObject, ObjectName, OwnerReference, ResourceType } from '../../kube/object.ts';
+import { unlessMissing } from '../api-calls.ts';
+import { KEEP, type StandingInjections } from './standing-injection.ts';
+
+// The installation's one MutatingAdmissionPolicy, and its binding. Both have the name of the webhook's configuration, which owns them.
+
+interface Mutation {
+  readonly patchType: string;
+  readonly jsonPatch?: { readonly expression: string };
+}
+
+type Policy = KubeObject & { readonly spec?: { readonly mutations?: readonly Mutation[] } };
+type Client = Pick<KubeClient, 'get' | 'apply' | 'delete'>;
+
+/** Where the policy is, and what it goes with. */
+export interface PolicyPlace {
+  readonly version: string;
+  readonly owner: OwnerReference;
+}
+
+const GROUP = 'admissionregistration.k8s.io';
+const PLURAL = 'mutatingadmissionpolicies';
+/** Stable in Kubernetes 1.36. The others need a feature gate. */
+const VERSIONS = ['v1', 'v1beta1', 'v1alpha1'];
+/** A third of what etcd stores. It is enough for about a hundred safekeepers in sets of three. */
+const BYTES_MAX = 512 * 1024;
+/** The first line of each expression says whose it is. */
+const HEADING = /^\/\/ ([^/\n]+)\/([^/\n]+), safekeeper (\d+)\n/;
+const APPLY = { fieldManager: MANAGED_BY, force: true };
+
+const discoverySchema = z.object({ resources: z.array(z.object({ name: z.string() })) });
+
+/** Undefined if the API server has no such policies. */
+export async function findPolicyVersion(client: Pick<KubeClient, 'text'>, signal: AbortSignal) {
+  for (const version of VERSIONS) {
+    const text = await unlessMissing(client.text(`/apis/${GROUP}/${version}`, {}, signal));
+    const { resources = [] } = discoverySchema.safeParse(parseJson(text ?? '{}')).data ?? {};
+    if (resources.some(({ name }) => name === PLURAL)) return version;
+  }
+  return undefined;
+}
+
+/** Replaces the cluster's part of the policy. */
+export async function writePolicy(
+  client: Client,
+  { version, owner }: PolicyPlace,
+  cluster: Required<ObjectName>,
+  wanted: StandingInjections,
+  signal: AbortSignal,
+): Promise<void> {
+  const [policies, bindings] = typesOf(version);
+  const at = { name: owner.name };
+  const present = await unlessMissing(client.get(policies, at, signal));
+  const before = present?.spec?.mutations?.flatMap(({ jsonPatch }) => jsonPatch?.expression ?? []) ?? [];
+  const others = before.filter((each) => !each.startsWith(headingOf(cluster, '').slice(0, -1)) && HEADING.test(each));
+  const own = [...wanted].flatMap(([id, expression]) =>
+    expression === KEEP
+      ? before.filter((each) => each.startsWith(headingOf(cluster, id)))
+      : headingOf(cluster, id) + expression,
+  );
+  const fits = Buffer.byteLength([...others, ...own].join('')) <= BYTES_MAX;
+  const expressions = [...others, ...(fits ? own : [])].sort();
+  const metadata = { ...at, labels: { [labels.managedBy]: MANAGED_BY }, ownerReferences: [owner] };
+  const { resourceVersion } = present?.metadata ?? {};
+  const unchanged = resourceVersion === undefined ? {} : { resourceVersion };
+  if (expressions.length === 0 && present !== undefined) {
+    await unlessMissing(client.delete(policies, at, { preconditions: unchanged }, signal));
+    await unlessMissing(client.delete(bindings, at, {}, signal));
+  }
+  if (expressions.length > 0) {
+    // Only an apply can create an object under a permission that names it.
+    if (!semanticEqual(expressions, before) || present?.metadata.ownerReferences?.[0]?.uid !== owner.uid)
+      await client.apply(
+        policies,
+        { metadata: { ...metadata, ...unchanged }, spec: specOf(expressions) },
+        APPLY,
+        signal,
+      );
+    const binding = await unlessMissing(client.get(bindings, at, signal));
+    if (binding?.metadata.ownerReferences?.[0]?.uid !== owner.uid)
+      await client.apply(bindings, { metadata, spec: { policyName: at.name } }, APPLY, signal);
+  }
+  if (!fits) throw new Failure('TooLarge', `the policy would have more than ${BYTES_MAX} bytes`, { retry: 'never' });
+}
+
+function headingOf({ namespace, name }: Required<ObjectName>, id: number | ''): string {
+  return `// ${namespace}/${name}, safekeeper ${id}\n`;
+}
+
+function specOf(expressions: readonly string[]): object {
+  const namespaces = [...new Set(expressions.map((each) => HEADING.exec(each)?.[1]))];
+  return {
+    matchConstraints: {
+      namespaceSelector: {
+        matchExpressions: [{ key: 'kubernetes.io/metadata.name', operator: 'In', values: namespaces }],
+      },
+      resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], resources: ['pods'], operations: ['CREATE'] }],
+    },
+    // It sees all pods of these namespaces. A safekeeper's pod that it fails on is left to the webhook's failure policy.
+    failurePolicy: 'Ignore',
+    reinvocationPolicy: 'Never',
+    mutations: expressions.map((expression) => ({ patchType: 'JSONPatch', jsonPatch: { expression } })),
+  };
+}
+
+function typesOf(version: string): [ResourceType<Policy>, ResourceType] {
+  const common = { group: GROUP, version, namespaced: false };
+  return [
+    { ...common, plural: PLURAL, kind: 'MutatingAdmissionPolicy' },
+    { ...common, plural: 'mutatingadmissionpolicybindings', kind: 'MutatingAdmissionPolicyBinding' },
+  ];
+}

@@ -1,0 +1,56 @@
+import type { LabelSelector } from '../../api/pod-selection.ts';
+
+// Writes expressions in CEL about `object`, a pod that is being created.
+
+/** Stands in a value for what an expression computes. */
+export class Computed {
+  readonly expression: string;
+
+  constructor(expression: string) {
+    this.expression = expression;
+  }
+}
+
+/** Narrower than `findRestore`. A pod that it overlooks only waits for the webhook. */
+export const HAS_RESTORE = some(
+  'object.spec.initContainers',
+  'c',
+  `has(c.args) && "restore" in c.args && c.args.exists(a, a.startsWith("--data-dir"))`,
+);
+
+/** The API server wants all items of a list or map to have one type, which `dyn` gives them. */
+export function literal(value: unknown): string {
+  if (value instanceof Computed) return value.expression;
+  if (Array.isArray(value)) return `[${value.map((item) => `dyn(${literal(item)})`).join(', ')}]`;
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  const entries = Object.entries(value).filter(([, each]) => each !== undefined);
+  return `{${entries.map(([key, each]) => `${literal(key)}: dyn(${literal(each)})`).join(', ')}}`;
+}
+
+/** Whether the field has this value. Undefined stands for a field that is absent or empty. */
+export function equals(field: string, value: unknown): string {
+  const isEmpty = value === undefined || (typeof value === 'object' && Object.keys(value ?? {}).length === 0);
+  return isEmpty ? `(!has(${field}) || size(${field}) == 0)` : `(has(${field}) && ${field} == ${literal(value)})`;
+}
+
+export function some(list: string, item: string, ...conditions: readonly string[]): string {
+  return `(has(${list}) && ${list}.exists(${item}, ${conditions.join(' && ')}))`;
+}
+
+export function hasLabels({ matchLabels = {}, matchExpressions = [] }: LabelSelector): string[] {
+  const required = Object.entries(matchLabels).map(([key, value]) => ({ key, operator: 'In', values: [value] }));
+  return [...required, ...matchExpressions].map(({ key, operator, values = [] }) => {
+    const exists = `has(object.metadata.labels) && ${literal(key)} in object.metadata.labels`;
+    const isAmong = `${exists} && object.metadata.labels[${literal(key)}] in ${JSON.stringify(values)}`;
+    const isNegated = operator === 'NotIn' || operator === 'DoesNotExist';
+    return `${isNegated ? '!' : ''}(${operator.endsWith('In') ? isAmong : exists})`;
+  });
+}
+
+/** A list of JSON Patches, which first creates the pod's list or map if that is missing. */
+export function addTo(field: string, empty: '[]' | '{}', entries: ReadonlyArray<readonly [string, unknown]>): string {
+  const path = `/${field.replaceAll('.', '/')}`;
+  const add = (at: string, value: string) => `JSONPatch{op: "add", path: ${literal(at)}, value: ${value}}`;
+  const patches = entries.map(([key, value]) => add(`${path}/${key.replaceAll('/', '~1')}`, literal(value)));
+  return `(has(object.${field}) ? [] : [${add(path, empty)}]) + [${patches.join(', ')}]`;
+}

@@ -1,0 +1,54 @@
+import { matchesSelector, type PodSelector } from '../../api/pod-selection.ts';
+import { annotations } from '../../api/names.ts';
+import { formatTimestamp } from '../../base/clock.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { listIfPossible, unlessMissing } from '../api-calls.ts';
+import { workloadType } from '../pods/workloads.ts';
+import type { WakeUps } from '../wake-ups.ts';
+
+/** How long a webhook that is back may take until its Service leads to it. */
+const RETURN_MS = 120_000;
+const INTERVAL_MS = 5_000;
+
+type Options = WakeUps & { readonly client: Pick<KubeClient, 'list' | 'mergePatchStatus'> };
+
+/**
+ * A controller whose pod was refused for lack of the webhook doubles its pause each time, up to 17 minutes. Any change of its
+ * workload makes it try at once. So once the webhook is back, workloads that lack pods get a new annotation.
+ */
+export class HeldWorkloads {
+  private readonly options: Options;
+  /** Monotonic. Undefined from when the webhook was away until the first attempt. */
+  private untilMs: number | undefined;
+  private nextMs = -Infinity;
+
+  constructor(options: Options) {
+    this.options = options;
+  }
+
+  noteOutage(): void {
+    this.untilMs = undefined;
+  }
+
+  /** Call it while the webhook is registered. */
+  async wake(namespace: string, selector: PodSelector, signal: AbortSignal): Promise<void> {
+    const { client, clock, requestReconcile } = this.options;
+    const nowMs = clock.monotonicMs();
+    this.untilMs ??= nowMs + RETURN_MS;
+    if (nowMs >= this.untilMs) return;
+    if (nowMs < this.nextMs) return requestReconcile(this.nextMs - nowMs);
+    this.nextMs = nowMs + INTERVAL_MS;
+    requestReconcile(INTERVAL_MS);
+    let heldCount = 0;
+    for (const type of ['StatefulSet', 'ReplicaSet'].map(workloadType))
+      for (const { metadata, spec, status } of (await listIfPossible(client, type, namespace, signal)) ?? []) {
+        const lacksPod = (status?.replicas ?? 0) < (spec.replicas ?? 1);
+        if (!lacksPod || !matchesSelector(selector, spec.template.metadata?.labels ?? {})) continue;
+        heldCount++;
+        // The permission for the status cannot change the template.
+        const patch = { metadata: { annotations: { [annotations.retry]: formatTimestamp(clock.wallTimeMs()) } } };
+        await unlessMissing(client.mergePatchStatus(type, metadata, patch, signal));
+      }
+    if (heldCount === 0) this.untilMs = nowMs;
+  }
+}

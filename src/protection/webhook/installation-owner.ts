@@ -1,0 +1,40 @@
+import type { KubeClient } from '../../kube/kube-client.ts';
+import { apiVersionOf, type OwnerReference, type ResourceType } from '../../kube/object.ts';
+import { getIfPossible } from '../api-calls.ts';
+import { CONFIGURATIONS, type WebhookEndpoint } from './registration.ts';
+
+// A removed operator cannot tidy up, so Kubernetes' garbage collector has to. The operator's namespace owns the webhook's
+// configuration, and that owns the admission policy and the budgets. Every way of uninstalling deletes one of the first two.
+
+const NAMESPACES: ResourceType = {
+  group: '',
+  version: 'v1',
+  plural: 'namespaces',
+  kind: 'Namespace',
+  namespaced: false,
+};
+
+/** Undefined if it may not be read. */
+export async function readNamespaceOwner(client: Pick<KubeClient, 'get'>, name: string, signal: AbortSignal) {
+  return await readOwner(client, NAMESPACES, name, signal);
+}
+
+/** Undefined without that object, or the permission that `check` grants. */
+export async function readConfigurationOwner(
+  client: Pick<KubeClient, 'get'>,
+  { service }: WebhookEndpoint,
+  signal: AbortSignal,
+) {
+  return await readOwner(client, CONFIGURATIONS, service.name, signal);
+}
+
+async function readOwner(
+  client: Pick<KubeClient, 'get'>,
+  type: ResourceType,
+  name: string,
+  signal: AbortSignal,
+): Promise<OwnerReference | undefined> {
+  const object = await getIfPossible(client, type, { name }, signal);
+  const uid = typeof object === 'object' ? object.metadata.uid : undefined;
+  return uid === undefined ? undefined : { apiVersion: apiVersionOf(type), kind: type.kind, name, uid };
+}

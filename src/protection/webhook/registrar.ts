@@ -1,0 +1,131 @@
+import { describeError } from '../../base/failure.ts';
+import type { Logger } from '../../base/log.ts';
+import type { KubeClient } from '../../kube/kube-client.ts';
+import type { ObjectName, OwnerReference } from '../../kube/object.ts';
+import { unlessForbidden } from '../api-calls.ts';
+import type { Evidence, Registration } from '../findings/evidence.ts';
+import { hasPolicyMatched } from '../proofs/rehearsals.ts';
+import { FALLBACK_RECHECK_MS, Recent, SLOW_RECHECK_MS } from '../recent.ts';
+import { attempt, type Round } from '../round.ts';
+import type { WakeUps } from '../wake-ups.ts';
+import type { Watches } from '../watches.ts';
+import { findPolicyVersion, writePolicy } from './admission-policy.ts';
+import { HeldWorkloads } from './held-workloads.ts';
+import { readConfigurationOwner } from './installation-owner.ts';
+import { CONFIGURATIONS, register, type Route, type WebhookEndpoint, type WebhookEntries } from './registration.ts';
+import type { StandingInjections } from './standing-injection.ts';
+
+export interface RegistrarOptions extends WakeUps {
+  readonly client: KubeClient;
+  readonly webhook: WebhookEndpoint | undefined;
+  readonly log: Logger;
+}
+
+/** What came of the last attempt to register each entry of the webhook that is wanted. */
+export type Registrations = Readonly<Partial<Record<Route, Registration | undefined>>>;
+
+/** Tells the API server what to do with one cluster's pods: when to call the webhook, and what to add without it. */
+export class Registrar {
+  private readonly options: RegistrarOptions;
+  private readonly watches: Watches;
+  private readonly held: HeldWorkloads;
+  private readonly recent;
+  private policyProblem: string | undefined;
+
+  constructor(options: RegistrarOptions, watches: Watches) {
+    this.options = options;
+    this.watches = watches;
+    this.held = new HeldWorkloads(options);
+    this.recent = {
+      entries: new Recent<void>(options),
+      owner: new Recent<OwnerReference | undefined>(options),
+      version: new Recent<string | undefined>(options),
+      policy: new Recent<void>(options),
+    };
+  }
+
+  /** What the cluster's budget goes with. An owner that was deleted has taken the budget along, so it is read again then. */
+  async ownerFor({ signal }: Round, { budgets, mayChange, registration }: Evidence) {
+    const { client, webhook } = this.options;
+    if (webhook === undefined) return undefined;
+    const input = [budgets?.own?.metadata.uid, mayChange, registration?.isRegistered];
+    const read = () => readConfigurationOwner(client, webhook, signal);
+    return (await this.recent.owner.get(input, FALLBACK_RECHECK_MS, read)) ?? webhook.namespaceOwner;
+  }
+
+  async register(round: Round, evidence: Evidence, wanted: WebhookEntries, standing: StandingInjections) {
+    const { client, webhook } = this.options;
+    const { inject, evict = false } = wanted;
+    const write = async (endpoint: WebhookEndpoint) => {
+      const call = () => register(client, endpoint, evidence, wanted, round.signal);
+      if (inject === undefined && !evict) return await this.recent.entries.get(wanted, SLOW_RECHECK_MS, call);
+      const own = { type: CONFIGURATIONS, fieldSelector: `metadata.name=${endpoint.service.name}` };
+      await this.watches.read(this.recent.entries, [own], [wanted, endpoint.caBundle()], call);
+    };
+    const problem =
+      webhook === undefined
+        ? 'the operator runs without --webhook'
+        : await write(webhook).then(() => undefined, describeError);
+    const registration = { isRegistered: problem === undefined, problem };
+    if (problem !== undefined || evidence.rehearsals?.some((each) => each.admission?.kind === 'NotInjected') === true)
+      this.held.noteOutage();
+    else if (inject !== undefined)
+      await attempt(round, 'have refused pods created', () =>
+        this.held.wake(evidence.namespace, inject.selector, round.signal),
+      );
+    if (webhook !== undefined && problem === undefined) await this.keepPolicy(round, evidence, webhook, standing);
+    return { inject: inject === undefined ? undefined : registration, evict: evict ? registration : undefined };
+  }
+
+  /** The policy only shortens a wait, so its failure is no finding. */
+  private async keepPolicy(
+    { signal }: Round,
+    evidence: Evidence,
+    webhook: WebhookEndpoint,
+    wanted: StandingInjections,
+  ) {
+    const { client, log } = this.options;
+    // A dry run shows when somebody has deleted it.
+    const input = [[...wanted], evidence.rehearsals?.map(hasPolicyMatched)];
+    const write = async () => {
+      const version = await this.recent.version.get(undefined, FALLBACK_RECHECK_MS, () =>
+        findPolicyVersion(client, signal),
+      );
+      await this.recent.policy.get([version, input], FALLBACK_RECHECK_MS, () =>
+        updatePolicy(client, webhook, version, evidence, wanted, signal),
+      );
+    };
+    const problem = await write().then(() => undefined, describeError);
+    signal.throwIfAborted();
+    if (problem !== undefined && problem !== this.policyProblem)
+      log.warn({ error: problem }, 'Cannot write the admission policy, so new pods depend on the webhook');
+    this.policyProblem = problem;
+  }
+}
+
+/** Removes all that the API server was told about a cluster that is gone. */
+export async function unregister(
+  client: KubeClient,
+  webhook: WebhookEndpoint,
+  cluster: Required<ObjectName>,
+  signal: AbortSignal,
+): Promise<void> {
+  // The policy first: the webhook's entries are how a later operator finds what is left.
+  await unlessForbidden(
+    updatePolicy(client, webhook, await findPolicyVersion(client, signal), cluster, new Map(), signal),
+  );
+  await register(client, webhook, cluster, {}, signal);
+}
+
+async function updatePolicy(
+  client: KubeClient,
+  webhook: WebhookEndpoint,
+  version: string | undefined,
+  cluster: Required<ObjectName>,
+  wanted: StandingInjections,
+  signal: AbortSignal,
+): Promise<void> {
+  if (version === undefined) return;
+  const owner = await readConfigurationOwner(client, webhook, signal);
+  if (owner !== undefined) await writePolicy(client, { version, owner }, cluster, wanted, signal);
+}

@@ -1,0 +1,43 @@
+import { annotations } from '../../api/names.ts';
+import type { SafekeeperCluster } from '../../api/resources.ts';
+import { commandFor } from './advice.ts';
+import { answer, type Note } from './answer.ts';
+import type { ViewContext } from './view-context.ts';
+
+/** What can still be said of a cluster that no operator manages. */
+export function answersWithoutOperator(cluster: SafekeeperCluster, context: ViewContext) {
+  const { spec, status } = cluster;
+  const waits = spec.protection?.failurePolicy === 'Fail' && status?.protection?.injection?.by === 'Webhook';
+  const commits = waits
+    ? 'Commits do not depend on the operator, but a safekeeper gets no new pod until it is back.'
+    : 'Commits do not depend on the operator.';
+  const look = {
+    text: 'Look at its pods and their log.',
+    command: commandFor(cluster, { kind: 'ListOperators' }, context),
+  };
+  return {
+    commits: answer('dim', 'Unknown', commits),
+    maintenance: answer('dim', 'Unknown'),
+    protection: answer('dim', 'Unknown'),
+    pageservers: answer('dim', 'Unknown'),
+    work: answer('dim', 'Nothing'),
+    todo: { style: 'yellow', verdict: 'Check the operator', notes: [look, ...wayOut(cluster, context)] } as const,
+  };
+}
+
+function wayOut(cluster: SafekeeperCluster, context: ViewContext): Note[] {
+  const name = cluster.status?.protection?.injection?.webhook;
+  if (name === undefined) return [];
+  const retry = {
+    kind: 'RetryWorkloads',
+    key: annotations.retry,
+    value: cluster.metadata.resourceVersion ?? 'now',
+  } as const;
+  return [
+    {
+      text: 'Only if the operator cannot be started, and new pods or drains wait for it: uninstall its webhook, which also removes its budgets. New pods then lack the restore container, so start no safekeeper on an empty disk. Install the operator again afterwards.',
+      command: commandFor(cluster, { kind: 'DeleteWebhook', name }, context),
+    },
+    { text: 'After that, have the missing pods created at once.', command: commandFor(cluster, retry, context) },
+  ];
+}
